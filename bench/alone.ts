@@ -3,26 +3,26 @@ import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { command } from '../test/lab/command.ts'
 import type { BenchHosts } from './hosts.ts'
-import { type Cost, measured } from './runs.ts'
+import { type Cost, measureCommand } from './runs.ts'
 
 const root = join(import.meta.dirname, '..')
 const bundle = join(root, 'dist', 'main.cjs')
 
 /** The costs of each program, one entry per round. Programs alternate, so that load spikes affect all of them. */
-export type Turns = { readonly [name: string]: readonly Cost[] }
+export type CostsByProgram = { readonly [name: string]: readonly Cost[] }
 
-async function inTurn(
+async function measureInterleaved(
   programs: { readonly [name: string]: readonly string[] },
   rounds: number,
   directory: string,
   onRun: (text: string) => void = () => undefined,
-): Promise<Turns> {
+): Promise<CostsByProgram> {
   mkdirSync(directory, { recursive: true })
   const costs: { [name: string]: Cost[] } = Object.fromEntries(Object.keys(programs).map(name => [name, []]))
   const output = join(directory, 'output')
   for (let round = 0; round < rounds; round++)
     for (const [name, argv] of Object.entries(programs)) {
-      const cost = await measured('cpu', argv, output)
+      const cost = await measureCommand('cpu', argv, output)
       onRun(`${name}: ${cost.seconds.toFixed(2)} s`)
       if (cost.code !== 0)
         throw new Error(`${name} ended with ${cost.code}: ${readFileSync(output, 'utf8').slice(-1000)}`)
@@ -31,9 +31,9 @@ async function inTurn(
   return costs
 }
 
-export function starts(rounds: number, directory: string): Promise<Turns> {
+export function measureStartup(rounds: number, directory: string): Promise<CostsByProgram> {
   const run = (...words: string[]): readonly string[] => [process.execPath, bundle, ...words]
-  return inTurn(
+  return measureInterleaved(
     {
       'node -e 0': [process.execPath, '-e', '0'],
       'runbook --version': run('--version'),
@@ -45,17 +45,17 @@ export function starts(rounds: number, directory: string): Promise<Turns> {
   )
 }
 
-export const sizes = [
+export const planSizes = [
   { steps: 100, hosts: 100 },
   { steps: 1_000, hosts: 1_000 },
   { steps: 10_000, hosts: 1_000 },
 ] as const
 
 /** Measures `plan --offline` on playbooks of growing size. */
-export function plans(rounds: number, directory: string, onRun: (text: string) => void): Promise<Turns> {
+export function measurePlanning(rounds: number, directory: string, onRun: (text: string) => void): Promise<CostsByProgram> {
   mkdirSync(directory, { recursive: true })
   const programs: { [name: string]: readonly string[] } = {}
-  for (const { steps, hosts } of sizes) {
+  for (const { steps, hosts } of planSizes) {
     const names = Array.from({ length: hosts }, (_, i) => `h${i + 1}`)
     const address = (i: number): string => `10.${network}.${10 + Math.floor(i / 250)}.${1 + (i % 250)}`
     const each = Array.from({ length: steps / hosts }, (_, i) => ({
@@ -74,14 +74,14 @@ export function plans(rounds: number, directory: string, onRun: (text: string) =
     )
     programs[`${steps}`] = [process.execPath, bundle, 'plan', file, '--offline']
   }
-  return inTurn(programs, rounds, directory, onRun)
+  return measureInterleaved(programs, rounds, directory, onRun)
 }
 
 /** Used only to generate addresses. These hosts are never contacted. */
 const network = 91
 
 /** Compares a command that prints 100,000 lines with the same command printing nothing. */
-export function outputs(rounds: number, at: BenchHosts, directory: string): Promise<Turns> {
+export function measureOutputOverhead(rounds: number, at: BenchHosts, directory: string): Promise<CostsByProgram> {
   mkdirSync(directory, { recursive: true })
   const [host] = at.hosts
   const book = (name: string, to: string): string => {
@@ -108,7 +108,7 @@ export function outputs(rounds: number, at: BenchHosts, directory: string): Prom
     '--runs-dir',
     join(directory, 'runs'),
   ]
-  return inTurn(
+  return measureInterleaved(
     { silent: apply(book('silent', '>/dev/null')), lines: apply(book('lines', '')) },
     rounds,
     directory,
@@ -116,7 +116,7 @@ export function outputs(rounds: number, at: BenchHosts, directory: string): Prom
 }
 
 /** Returns the cases per second that the fault sweep reports for one example. */
-export async function sweepRate(
+export async function measureSweepRate(
   example: string,
 ): Promise<{ readonly cases: number; readonly seconds: number }> {
   const { code, out, err } = await command(['npm', 'run', '--silent', 'sweep', '--', example], { cwd: root })

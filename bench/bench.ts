@@ -5,15 +5,15 @@ import { parseArgs } from 'node:util'
 import { command, must } from '../test/lab/command.ts'
 import { labDown } from '../test/lab/harness.ts'
 import { locked } from '../test/lab/lock.ts'
-import { outputs, plans, starts, sweepRate } from './alone.ts'
+import { measureOutputOverhead, measurePlanning, measureStartup, measureSweepRate } from './alone.ts'
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { writeResults } from './cluster/page.ts'
 import { type BenchHosts, startHosts } from './hosts.ts'
-import { machineLines, peers } from './machine.ts'
-import { type Profile, profiling, readProfile } from './profile.ts'
-import { type Findings, page } from './report.ts'
+import { describeMachine, installPeerTools } from './machine.ts'
+import { type Profile, profilerFlags, readProfile } from './profile.ts'
+import { type BenchResults, renderResults } from './report.ts'
 import { type Run, runOnce } from './runs.ts'
-import { shown, spread } from './statistics.ts'
+import { formatSpread, computeSpread } from './statistics.ts'
 import { otherBuilds, type Tool, tools } from './tools.ts'
 import { type Workload, workloads } from './workloads.ts'
 
@@ -57,7 +57,7 @@ const needed = [
   '/usr/bin/python3',
 ]
 
-async function whyNot(): Promise<string | undefined> {
+async function findMissingRequirement(): Promise<string | undefined> {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return 'the bench needs Linux and root: its hosts are network namespaces'
   for (const name of needed)
@@ -71,12 +71,12 @@ const whole = values.only === undefined && values.tools === undefined
 const out = values.out ?? (whole ? join(import.meta.dirname, 'RESULTS.md') : undefined)
 
 /** The command line shown in the report, without --out. */
-const typed = `npm run bench -- ${process.argv
+const commandLine = `npm run bench -- ${process.argv
   .slice(2)
   .join(' ')
   .replace(/ ?--out[ =]\S+/, '')}`
 
-async function undisturbed<T>(work: () => Promise<T>): Promise<T> {
+async function withBenchLock<T>(work: () => Promise<T>): Promise<T> {
   return locked(join(tmpdir(), 'runbook-bench.lock'), async () => {
     say('building the bundle')
     await must(['npm', 'run', '--silent', 'build'], { cwd: join(import.meta.dirname, '..') })
@@ -85,7 +85,7 @@ async function undisturbed<T>(work: () => Promise<T>): Promise<T> {
 }
 
 async function main(): Promise<number> {
-  if (size === 'cluster') return cluster()
+  if (size === 'cluster') return runClusterBench()
   if (size !== 'quick' && size !== 'full') {
     say(
       `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--rounds N] [--slow-rounds N] [--out FILE]
@@ -93,7 +93,7 @@ async function main(): Promise<number> {
     )
     return 2
   }
-  const reason = await whyNot()
+  const reason = await findMissingRequirement()
   if (reason !== undefined) {
     say(reason)
     return 3
@@ -109,14 +109,14 @@ async function main(): Promise<number> {
   }
   process.once('SIGINT', stop).once('SIGTERM', stop)
   try {
-    return await undisturbed(async () => {
-      const keep = (found: Findings): void => {
-        if (out !== undefined) writeResults(out, { bench: page(found) })
+    return await withBenchLock(async () => {
+      const keep = (found: BenchResults): void => {
+        if (out !== undefined) writeResults(out, { bench: renderResults(found) })
       }
       const result = await measure(size, directory, made => (at = made), keep)
       keep(result)
-      process.stdout.write(page(result))
-      for (const line of comparison(result.runs, builds)) say(line)
+      process.stdout.write(renderResults(result))
+      for (const line of compareBuilds(result.runs, builds)) say(line)
       return result.runs.some(run => run.tool === 'runbook' && run.wrong !== undefined) ? 1 : 0
     })
   } finally {
@@ -125,7 +125,7 @@ async function main(): Promise<number> {
   }
 }
 
-async function cluster(): Promise<number> {
+async function runClusterBench(): Promise<number> {
   const reason = await whyNoCluster()
   if (reason !== undefined) {
     say(reason)
@@ -136,12 +136,12 @@ async function cluster(): Promise<number> {
   }
   process.once('SIGINT', stop).once('SIGTERM', stop)
   let last = ''
-  const isWhole = await undisturbed(() =>
+  const isWhole = await withBenchLock(() =>
     benchCluster({
       rounds: Number(values.rounds ?? 1),
       only: values.only?.split(','),
       sides: values.tools?.split(','),
-      command: typed,
+      command: commandLine,
       keep: made => {
         last = made
         if (out !== undefined) writeResults(out, { cluster: made })
@@ -165,8 +165,8 @@ async function measure(
   size: 'quick' | 'full',
   directory: string,
   onHosts: (at: BenchHosts) => void,
-  keep: (found: Findings) => void,
-): Promise<Findings> {
+  keep: (found: BenchResults) => void,
+): Promise<BenchResults> {
   const began = performance.now()
   const date = new Date()
     .toISOString()
@@ -178,7 +178,7 @@ async function measure(
     slow: Number(values['slow-rounds'] ?? 1),
   }
   const isLate = (): boolean => performance.now() - began > ENOUGH_MINUTES * 60_000
-  const machine = await machineLines()
+  const machine = await describeMachine()
   const wanted = workloads.filter(({ id }) =>
     only === undefined ? size === 'full' || !onlyFull.includes(id) : only.includes(id),
   )
@@ -189,7 +189,7 @@ async function measure(
     ),
     ...builds.filter(({ id }) => named?.includes(id.replace(/^build-\d+/, 'runbook')) !== false),
   ]
-  const found = chosen.some(({ slow }) => slow) ? await peers(say) : new Map<string, never>()
+  const found = chosen.some(({ slow }) => slow) ? await installPeerTools(say) : new Map<string, never>()
   const missing = [...found.values()].flatMap(peer => peer.missing ?? [])
   for (const line of missing) say(`left out: ${line}`)
   const there = chosen.filter(({ id, slow }) => {
@@ -206,9 +206,9 @@ async function measure(
   const at = await startHosts(count, join(directory, 'hosts'))
   onHosts(at)
   say(`${count} hosts are up`)
-  const alone: Partial<Findings> = {}
-  const findings = (stopped: boolean): Findings => ({
-    command: typed,
+  const alone: Partial<BenchResults> = {}
+  const findings = (stopped: boolean): BenchResults => ({
+    command: commandLine,
     date,
     machine,
     peers: [...found].map(([name, peer]) => peer.missing ?? `${name} ${peer.version}`),
@@ -235,7 +235,7 @@ async function measure(
           (id !== 'ssh2-awaited' || workload.id === 'W5') &&
           (id !== 'ssh-mux' || workload.id !== 'W3-200'),
       )
-      runs.push(...(await inTurns(workload, taking, roundTripMs, rounds, isLate, at, directory)))
+      runs.push(...(await runInterleaved(workload, taking, roundTripMs, rounds, isLate, at, directory)))
       if (roundTripMs === 0)
         for (const tool of taking.filter(({ slow }) => !slow)) {
           const result = await runOnce(workload, tool, at, directory, 'memory')
@@ -244,7 +244,7 @@ async function measure(
       const own = taking.find(({ id }) => id === 'runbook')
       if (roundTripMs === 0 && own !== undefined) {
         const folder = join(directory, `profile-${workload.id}`)
-        await runOnce(workload, profiled(own, folder), at, directory)
+        await runOnce(workload, withProfiler(own, folder), at, directory)
         const seen = readProfile(folder)
         if (seen !== undefined) profiles.set(workload.id, seen)
       }
@@ -252,17 +252,17 @@ async function measure(
       keep(findings(true))
     }
     if (roundTripMs > 0 || !isAlone) continue
-    alone.starts = await starts(size === 'full' ? 11 : 7, join(directory, 'alone'))
-    alone.plans = await plans(size === 'full' ? 3 : 1, join(directory, 'plans'), say)
-    alone.outputs = await outputs(size === 'full' ? 2 : 1, at, join(directory, 'lines'))
-    alone.sweep = await sweepRate('dtr-ha')
+    alone.starts = await measureStartup(size === 'full' ? 11 : 7, join(directory, 'alone'))
+    alone.plans = await measurePlanning(size === 'full' ? 3 : 1, join(directory, 'plans'), say)
+    alone.outputs = await measureOutputOverhead(size === 'full' ? 2 : 1, at, join(directory, 'lines'))
+    alone.sweep = await measureSweepRate('dtr-ha')
     keep(findings(true))
   }
   return findings(false)
 }
 
 /** Returns the ratios of wall time and CPU time between each other build and this build. */
-function comparison(runs: readonly Run[], others: readonly Tool[]): readonly string[] {
+function compareBuilds(runs: readonly Run[], others: readonly Tool[]): readonly string[] {
   const cpu = ({ cost, hostCpuSeconds }: Run): number => cost.cpuSeconds + hostCpuSeconds
   return others.flatMap(({ id, title }) => {
     const own = id.replace(/^build-\d+/, 'runbook')
@@ -280,25 +280,25 @@ function comparison(runs: readonly Run[], others: readonly Tool[]): readonly str
     })
     return [...new Set(pairs.map(({ at }) => at))].map(at => {
       const here = pairs.filter(pair => pair.at === at)
-      const seconds = shown(spread(here.map(pair => pair.seconds)))
-      return `${at}: ${title}: ${seconds} x the seconds, ${shown(spread(here.map(pair => pair.cpu)))} x the processor time`
+      const seconds = formatSpread(computeSpread(here.map(pair => pair.seconds)))
+      return `${at}: ${title}: ${seconds} x the seconds, ${formatSpread(computeSpread(here.map(pair => pair.cpu)))} x the processor time`
     })
   })
 }
 
-function profiled(tool: Tool, folder: string): Tool {
+function withProfiler(tool: Tool, folder: string): Tool {
   return {
     ...tool,
     command(...work) {
       const [node = '', ...words] = tool.command(...work)
       mkdirSync(folder, { recursive: true })
-      return [node, ...profiling(folder), ...words]
+      return [node, ...profilerFlags(folder), ...words]
     },
   }
 }
 
 /** Runs the tools in alternation (A B C A B C). With network latency, slow tools run only on W4. */
-async function inTurns(
+async function runInterleaved(
   workload: Workload,
   chosen: readonly Tool[],
   roundTripMs: number,

@@ -32,7 +32,7 @@ const cardName = `${prefix}0`
 const AT_ONCE = 8
 
 /** Removes the network bridge that a killed benchmark may have left behind. */
-export async function clear(): Promise<void> {
+export async function removeStaleBridge(): Promise<void> {
   await command(['ip', 'link', 'del', cardName])
   await command(['ip', 'route', 'del', 'unreachable', `10.${network}.0.0/16`])
   const list = (await command(['ip', 'netns', 'list'])).out
@@ -41,7 +41,7 @@ export async function clear(): Promise<void> {
 
 /** Starts the hosts, a few at a time. The hosts exit together with this process. */
 export async function startHosts(count: number, directory: string): Promise<BenchHosts> {
-  await clear()
+  await removeStaleBridge()
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const keyPath = join(directory, 'id_ed25519')
   await makeKey(keyPath)
@@ -83,7 +83,7 @@ export async function startHosts(count: number, directory: string): Promise<Benc
       30_000,
       async () => {
         if (child.exitCode !== null) throw new Error(`h${number} did not start: ${said}`)
-        return (await connectMs(address)) === undefined ? undefined : true
+        return (await measureConnectMs(address)) === undefined ? undefined : true
       },
       20,
     )
@@ -123,7 +123,7 @@ export async function startHosts(count: number, directory: string): Promise<Benc
     async setRoundTrip(ms) {
       await wire.set(ms)
       const seen: number[] = []
-      for (let i = 0; i < 7; i++) seen.push((await connectMs(hosts[0]?.address ?? '')) ?? Number.NaN)
+      for (let i = 0; i < 7; i++) seen.push((await measureConnectMs(hosts[0]?.address ?? '')) ?? Number.NaN)
       return seen.sort((a, b) => a - b)[3] ?? Number.NaN
     },
     async down() {
@@ -131,7 +131,7 @@ export async function startHosts(count: number, directory: string): Promise<Benc
       for (const child of children) child.kill('SIGKILL')
       for (let i = 0; i < 50 && children.some(one => one.exitCode === null && one.signalCode === null); i++)
         await sleep(100)
-      await clear()
+      await removeStaleBridge()
     },
   }
 }
@@ -142,13 +142,13 @@ async function makeKey(path: string): Promise<void> {
 }
 
 /** A connection to a host that is still starting can hang for seconds, so retrying early is faster. */
-const PATIENCE_MS = 250
+const CONNECT_TIMEOUT_MS = 250
 
 /** Returns the duration of a TCP handshake (one round trip), or undefined on timeout. */
-function connectMs(address: string): Promise<number | undefined> {
+function measureConnectMs(address: string): Promise<number | undefined> {
   return new Promise(resolve => {
     const began = performance.now()
-    const socket = connect({ host: address, port: 22, timeout: PATIENCE_MS })
+    const socket = connect({ host: address, port: 22, timeout: CONNECT_TIMEOUT_MS })
     const end = (answer: number | undefined): void => {
       socket.destroy()
       resolve(answer)

@@ -5,7 +5,7 @@ import { command } from '../test/lab/command.ts'
 
 const root = join(import.meta.dirname, '..')
 
-export async function machineLines(): Promise<readonly string[]> {
+export async function describeMachine(): Promise<readonly string[]> {
   const outputOf = async (argv: readonly string[]): Promise<string> => {
     try {
       const { out, err } = await command(argv)
@@ -40,7 +40,7 @@ export interface Peer {
 const packages = ['ansible-core', 'ansible-mitogen'] as const
 
 /** Installs Ansible and Mitogen from Debian's packages if they are missing. */
-export async function peers(say: (text: string) => void): Promise<ReadonlyMap<string, Peer>> {
+export async function installPeerTools(say: (text: string) => void): Promise<ReadonlyMap<string, Peer>> {
   const installedVersion = async (name: string): Promise<string | undefined> => {
     const { code, out } = await command(['dpkg-query', '-W', '-f', '${Status} ${Version}', name]).catch(
       () => ({

@@ -1,8 +1,8 @@
 import type { Phases } from './phases.ts'
 import type { Run } from './runs.ts'
-import { row, type Spread, spread } from './statistics.ts'
+import { markdownRow, type Spread, computeSpread } from './statistics.ts'
 
-export function phaseLines(runs: readonly Run[]): readonly string[] {
+export function renderPhaseTable(runs: readonly Run[]): readonly string[] {
   const own = runs.filter(run => run.phases !== undefined && run.wrong === undefined)
   if (own.length === 0) return []
   const groups = new Map<string, Run[]>()
@@ -11,13 +11,13 @@ export function phaseLines(runs: readonly Run[]): readonly string[] {
     groups.set(key, [...(groups.get(key) ?? []), run])
   }
   const median = (some: readonly Run[], of: (phases: Phases) => number): Spread | undefined =>
-    spread(some.flatMap(({ phases }) => (phases === undefined ? [] : [of(phases)])))
+    computeSpread(some.flatMap(({ phases }) => (phases === undefined ? [] : [of(phases)])))
   const cell = (seen: Spread | undefined, digits = 2): string =>
     seen === undefined ? '' : seen.median.toFixed(digits)
   return [
     '## Where the seconds of ours go',
     '',
-    row([
+    markdownRow([
       'workload',
       'tool',
       'RTT',
@@ -28,9 +28,9 @@ export function phaseLines(runs: readonly Run[]): readonly string[] {
       'messages',
       'ops',
     ]),
-    row(Array<string>(9).fill('---')),
+    markdownRow(Array<string>(9).fill('---')),
     ...[...groups].map(([key, some]) =>
-      row([
+      markdownRow([
         ...key.split(' | '),
         cell(median(some, one => one.before)),
         cell(median(some, one => one.lease)),
@@ -51,7 +51,7 @@ export function phaseLines(runs: readonly Run[]): readonly string[] {
 }
 
 /** Lists the phases of the runs on one line, longest first. */
-export function spentOn(runs: readonly Run[]): string {
+export function summarizePhases(runs: readonly Run[]): string {
   const parts: readonly (readonly [string, (phases: Phases) => number])[] = [
     ['start, way in, look and plan', phases => phases.before],
     ['lease', phases => phases.lease],
@@ -60,7 +60,7 @@ export function spentOn(runs: readonly Run[]): string {
   ]
   return parts
     .flatMap(([name, of]) => {
-      const seen = spread(runs.flatMap(({ phases }) => (phases === undefined ? [] : [of(phases)])))
+      const seen = computeSpread(runs.flatMap(({ phases }) => (phases === undefined ? [] : [of(phases)])))
       return seen === undefined ? [] : [{ name, seconds: seen.median }]
     })
     .sort((a, b) => b.seconds - a.seconds)

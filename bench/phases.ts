@@ -17,7 +17,7 @@ export interface Phases {
 }
 
 /** Returns undefined if the folder has no journal. Times are Unix time in milliseconds. */
-export function phasesOf(runs: string, beganMs: number, endedMs: number): Phases | undefined {
+export function readPhases(runs: string, beganMs: number, endedMs: number): Phases | undefined {
   const file = existsSync(runs)
     ? readdirSync(runs)
         .map(name => join(runs, name, 'journal.jsonl'))

@@ -20,7 +20,7 @@ interface Samples {
 
 const MOST = 8
 
-export const profiling = (folder: string): readonly string[] => ['--cpu-prof', `--cpu-prof-dir=${folder}`]
+export const profilerFlags = (folder: string): readonly string[] => ['--cpu-prof', `--cpu-prof-dir=${folder}`]
 
 export function readProfile(folder: string): Profile | undefined {
   const [file] = readdirSync(folder).filter(name => name.endsWith('.cpuprofile'))

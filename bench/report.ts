@@ -1,5 +1,5 @@
-import type { Turns } from './alone.ts'
-import { sizes } from './alone.ts'
+import type { CostsByProgram } from './alone.ts'
+import { planSizes } from './alone.ts'
 import {
   costGoals,
   goals,
@@ -10,14 +10,14 @@ import {
   startRatio,
   sweepCasesPerSecond,
 } from './goals.ts'
-import { phaseLines, spentOn } from './phaseLines.ts'
+import { renderPhaseTable, summarizePhases } from './phaseLines.ts'
 import type { Profile } from './profile.ts'
 import type { Run } from './runs.ts'
-import { growth, row, shown, type Spread, spread } from './statistics.ts'
+import { growthExponent, markdownRow, formatSpread, type Spread, computeSpread } from './statistics.ts'
 import { tools } from './tools.ts'
 import { type Workload, workloads } from './workloads.ts'
 
-export interface Findings {
+export interface BenchResults {
   readonly command: string
   readonly date: string
   readonly machine: readonly string[]
@@ -26,9 +26,9 @@ export interface Findings {
   readonly wire: readonly { readonly wanted: number; readonly seen: number }[]
   readonly runs: readonly Run[]
   readonly memory: readonly Run[]
-  starts?: Turns
-  plans?: Turns
-  outputs?: Turns
+  starts?: CostsByProgram
+  plans?: CostsByProgram
+  outputs?: CostsByProgram
   sweep?: { readonly cases: number; readonly seconds: number }
   /** The controller's CPU profile for each workload. */
   readonly profiles: ReadonlyMap<string, Profile>
@@ -44,7 +44,7 @@ const library = 'ssh2'
 const verdict = (seen: number, most: number, alone?: Spread): string =>
   seen <= most ? 'PASS' : alone !== undefined && alone.median > most ? 'out of reach here' : 'short'
 
-export function page(found: Findings): string {
+export function renderResults(found: BenchResults): string {
   const measured = workloads.filter(({ id }) => found.runs.some(run => run.workload === id))
   const wrong = found.runs.filter(run => run.wrong !== undefined)
   return [
@@ -70,15 +70,15 @@ export function page(found: Findings): string {
     'with no plan, journal or lease: a goal that it misses too is out of reach on this machine.',
     '',
     ...goalLines(found),
-    ...measured.flatMap(workload => table(workload, found)),
-    ...phaseLines(found.runs),
+    ...measured.flatMap(workload => renderWorkloadTable(workload, found)),
+    ...renderPhaseTable(found.runs),
     ...profileLines(found),
     ...aloneLines(found),
     '',
   ].join('\n')
 }
 
-function at(found: Findings, workload: string, tool: string, roundTripMs: number): readonly Run[] {
+function selectRuns(found: BenchResults, workload: string, tool: string, roundTripMs: number): readonly Run[] {
   return found.runs.filter(
     run =>
       run.workload === workload &&
@@ -89,8 +89,8 @@ function at(found: Findings, workload: string, tool: string, roundTripMs: number
 }
 
 /** Returns the spread of wall-time ratios, comparing runs of the same round. */
-function ratios(runs: readonly Run[], to: readonly Run[]): Spread | undefined {
-  return spread(
+function timeRatios(runs: readonly Run[], to: readonly Run[]): Spread | undefined {
+  return computeSpread(
     runs.flatMap(run => {
       const other = to.find(one => one.round === run.round)
       return other === undefined ? [] : [run.cost.seconds / other.cost.seconds]
@@ -98,18 +98,18 @@ function ratios(runs: readonly Run[], to: readonly Run[]): Spread | undefined {
   )
 }
 
-function goalLines(found: Findings): readonly string[] {
+function goalLines(found: BenchResults): readonly string[] {
   const rows = goals.flatMap(({ workload, title, ratio, tool = ours }) =>
     Object.entries(ratio).flatMap(([ms, most]) => {
       const roundTripMs = Number(ms)
-      const of = (id: string): readonly Run[] => at(found, workload, id, roundTripMs)
-      const seen = ratios(of(tool), of(floor))
+      const of = (id: string): readonly Run[] => selectRuns(found, workload, id, roundTripMs)
+      const seen = timeRatios(of(tool), of(floor))
       if (seen === undefined) return []
-      const alone = ratios(of(tool === ours ? library : `${library}-awaited`), of(floor))
-      const why = seen.median <= most ? '' : spentOn(of(tool))
+      const alone = timeRatios(of(tool === ours ? library : `${library}-awaited`), of(floor))
+      const why = seen.median <= most ? '' : summarizePhases(of(tool))
       return [
-        row([
-          ...[`${workload} ${title}`, `RTT ${ms}`, `${most} x`, `${shown(seen)} x`],
+        markdownRow([
+          ...[`${workload} ${title}`, `RTT ${ms}`, `${most} x`, `${formatSpread(seen)} x`],
           ...[
             alone === undefined ? '' : `${alone.median.toFixed(2)} x`,
             verdict(seen.median, most, alone),
@@ -122,21 +122,21 @@ function goalLines(found: Findings): readonly string[] {
   const costs = costGoals.flatMap(({ workload, what, unit, most }) => {
     const runs =
       what === 'controller CPU'
-        ? at(found, workload, ours, 0)
+        ? selectRuns(found, workload, ours, 0)
         : found.memory.filter(run => run.workload === workload && run.tool === ours)
-    const seen = spread(
+    const seen = computeSpread(
       runs.map(({ cost }) => (what === 'controller CPU' ? cost.cpuSeconds : cost.largestMiB)),
     )
     if (seen === undefined) return []
     const digits = unit === 's' ? 2 : 0
     const alone =
-      unit === 's' ? spread(at(found, workload, library, 0).map(({ cost }) => cost.cpuSeconds)) : undefined
+      unit === 's' ? computeSpread(selectRuns(found, workload, library, 0).map(({ cost }) => cost.cpuSeconds)) : undefined
     return [
-      row([
-        ...[`${workload} ${what}`, '', `${most} ${unit}`, `${shown(seen, digits)} ${unit}`],
+      markdownRow([
+        ...[`${workload} ${what}`, '', `${most} ${unit}`, `${formatSpread(seen, digits)} ${unit}`],
         alone === undefined ? '' : `${alone.median.toFixed(digits)} ${unit}`,
         verdict(seen.median, most, alone),
-        seen.median <= most || what !== 'controller CPU' ? '' : busyWith(found.profiles.get(workload)),
+        seen.median <= most || what !== 'controller CPU' ? '' : formatTopFunctions(found.profiles.get(workload)),
       ]),
     ]
   })
@@ -145,31 +145,31 @@ function goalLines(found: Findings): readonly string[] {
   return [
     '## Goals',
     '',
-    row(['what', '', 'at most', 'measured', 'ssh2 alone', '', 'what the time is spent on']),
-    row(Array<string>(7).fill('---')),
+    markdownRow(['what', '', 'at most', 'measured', 'ssh2 alone', '', 'what the time is spent on']),
+    markdownRow(Array<string>(7).fill('---')),
     ...all,
     '',
   ]
 }
 
-function busyWith(profile: Profile | undefined): string {
+function formatTopFunctions(profile: Profile | undefined): string {
   return (profile?.most ?? [])
     .slice(0, 4)
     .map(({ name, share }) => `${name} ${(share * 100).toFixed(0)} %`)
     .join(', ')
 }
 
-function profileLines({ profiles }: Findings): readonly string[] {
+function profileLines({ profiles }: BenchResults): readonly string[] {
   if (profiles.size === 0) return []
   return [
     '## What the controller is busy with',
     '',
     'One run each under `node --cpu-prof`, RTT 0: seconds in which the process did anything, and the functions that took most by themselves.',
     '',
-    row(['what', 'busy s', 'functions']),
-    row(Array<string>(3).fill('---')),
+    markdownRow(['what', 'busy s', 'functions']),
+    markdownRow(Array<string>(3).fill('---')),
     ...[...profiles].map(([name, { busy, most }]) =>
-      row([
+      markdownRow([
         name,
         busy.toFixed(2),
         most.map(({ name: one, share }) => `${one} ${(share * 100).toFixed(0)} %`).join(', '),
@@ -179,33 +179,33 @@ function profileLines({ profiles }: Findings): readonly string[] {
   ]
 }
 
-function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly string[] {
+function aloneGoals({ starts, plans, outputs, sweep }: BenchResults): readonly string[] {
   const rows: string[] = []
   const node = starts?.['node -e 0'] ?? []
   for (const [name, costs] of Object.entries(starts ?? {})) {
     if (name === 'node -e 0') continue
-    const seen = spread(costs.map((cost, i) => cost.seconds / (node[i]?.seconds ?? Number.NaN)))
+    const seen = computeSpread(costs.map((cost, i) => cost.seconds / (node[i]?.seconds ?? Number.NaN)))
     if (seen)
       rows.push(
-        row([
+        markdownRow([
           `start: ${name}`,
           '',
           `${startRatio} × node`,
-          `${shown(seen)} ×`,
+          `${formatSpread(seen)} ×`,
           '',
           verdict(seen.median, startRatio),
           '',
         ]),
       )
   }
-  const help = spread((starts?.['runbook --help'] ?? []).map(cost => cost.seconds))
+  const help = computeSpread((starts?.['runbook --help'] ?? []).map(cost => cost.seconds))
   if (help)
     rows.push(
-      row([
+      markdownRow([
         'runbook --help',
         '',
         `${helpSeconds} s`,
-        `${shown(help)} s`,
+        `${formatSpread(help)} s`,
         '',
         verdict(help.median, helpSeconds),
         '',
@@ -213,15 +213,15 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
     )
   const largest = plans?.['10000']
   if (largest) {
-    const seconds = spread(largest.map(cost => cost.seconds))
-    const mib = spread(largest.map(cost => cost.largestMiB))
+    const seconds = computeSpread(largest.map(cost => cost.seconds))
+    const mib = computeSpread(largest.map(cost => cost.largestMiB))
     if (seconds)
       rows.push(
-        row([
+        markdownRow([
           'planning 10,000 steps',
           '',
           `${planningSeconds} s`,
-          `${shown(seconds)} s`,
+          `${formatSpread(seconds)} s`,
           '',
           verdict(seconds.median, planningSeconds),
           '',
@@ -229,11 +229,11 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
       )
     if (mib)
       rows.push(
-        row([
+        markdownRow([
           'planning 10,000 steps',
           '',
           `${planningMiB} MiB`,
-          `${shown(mib, 0)} MiB`,
+          `${formatSpread(mib, 0)} MiB`,
           '',
           verdict(mib.median, planningMiB),
           '',
@@ -241,14 +241,14 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
       )
   }
   const { silent = [], lines = [] } = outputs ?? {}
-  const cost = spread(lines.map(({ seconds }, i) => seconds / (silent[i]?.seconds ?? Number.NaN)))
+  const cost = computeSpread(lines.map(({ seconds }, i) => seconds / (silent[i]?.seconds ?? Number.NaN)))
   if (cost)
     rows.push(
-      row([
+      markdownRow([
         '100,000 lines in 10 s, over silent',
         '',
         `${outputRatio} ×`,
-        `${shown(cost)} ×`,
+        `${formatSpread(cost)} ×`,
         '',
         verdict(cost.median, outputRatio),
         '',
@@ -257,7 +257,7 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
   if (sweep) {
     const rate = sweep.cases / sweep.seconds
     rows.push(
-      row([
+      markdownRow([
         'fault sweep',
         '',
         `at least ${sweepCasesPerSecond} cases/s`,
@@ -271,7 +271,7 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
   return rows
 }
 
-function table(workload: Workload, found: Findings): readonly string[] {
+function renderWorkloadTable(workload: Workload, found: BenchResults): readonly string[] {
   const trips = [
     ...new Set(found.runs.filter(run => run.workload === workload.id).map(run => run.roundTripMs)),
   ].sort((a, b) => a - b)
@@ -284,43 +284,43 @@ function table(workload: Workload, found: Findings): readonly string[] {
   const rows = tools.flatMap(({ id, title }) => {
     if (!found.runs.some(run => run.workload === workload.id && run.tool === id)) return []
     const cells = trips.flatMap(ms => {
-      const runs = at(found, workload.id, id, ms)
-      const x = ratios(runs, at(found, workload.id, floor, ms))
-      return [shown(spread(runs.map(run => run.cost.seconds))), x?.median.toFixed(2) ?? '']
+      const runs = selectRuns(found, workload.id, id, ms)
+      const x = timeRatios(runs, selectRuns(found, workload.id, floor, ms))
+      return [formatSpread(computeSpread(runs.map(run => run.cost.seconds))), x?.median.toFixed(2) ?? '']
     })
-    const cpu = spread(at(found, workload.id, id, 0).map(run => run.cost.cpuSeconds))
+    const cpu = computeSpread(selectRuns(found, workload.id, id, 0).map(run => run.cost.cpuSeconds))
     const [memory] = found.memory.filter(run => run.workload === workload.id && run.tool === id)
     return [
-      row([
+      markdownRow([
         `${id} (${title})`,
         ...cells,
-        shown(cpu),
+        formatSpread(cpu),
         memory === undefined ? '' : `${memory.cost.peakMiB.toFixed(0)} (${memory.cost.processes})`,
       ]),
     ]
   })
-  return [`## ${workload.id} ${workload.title}`, '', row(header), row(header.map(() => '---')), ...rows, '']
+  return [`## ${workload.id} ${workload.title}`, '', markdownRow(header), markdownRow(header.map(() => '---')), ...rows, '']
 }
 
-function aloneLines({ starts, plans, outputs, sweep }: Findings): readonly string[] {
+function aloneLines({ starts, plans, outputs, sweep }: BenchResults): readonly string[] {
   const lines: string[] = []
-  const cells = (turns: Turns): readonly string[] =>
+  const cells = (turns: CostsByProgram): readonly string[] =>
     Object.entries(turns).map(([name, costs]) =>
-      row([
+      markdownRow([
         name,
-        shown(spread(costs.map(cost => cost.seconds)), 3),
-        shown(spread(costs.map(cost => cost.cpuSeconds)), 3),
-        shown(spread(costs.map(cost => cost.largestMiB)), 0),
+        formatSpread(computeSpread(costs.map(cost => cost.seconds)), 3),
+        formatSpread(computeSpread(costs.map(cost => cost.cpuSeconds)), 3),
+        formatSpread(computeSpread(costs.map(cost => cost.largestMiB)), 0),
       ]),
     )
   const head = (first: string): readonly string[] => [
-    row([first, 'seconds', 'CPU s', 'MiB']),
-    row(Array<string>(4).fill('---')),
+    markdownRow([first, 'seconds', 'CPU s', 'MiB']),
+    markdownRow(Array<string>(4).fill('---')),
   ]
   if (starts) lines.push('## Start', '', ...head('program'), ...cells(starts), '')
   if (plans) {
-    const points = sizes.flatMap(({ steps }) => {
-      const median = spread((plans[`${steps}`] ?? []).map(cost => cost.cpuSeconds))?.median
+    const points = planSizes.flatMap(({ steps }) => {
+      const median = computeSpread((plans[`${steps}`] ?? []).map(cost => cost.cpuSeconds))?.median
       return median === undefined ? [] : [{ size: steps, cost: median }]
     })
     lines.push(
@@ -329,7 +329,7 @@ function aloneLines({ starts, plans, outputs, sweep }: Findings): readonly strin
       ...head('steps (on 100, 1,000, 1,000 hosts)'),
       ...cells(plans),
       '',
-      `CPU grows with steps to the power ${growth(points).toFixed(2)} over all sizes, ${growth(points.slice(-2)).toFixed(2)} from 1,000 to 10,000; 1 is linear.`,
+      `CPU grows with steps to the power ${growthExponent(points).toFixed(2)} over all sizes, ${growthExponent(points.slice(-2)).toFixed(2)} from 1,000 to 10,000; 1 is linear.`,
       '',
     )
   }

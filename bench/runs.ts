@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { command, sleep } from '../test/lab/command.ts'
 import type { BenchHosts } from './hosts.ts'
 import type { Tool } from './tools.ts'
-import { type Phases, phasesOf } from './phases.ts'
-import { prepare, stamp, type Workload, wrongOn } from './workloads.ts'
+import { type Phases, readPhases } from './phases.ts'
+import { resetHost, snapshotHostFiles, type Workload, verifyHost } from './workloads.ts'
 
 /** The resource use of one program, as reported by measure.py. */
 export interface Cost {
@@ -36,11 +36,11 @@ export interface Run {
 const LIMIT_SECONDS = 300
 
 /** The environment without NODE_EXTRA_CA_CERTS, which would slow down every start of Node. */
-export const plain: NodeJS.ProcessEnv = { ...process.env }
-delete plain['NODE_EXTRA_CA_CERTS']
+export const benchEnv: NodeJS.ProcessEnv = { ...process.env }
+delete benchEnv['NODE_EXTRA_CA_CERTS']
 
 /** Runs a program and returns its resource use. @param output the file that receives the program's output */
-export async function measured(
+export async function measureCommand(
   mode: 'cpu' | 'memory',
   argv: readonly string[],
   output: string,
@@ -54,7 +54,7 @@ export async function measured(
       output,
       ...argv,
     ],
-    { timeoutMs: (LIMIT_SECONDS + 30) * 1000, env: { ...plain, NO_COLOR: '1', CI: 'true' } },
+    { timeoutMs: (LIMIT_SECONDS + 30) * 1000, env: { ...benchEnv, NO_COLOR: '1', CI: 'true' } },
   )
   if (code !== 0) throw new Error(`measure.py ended with ${code}: ${err}`)
   return JSON.parse(out) as Cost
@@ -72,14 +72,14 @@ export async function runOnce(
   rmSync(own, { recursive: true, force: true })
   mkdirSync(own, { recursive: true })
   const hosts = at.hosts.slice(0, workload.hosts)
-  for (const host of hosts) prepare(workload, host)
-  const before = hosts.map(host => (workload.from === 'done' ? stamp(workload, host) : undefined))
+  for (const host of hosts) resetHost(workload, host)
+  const before = hosts.map(host => (workload.from === 'done' ? snapshotHostFiles(workload, host) : undefined))
   const output = join(own, 'output')
   const hostCpu = (): number => hosts.reduce((sum, host) => sum + host.cpuSeconds(), 0)
   const hostCpuBefore = hostCpu()
   const beganMs = Date.now()
-  const cost = await measured(mode, tool.command(workload, at, own), output)
-  const phases = phasesOf(join(own, 'runs'), beganMs, Date.now())
+  const cost = await measureCommand(mode, tool.command(workload, at, own), output)
+  const phases = readPhases(join(own, 'runs'), beganMs, Date.now())
   // Wait for the sshd session processes to exit, so that their CPU time is counted.
   await sleep(200)
   const hostCpuSeconds = hostCpu() - hostCpuBefore
@@ -87,7 +87,7 @@ export async function runOnce(
     const said = readFileSync(output, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')
     return { cost, hostCpuSeconds, wrong: `ended with ${cost.code}: ${said}` }
   }
-  const wrong = hosts.map((host, i) => wrongOn(workload, host, before[i])).find(one => one !== undefined)
+  const wrong = hosts.map((host, i) => verifyHost(workload, host, before[i])).find(one => one !== undefined)
   return {
     cost,
     hostCpuSeconds,

@@ -6,7 +6,7 @@ export interface Spread {
   readonly count: number
 }
 
-export function spread(values: readonly number[]): Spread | undefined {
+export function computeSpread(values: readonly number[]): Spread | undefined {
   const sorted = [...values].sort((a, b) => a - b)
   const min = sorted[0]
   const max = sorted.at(-1)
@@ -18,14 +18,14 @@ export function spread(values: readonly number[]): Spread | undefined {
 }
 
 /** Formats as '1.23 (1.10-1.50)', or as '1.23 (1)' for a single value. */
-export function shown(of: Spread | undefined, digits = 2): string {
+export function formatSpread(of: Spread | undefined, digits = 2): string {
   if (of === undefined) return ''
   const text = (value: number): string => value.toFixed(digits)
   return of.count === 1 ? `${text(of.median)} (1)` : `${text(of.median)} (${text(of.min)}-${text(of.max)})`
 }
 
 /** Fits a power law by least squares. An exponent of 1 is linear growth, and 2 is quadratic. */
-export function growth(points: readonly { readonly size: number; readonly cost: number }[]): number {
+export function growthExponent(points: readonly { readonly size: number; readonly cost: number }[]): number {
   const logs = points.map(({ size, cost }) => [Math.log(size), Math.log(cost)] as const)
   const mean = (pick: (of: readonly [number, number]) => number): number =>
     logs.reduce((sum, one) => sum + pick(one), 0) / logs.length
@@ -35,6 +35,6 @@ export function growth(points: readonly { readonly size: number; readonly cost: 
   return top / logs.reduce((sum, [a]) => sum + (a - x) ** 2, 0)
 }
 
-export function row(cells: readonly string[]): string {
+export function markdownRow(cells: readonly string[]): string {
   return `| ${cells.join(' | ')} |`
 }

@@ -18,7 +18,7 @@ const bundle = join(import.meta.dirname, '..', 'dist', 'main.cjs')
 const quote = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`
 
 /** Converts a task into an idempotent shell command. */
-export function shellOf(task: Exclude<Task, { kind: 'copy' }>): string {
+export function taskToShell(task: Exclude<Task, { kind: 'copy' }>): string {
   if (task.kind === 'directory')
     return `[ "$(stat -c %F:%a ${task.path} 2>/dev/null)" = directory:${task.mode.slice(1)} ] || install -d -m ${task.mode} ${task.path}`
   if (task.kind === 'command')
@@ -29,7 +29,7 @@ export function shellOf(task: Exclude<Task, { kind: 'copy' }>): string {
 }
 
 /** Returns the remote command and its input: either a script of all tasks, or the large file to upload. */
-function remoteOf(
+function remoteCommand(
   { tasks }: Workload,
   directory: string,
 ): { readonly remote: string; readonly input: string } {
@@ -41,7 +41,7 @@ function remoteOf(
     return { remote: take, input }
   }
   const input = join(directory, 'remote.sh')
-  const lines = tasks.flatMap(task => (task.kind === 'copy' ? [] : [`${shellOf(task)}\n`]))
+  const lines = tasks.flatMap(task => (task.kind === 'copy' ? [] : [`${taskToShell(task)}\n`]))
   writeFileSync(input, `set -e\n${lines.join('')}`)
   return { remote: 'sh -s', input }
 }
@@ -62,12 +62,12 @@ function sshConfig(at: BenchHosts, directory: string, more: readonly string[] = 
 }
 
 /** Returns a command that runs the script once per host, 50 at a time, and fails if any script fails. */
-function everywhere(hosts: readonly BenchHost[], script: string): readonly string[] {
+function runOnAllHosts(hosts: readonly BenchHost[], script: string): readonly string[] {
   const addresses = hosts.map(({ address }) => address).join('\n')
   return ['sh', '-c', `printf '%s\\n' ${quote(addresses)} | xargs -P 50 -I{} sh ${script} {}`]
 }
 
-function runbook(id: string, title: string, program = bundle, ...flags: readonly string[]): Tool {
+function runbookTool(id: string, title: string, program = bundle, ...flags: readonly string[]): Tool {
   return {
     id,
     title,
@@ -122,10 +122,10 @@ const sshBatch: Tool = {
   title: 'OpenSSH, one script per host',
   slow: false,
   command(workload, at, directory) {
-    const { remote, input } = remoteOf(workload, directory)
+    const { remote, input } = remoteCommand(workload, directory)
     const script = join(directory, 'batch.sh')
     writeFileSync(script, `exec ssh -F ${sshConfig(at, directory)} "$1" ${quote(remote)} < ${input}\n`)
-    return everywhere(hostsOf(workload, at), script)
+    return runOnAllHosts(hostsOf(workload, at), script)
   },
 }
 
@@ -140,22 +140,22 @@ const sshMux: Tool = {
     const config = sshConfig(at, directory, mux)
     const script = join(directory, 'mux.sh')
     const lines = workload.tasks.map(task => {
-      if (task.kind !== 'copy') return `ssh -F ${config} "$1" ${quote(shellOf(task))} </dev/null\n`
-      const { remote, input } = remoteOf(workload, directory)
+      if (task.kind !== 'copy') return `ssh -F ${config} "$1" ${quote(taskToShell(task))} </dev/null\n`
+      const { remote, input } = remoteCommand(workload, directory)
       return `ssh -F ${config} "$1" ${quote(remote)} < ${input}\n`
     })
     writeFileSync(script, `set -e\n${lines.join('')}`)
-    return everywhere(hostsOf(workload, at), script)
+    return runOnAllHosts(hostsOf(workload, at), script)
   },
 }
 
-function bare(id: string, title: string, how: 'together' | 'awaited'): Tool {
+function bareSsh2Tool(id: string, title: string, how: 'together' | 'awaited'): Tool {
   return {
     id,
     title,
     slow: false,
     command(workload, at, directory) {
-      const { remote, input } = remoteOf(workload, directory)
+      const { remote, input } = remoteCommand(workload, directory)
       const program = join(import.meta.dirname, 'bare.mjs')
       const addresses = hostsOf(workload, at).map(({ address }) => address)
       return [process.execPath, program, at.keyPath, input, remote, how, ...addresses]
@@ -165,7 +165,7 @@ function bare(id: string, title: string, how: 'together' | 'awaited'): Tool {
 
 type Flavour = 'default' | 'tuned' | 'mitogen'
 
-function ansible(flavour: Flavour, title: string): Tool {
+function ansibleTool(flavour: Flavour, title: string): Tool {
   return {
     id: flavour === 'mitogen' ? 'mitogen' : `ansible-${flavour}`,
     title,
@@ -225,21 +225,21 @@ function ansible(flavour: Flavour, title: string): Tool {
 }
 
 export const tools: readonly Tool[] = [
-  runbook('runbook', 'runbook apply'),
-  runbook('runbook-awaited', 'runbook apply --one-by-one', bundle, '--one-by-one'),
+  runbookTool('runbook', 'runbook apply'),
+  runbookTool('runbook-awaited', 'runbook apply --one-by-one', bundle, '--one-by-one'),
   sshBatch,
-  bare('ssh2', 'the ssh2 library alone, one script per host', 'together'),
-  bare('ssh2-awaited', 'the ssh2 library alone, each command awaited', 'awaited'),
+  bareSsh2Tool('ssh2', 'the ssh2 library alone, one script per host', 'together'),
+  bareSsh2Tool('ssh2-awaited', 'the ssh2 library alone, each command awaited', 'awaited'),
   sshMux,
-  ansible('tuned', 'Ansible, pipelining and forks'),
-  ansible('mitogen', 'Ansible with Mitogen'),
-  ansible('default', 'Ansible as it comes'),
+  ansibleTool('tuned', 'Ansible, pipelining and forks'),
+  ansibleTool('mitogen', 'Ansible with Mitogen'),
+  ansibleTool('default', 'Ansible as it comes'),
 ]
 
 /** Returns tools for other builds of runbook. @param programs the path of each build's main.cjs */
 export function otherBuilds(programs: readonly string[]): readonly Tool[] {
   return programs.flatMap((program, i) => [
-    runbook(`build-${i + 1}`, program, program),
-    runbook(`build-${i + 1}-awaited`, `${program} --one-by-one`, program, '--one-by-one'),
+    runbookTool(`build-${i + 1}`, program, program),
+    runbookTool(`build-${i + 1}-awaited`, `${program} --one-by-one`, program, '--one-by-one'),
   ])
 }

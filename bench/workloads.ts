@@ -30,7 +30,7 @@ const text = (number: number): string =>
   `file ${number} of the bench, line of text\n`.repeat(64).slice(0, 2047) + '\n'
 
 /** Ten folders, ten 2 KB files and ten commands. */
-const thirty: readonly Task[] = [
+const mixedTasks: readonly Task[] = [
   ...numbers(10).map(i => ({ kind: 'directory' as const, path: `${top}/d${i}`, mode: '0750' })),
   ...numbers(10).map(i => ({
     kind: 'file' as const,
@@ -51,8 +51,8 @@ const fleet: readonly Task[] = [
 ]
 
 export const workloads: readonly Workload[] = [
-  { id: 'W1', title: 'no-op: 7 hosts × 30 satisfied ordered steps', hosts: 7, tasks: thirty, from: 'done' },
-  { id: 'W2', title: 'converge: the same 30 steps from nothing', hosts: 7, tasks: thirty, from: 'nothing' },
+  { id: 'W1', title: 'no-op: 7 hosts × 30 satisfied ordered steps', hosts: 7, tasks: mixedTasks, from: 'done' },
+  { id: 'W2', title: 'converge: the same 30 steps from nothing', hosts: 7, tasks: mixedTasks, from: 'nothing' },
   {
     id: 'W3',
     title: 'fleet: `true` and hostname on 50 hosts',
@@ -110,7 +110,7 @@ export function largeFile(folder: string): { readonly path: string; readonly sha
   return { path, sha256 }
 }
 
-export function prepare(workload: Workload, host: BenchHost): void {
+export function resetHost(workload: Workload, host: BenchHost): void {
   rmSync(host.inside(top), { recursive: true, force: true })
   mkdirSync(host.inside(top), { mode: 0o755 })
   writeFileSync(host.inside(`${top}/p0`), '0\n')
@@ -123,14 +123,14 @@ export function prepare(workload: Workload, host: BenchHost): void {
       writeFileSync(host.inside(task.path), task.content)
       chmodSync(host.inside(task.path), Number.parseInt(task.mode, 8))
     } else if (task.kind === 'command' && task.creates !== undefined) {
-      const made = madeBy(task.shell, host)
+      const made = expectedOutput(task.shell, host)
       writeFileSync(host.inside(task.creates), made)
     }
   }
 }
 
 /** Records the state of the workload's files, to verify that a no-op run changed nothing. */
-export function stamp(workload: Workload, host: BenchHost): string {
+export function snapshotHostFiles(workload: Workload, host: BenchHost): string {
   return workload.tasks
     .flatMap(task => (task.kind === 'command' ? (task.creates ?? []) : task.path))
     .map(path => {
@@ -141,36 +141,36 @@ export function stamp(workload: Workload, host: BenchHost): string {
 }
 
 /** Describes the first missing or unexpected change on the host, or returns undefined if all is correct. */
-export function wrongOn(workload: Workload, host: BenchHost, before: string | undefined): string | undefined {
+export function verifyHost(workload: Workload, host: BenchHost, before: string | undefined): string | undefined {
   for (const task of workload.tasks) {
     if (task.kind === 'command') {
       const made = /> (\S+)$/.exec(task.shell)?.[1]
       if (made === undefined) continue
       if (!existsSync(host.inside(made))) return `${host.name}: ${made} is not there`
-      if (readFileSync(host.inside(made), 'utf8') !== madeBy(task.shell, host))
+      if (readFileSync(host.inside(made), 'utf8') !== expectedOutput(task.shell, host))
         return `${host.name}: ${made} says something else`
       continue
     }
     if (!existsSync(host.inside(task.path))) return `${host.name}: ${task.path} is not there`
     const mode = (statSync(host.inside(task.path)).mode & 0o7777).toString(8).padStart(4, '0')
     if (mode !== task.mode) return `${host.name}: ${task.path} has mode ${mode}`
-    if (task.kind === 'copy' && !isLarge(host.inside(task.path)))
+    if (task.kind === 'copy' && !matchesLargeFile(host.inside(task.path)))
       return `${host.name}: ${task.path} is not the file`
     if (task.kind === 'file' && readFileSync(host.inside(task.path), 'utf8') !== task.content)
       return `${host.name}: ${task.path} has another content`
   }
-  if (before !== undefined && stamp(workload, host) !== before)
+  if (before !== undefined && snapshotHostFiles(workload, host) !== before)
     return `${host.name}: something was changed in a run with nothing to do`
   return undefined
 }
 
-function isLarge(path: string): boolean {
+function matchesLargeFile(path: string): boolean {
   const sum = createHash('sha256').update(readFileSync(path)).digest('hex')
   return [...made.values()].includes(sum)
 }
 
 /** Computes a command's expected output without running the command. */
-function madeBy(shell: string, host: BenchHost): string {
+function expectedOutput(shell: string, host: BenchHost): string {
   const [, summed] = /^sha256sum (\S+)/.exec(shell) ?? []
   if (summed !== undefined)
     return `${createHash('sha256')

@@ -3,29 +3,29 @@ import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, expect, it, vi } from 'vitest'
-import { findings as rulesOf } from '../src/catalog/compile.ts'
+import { collectFindings } from '../src/catalog/compile.ts'
 import { products } from '../src/catalog/index.ts'
 import { loadStepTools } from '../src/catalog/steps/tools.ts'
 import type { ValidPlaybook } from '../src/workflow/reach/load.ts'
-import { offline } from '../src/workflow/reach/survey.ts'
-import { simulatedHosts, surveySimulated } from '../src/workflow/review/rehearsal.ts'
-import { canonical } from '../src/plan/canonical.ts'
+import { surveyOffline } from '../src/workflow/reach/survey.ts'
+import { createSimulatedHosts, surveySimulated } from '../src/workflow/review/rehearsal.ts'
+import { canonicalJson } from '../src/plan/canonical.ts'
 import type { Fact } from '../src/plan/fact.ts'
-import { preview } from '../src/plan/preview.ts'
+import { forecastPlan } from '../src/plan/preview.ts'
 import type { Host, Plan, Step } from '../src/plan/step.ts'
 import { readPlaybook } from '../src/playbook/read.ts'
 import type { Event } from '../src/run/event.ts'
-import { fold, foldAll, fresh } from '../src/run/fold.ts'
+import { applyEvent, applyEvents, createRunState } from '../src/run/fold.ts'
 import { openJournal } from '../src/run/journal.ts'
-import { observe } from '../src/run/observe.ts'
+import { readFactsFromHosts } from '../src/run/observe.ts'
 import { createRedact } from '../src/run/redact.ts'
-import { doubts } from '../src/run/schedule.ts'
+import { trackStepsInDoubt } from '../src/run/schedule.ts'
 import type { World } from '../src/run/world.ts'
-import { planHtml } from '../src/views/html.ts'
-import { lines } from '../src/views/lines.ts'
-import { planMarkdown } from '../src/views/markdown.ts'
-import { planPaper } from '../src/views/paper.ts'
-import { type PlanReport, planText } from '../src/views/text.ts'
+import { renderPlanHtml } from '../src/views/html.ts'
+import { createLogView } from '../src/views/lines.ts'
+import { renderPlanMarkdown } from '../src/views/markdown.ts'
+import { renderPrintableRunbook } from '../src/views/paper.ts'
+import { type PlanReport, renderPlanText } from '../src/views/text.ts'
 import { operations } from './operations.ts'
 
 /** The hot paths, in counts and not in seconds: four times as much to do is four times the work, not sixteen. */
@@ -86,9 +86,9 @@ it('a playbook on more hosts is checked, compiled and previewed with work that g
     )
     const { topology } = readPlaybook(text, 'x.yml', () => 'missing')
     if (topology === undefined) throw new Error('not a good playbook')
-    const { plan, facts } = offline(topology, 'd', products)
+    const { plan, facts } = surveyOffline(topology, 'd', products)
     expect(plan.steps).toHaveLength(2 * hosts)
-    preview(plan, facts)
+    forecastPlan(plan, facts)
   }
   expect(await growth(plan, 64)).toBeLessThan(LINEAR)
 })
@@ -118,14 +118,14 @@ const clusterOf = (workers: number): string => {
 const reportOf = (workers: number): PlanReport => {
   const { topology, diagnostics } = readPlaybook(clusterOf(workers), 'x.yml', () => 'missing')
   if (topology === undefined) throw new Error(JSON.stringify(diagnostics))
-  const { plan, facts } = offline(topology, 'd', products)
+  const { plan, facts } = surveyOffline(topology, 'd', products)
   return {
     plan,
     digest: 'd',
     facts,
     level: 'offline',
-    outlooks: preview(plan, facts),
-    findings: rulesOf(topology, products).map(finding => ({ finding })),
+    outlooks: forecastPlan(plan, facts),
+    findings: collectFindings(topology, products).map(finding => ({ finding })),
   }
 }
 
@@ -136,11 +136,11 @@ it('a cluster of more hosts with own steps between is planned with work that gro
 it('a plan for more hosts, and each form it is shown in, is longer as they are more', () => {
   const [few, many] = [reportOf(64), reportOf(256)]
   const forms = {
-    plan: ({ plan }: PlanReport) => canonical(plan),
-    text: (report: PlanReport) => planText(report),
-    html: (report: PlanReport) => planHtml(report, 'x.yml'),
-    markdown: (report: PlanReport) => planMarkdown(report, { degree: 0, playbook: 'x.yml' }),
-    paper: (report: PlanReport) => planPaper(report, new Map()),
+    plan: ({ plan }: PlanReport) => canonicalJson(plan),
+    text: (report: PlanReport) => renderPlanText(report),
+    html: (report: PlanReport) => renderPlanHtml(report, 'x.yml'),
+    markdown: (report: PlanReport) => renderPlanMarkdown(report, { degree: 0, playbook: 'x.yml' }),
+    paper: (report: PlanReport) => renderPrintableRunbook(report, new Map()),
   }
   for (const [name, form] of Object.entries(forms))
     expect(form(many).length / form(few).length, name).toBeLessThan(LINEAR)
@@ -149,20 +149,20 @@ it('a plan for more hosts, and each form it is shown in, is longer as they are m
 it('a plan for more hosts is shown in each form with work that grows as they do', async () => {
   const reports = new Map([4, 64, 256].map(size => [size, reportOf(size)]))
   const of = (size: number): PlanReport => reports.get(size) ?? reportOf(size)
-  expect(await growth(size => planText(of(size)), 64), 'text').toBeLessThan(LINEAR)
-  expect(await growth(size => planHtml(of(size), 'x.yml'), 64), 'html').toBeLessThan(LINEAR)
+  expect(await growth(size => renderPlanText(of(size)), 64), 'text').toBeLessThan(LINEAR)
+  expect(await growth(size => renderPlanHtml(of(size), 'x.yml'), 64), 'html').toBeLessThan(LINEAR)
   expect(
-    await growth(size => planMarkdown(of(size), { degree: 0, playbook: 'x.yml' }), 64),
+    await growth(size => renderPlanMarkdown(of(size), { degree: 0, playbook: 'x.yml' }), 64),
     'markdown',
   ).toBeLessThan(LINEAR)
-  expect(await growth(size => planPaper(of(size), new Map()), 64), 'paper').toBeLessThan(LINEAR)
+  expect(await growth(size => renderPrintableRunbook(of(size), new Map()), 64), 'paper').toBeLessThan(LINEAR)
 })
 
 it('more simulated hosts are asked without writing out all of them for each', async () => {
   const written = async (size: number): Promise<number> => {
     const { topology } = readPlaybook(clusterOf(size), 'x.yml', () => 'missing')
     const playbook = { topology, digest: 'd', folder: '/', without: [] } as unknown as ValidPlaybook
-    const { estate } = await simulatedHosts(playbook)
+    const { estate } = await createSimulatedHosts(playbook)
     const spy = vi.spyOn(JSON, 'stringify')
     await surveySimulated(playbook, estate)
     const texts = spy.mock.results.map(({ value }) => String(value).length)
@@ -173,13 +173,13 @@ it('more simulated hosts are asked without writing out all of them for each', as
 })
 
 it('a plan of more steps is previewed with work that grows as they do', async () => {
-  expect(await growth(size => preview(planOf(size, 8), new Map()), 100)).toBeLessThan(LINEAR)
+  expect(await growth(size => forecastPlan(planOf(size, 8), new Map()), 100)).toBeLessThan(LINEAR)
 })
 
 it('after a crash with more steps in doubt, what stands in the way of each is found with work that grows as they do', async () => {
   const look = (size: number): void => {
     const { steps } = planOf(size, 8)
-    const open = doubts(steps, new Map(steps.map(step => [step.id, step])))
+    const open = trackStepsInDoubt(steps, new Map(steps.map(step => [step.id, step])))
     expect(steps.filter(one => open.beside(one).length === 0)).toHaveLength(Math.min(8, size))
   }
   expect(await growth(look, 100)).toBeLessThan(LINEAR)
@@ -206,7 +206,7 @@ it('more questions to one host are asked with work that grows as they do', async
       clock: { now: () => 0 },
     } as unknown as World
     const sessions = { to: () => Promise.resolve(session as never), closeAll: () => Promise.resolve() }
-    const { facts } = await observe(
+    const { facts } = await readFactsFromHosts(
       plan.steps.flatMap(one => one.goal),
       world,
       sessions,
@@ -229,14 +229,14 @@ it('one event costs a fold one copy of the states at most, and output none', asy
   const plan = planOf(100, 1)
   const [started, begun, output] = eventsOf(100)
   if (started === undefined || begun === undefined || output === undefined) throw new Error('no events')
-  let run = fold(fresh('R', plan, 'd'), started)
-  expect(await operations(() => (run = fold(run, begun)))).toBeLessThanOrEqual(150)
-  expect(await operations(() => fold(run, output))).toBeLessThanOrEqual(30)
+  let run = applyEvent(createRunState('R', plan, 'd'), started)
+  expect(await operations(() => (run = applyEvent(run, begun)))).toBeLessThanOrEqual(150)
+  expect(await operations(() => applyEvent(run, output))).toBeLessThanOrEqual(30)
 })
 
 it('more events of more steps are folded with work that grows as they do', async () => {
   const read = (size: number): void => {
-    expect(foldAll(fresh('R', planOf(size, 1), 'd'), eventsOf(size)).steps.size).toBe(size)
+    expect(applyEvents(createRunState('R', planOf(size, 1), 'd'), eventsOf(size)).steps.size).toBe(size)
   }
   expect(await growth(read, 200)).toBeLessThan(LINEAR)
 })
@@ -246,7 +246,7 @@ it('more events are masked and shown with work that grows as they do', async () 
     const redact = createRedact()
     redact.add('tok-12345-secret')
     let text = ''
-    const view = lines(planOf(size, 1), line => (text += line))
+    const view = createLogView(planOf(size, 1), line => (text += line))
     for (const event of eventsOf(size)) view.show(redact.event(event))
     expect(text).not.toContain('tok-12345')
   }

@@ -3,11 +3,11 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
-import { packageRoot, packageVersion } from '../src/workflow/terminal/package.ts'
-import { requireJournals } from '../src/workflow/terminal/platform.ts'
+import { findPackageRoot, packageVersion } from '../src/workflow/terminal/package.ts'
+import { requireSupportedPlatform } from '../src/workflow/terminal/platform.ts'
 import { shipped } from './shipped.ts'
 
-const root = packageRoot()
+const root = findPackageRoot()
 
 it('brings no other package along, and the licences of those whose code it holds', () => {
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
@@ -51,6 +51,6 @@ it('has shell scripts with line ends that hosts take, also in a checkout on Wind
 })
 
 it('is refused by name on Windows where a journal would have to be written', () => {
-  expect(() => requireJournals('win32')).toThrow(/from Windows/)
-  expect(() => requireJournals('darwin')).not.toThrow()
+  expect(() => requireSupportedPlatform('win32')).toThrow(/from Windows/)
+  expect(() => requireSupportedPlatform('darwin')).not.toThrow()
 })

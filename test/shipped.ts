@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { isStale } from '../scripts/stale.mjs'
-import { packageRoot } from '../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../src/workflow/terminal/package.ts'
 
-const root = packageRoot()
+const root = findPackageRoot()
 
 /** `runbook` as it is shipped. Tests that start it as a process start this: what users run, in a seventh of the time that the sources take. */
 export const shipped = join(root, 'dist/main.cjs')

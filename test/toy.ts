@@ -1,7 +1,7 @@
 import type { Fact } from '../src/plan/fact.ts'
 import type { Host, Json, Plan, Step } from '../src/plan/step.ts'
-import type { Stage } from '../src/twin/play.ts'
-import type { Estate, Model } from '../src/twin/estate.ts'
+import type { SimulationSetup } from '../src/twin/play.ts'
+import type { Estate, CommandModel } from '../src/twin/estate.ts'
 
 /**
  * A small product for tests of the engine: members join a group with a token, one upgrade restarts a member. A join is
@@ -27,7 +27,7 @@ export const token: Fact = {
 
 export const toyFacts = new Map([member, token].map(fact => [fact.name, fact]))
 
-export const toyModel: Model = (line, host, estate) => {
+export const toyModel: CommandModel = (line, host, estate) => {
   const [program, verb, argument] = line.argv
   if (program !== 'web') return undefined
   const state = estate.hosts[host]?.state as Record<string, Json>
@@ -146,7 +146,7 @@ export function toyPlan(names: readonly string[]): Plan {
   }
 }
 
-export function toyStage(names: readonly string[]): Stage {
+export function toyStage(names: readonly string[]): SimulationSetup {
   return {
     estate: toyEstate(names),
     models: [toyModel],

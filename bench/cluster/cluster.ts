@@ -14,11 +14,11 @@ import {
 } from '../../test/lab/playbook.ts'
 import { rootFileSystem } from '../../test/lab/root.ts'
 import { clusterStatus, get, healthy } from '../../test/lab/vendor.ts'
-import { machineLines } from '../machine.ts'
-import { plain } from '../runs.ts'
+import { describeMachine } from '../machine.ts'
+import { benchEnv } from '../runs.ts'
 import { clusterPage, type ClusterRun, type Found, type Side, type Situation } from './page.ts'
-import { type Part, partsOf } from './parts.ts'
-import { fill, type Registry, startRegistry, useRegistry } from './registry.ts'
+import { type Part, criticalPathParts } from './parts.ts'
+import { pushProductImages, type Registry, startRegistry, useRegistry } from './registry.ts'
 
 const bundle = join(import.meta.dirname, '..', '..', 'dist', 'main.cjs')
 const script = join(import.meta.dirname, 'script.sh')
@@ -71,7 +71,7 @@ export async function benchCluster(options: ClusterOptions): Promise<boolean> {
     .toISOString()
     .replace(/:\d\d\..*$/, ' UTC')
     .replace('T', ' ')
-  const machine = await machineLines()
+  const machine = await describeMachine()
   const runs: ClusterRun[] = []
   const wanted = situations.filter(({ id }) => options.only?.includes(id) !== false)
   const found = (): Found => ({
@@ -81,12 +81,12 @@ export async function benchCluster(options: ClusterOptions): Promise<boolean> {
   let registry: Registry | undefined
   try {
     await labDown()
-    if (wanted.some(({ id }) => id === 'pulled')) registry = await filledRegistry(directory, say)
+    if (wanted.some(({ id }) => id === 'pulled')) registry = await startFilledRegistry(directory, say)
     for (let round = 0; round < options.rounds; round++)
       for (const { id } of wanted)
         for (const side of ['script', 'runbook'] as const) {
           if (options.sides?.includes(side) === false) continue
-          const run = await fromBareHosts(
+          const run = await buildCluster(
             side,
             join(directory, `${id}-${side}-${round}`),
             id === 'pulled' ? registry : undefined,
@@ -105,7 +105,7 @@ export async function benchCluster(options: ClusterOptions): Promise<boolean> {
   }
 }
 
-async function filledRegistry(directory: string, say: (text: string) => void): Promise<Registry> {
+async function startFilledRegistry(directory: string, say: (text: string) => void): Promise<Registry> {
   const lab = await labUp({ hosts: ['m1'], say })
   const root = await rootFileSystem(lab.layout, 'bookworm', say)
   const registry = await startRegistry(join(root, 'usr/bin/docker-registry'), join(directory, 'registry'))
@@ -113,7 +113,7 @@ async function filledRegistry(directory: string, say: (text: string) => void): P
     say('filling the registry')
     const shut = await registry.open(lab, Number.POSITIVE_INFINITY)
     await useRegistry(lab, lab.host('m1'))
-    await fill(lab, lab.host('m1'), ucpVersion, dtrVersion, DTR_BYTES)
+    await pushProductImages(lab, lab.host('m1'), ucpVersion, dtrVersion, DTR_BYTES)
     shut()
     return registry
   } catch (error) {
@@ -127,7 +127,7 @@ async function filledRegistry(directory: string, say: (text: string) => void): P
 type Result = Pick<ClusterRun, 'seconds' | 'parts' | 'wrong'>
 
 /** @param registry the registry to pull images from, or undefined if the hosts already have the images */
-async function fromBareHosts(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {
+async function buildCluster(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {
   mkdirSync(directory, { recursive: true })
   const lab = await labUp({ hosts, images: registry === undefined, engine: 'enterprise' })
   const shut = await registry?.open(lab, BYTES_PER_SECOND)
@@ -137,7 +137,7 @@ async function fromBareHosts(side: Side, directory: string, registry: Registry |
     const beganMs = Date.now()
     const { code, out, err } = await command(side === 'script' ? ['sh', script] : apply, {
       cwd: directory,
-      env: { ...plain, ...environment(lab, directory) },
+      env: { ...benchEnv, ...environment(lab, directory) },
       timeoutMs: 900_000,
     })
     const endedMs = Date.now()
@@ -151,9 +151,9 @@ async function fromBareHosts(side: Side, directory: string, registry: Registry |
       }
     const parts =
       side === 'script'
-        ? stagesOf(join(directory, 'stages'))
-        : partsOf(join(directory, 'runs'), beganMs, endedMs)
-    const wrong = await whyNotWhole(lab)
+        ? readScriptStages(join(directory, 'stages'))
+        : criticalPathParts(join(directory, 'runs'), beganMs, endedMs)
+    const wrong = await verifyCluster(lab)
     return { seconds, parts, ...(wrong !== undefined && { wrong }) }
   } finally {
     shut?.()
@@ -178,7 +178,7 @@ function environment(lab: Lab, directory: string): NodeJS.ProcessEnv {
 }
 
 /** Parses lines of the form 'NAME MILLISECONDS'. Each line marks the start of a stage, and the last line marks the end. */
-function stagesOf(file: string): readonly Part[] {
+function readScriptStages(file: string): readonly Part[] {
   const marks = readFileSync(file, 'utf8')
     .trim()
     .split('\n')
@@ -191,7 +191,7 @@ function stagesOf(file: string): readonly Part[] {
 }
 
 /** Checks that the cluster answers and that its members are healthy. Returns the problem, if any. */
-async function whyNotWhole(lab: Lab): Promise<string | undefined> {
+async function verifyCluster(lab: Lab): Promise<string | undefined> {
   try {
     for (const host of [...managers, ...replicas]) await healthy(lab, host)
     const members = Object.values((await clusterStatus(lab, 'd1'))?.replica_health ?? {})

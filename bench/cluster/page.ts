@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { row, shown, spread } from '../statistics.ts'
+import { markdownRow, formatSpread, computeSpread } from '../statistics.ts'
 import type { Part } from './parts.ts'
 
 export type Side = 'script' | 'runbook'
@@ -58,8 +58,8 @@ export function clusterPage({ command, date, minutes, machine, situations, runs 
     'From bare hosts to three managers, three replicas and a balancer, in turn. `script` runs the same vendor commands over OpenSSH, and looks at',
     'nothing. `x` is the median of the ratios in the same round.',
     '',
-    row(['images', 'script s', 'runbook s', 'x', 'at most', '']),
-    row(Array<string>(6).fill('---')),
+    markdownRow(['images', 'script s', 'runbook s', 'x', 'at most', '']),
+    markdownRow(Array<string>(6).fill('---')),
     ...situations.map(situation => comparison(situation, runs)),
     '',
     ...situations.flatMap(situation => partLines(situation, runs)),
@@ -72,14 +72,14 @@ const counting = (runs: readonly ClusterRun[], { id }: Situation, side: Side): r
 function comparison(situation: Situation, runs: readonly ClusterRun[]): string {
   const { title, most } = situation
   const [script, own] = [counting(runs, situation, 'script'), counting(runs, situation, 'runbook')]
-  const x = spread(
+  const x = computeSpread(
     own.flatMap(({ round, seconds }) =>
       script.filter(one => one.round === round).map(one => seconds / one.seconds),
     ),
   )
-  const seconds = (some: readonly ClusterRun[]): string => shown(spread(some.map(run => run.seconds)), 1)
+  const seconds = (some: readonly ClusterRun[]): string => formatSpread(computeSpread(some.map(run => run.seconds)), 1)
   const verdict = x === undefined ? '' : x.median <= most ? 'PASS' : 'short'
-  return row([title, seconds(script), seconds(own), shown(x), `${most} x`, verdict])
+  return markdownRow([title, seconds(script), seconds(own), formatSpread(x), `${most} x`, verdict])
 }
 
 /** Breaks down the time of the first valid run of each tool. */
@@ -91,11 +91,11 @@ function partLines(situation: Situation, runs: readonly ClusterRun[]): readonly 
   return [
     `## Images ${situation.title}: what the time was for`,
     '',
-    row(['part', 'script s', 'runbook s', 'of it commands', 'waits and looks']),
-    row(Array<string>(5).fill('---')),
+    markdownRow(['part', 'script s', 'runbook s', 'of it commands', 'waits and looks']),
+    markdownRow(Array<string>(5).fill('---')),
     ...[...names].map(what => {
       const [theirs, ours] = [script, own].map(run => run?.parts.find(part => part.what === what))
-      return row([
+      return markdownRow([
         what,
         cell(theirs?.commands),
         cell(ours && ours.commands + ours.waits),

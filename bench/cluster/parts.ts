@@ -1,7 +1,7 @@
-import { keptRun } from '../../src/workflow/runs/runFolder.ts'
-import { runOf } from '../../src/workflow/runs/openCommands.ts'
+import { loadRun } from '../../src/workflow/runs/runFolder.ts'
+import { replayJournal } from '../../src/workflow/runs/openCommands.ts'
 import type { Event } from '../../src/run/event.ts'
-import { timeSpent } from '../../src/views/criticalPath.ts'
+import { measureCriticalPath } from '../../src/views/criticalPath.ts'
 
 /** The time that one kind of step contributed to a run. */
 export interface Part {
@@ -17,10 +17,10 @@ export interface Part {
  * Breaks down the duration of the folder's only run. Counts only steps on the critical path, so the parts add up to the
  * total.
  */
-export function partsOf(runs: string, beganMs: number, endedMs: number): readonly Part[] {
-  const kept = keptRun(runs, undefined)
+export function criticalPathParts(runs: string, beganMs: number, endedMs: number): readonly Part[] {
+  const kept = loadRun(runs, undefined)
   const { events } = kept.past
-  const spent = timeSpent(kept.plan, runOf(kept), (endedMs - beganMs) / 1000)
+  const spent = measureCriticalPath(kept.plan, replayJournal(kept), (endedMs - beganMs) / 1000)
   const last = events.at(-1)
   if (!spent || !last) return []
   const commands = commandSeconds(events)

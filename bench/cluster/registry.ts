@@ -38,7 +38,7 @@ export async function startRegistry(program: string, directory: string): Promise
     ),
   )
   return {
-    open: (lab, bytesPerSecond) => openDoor(machineAddress(lab.layout), port, bytesPerSecond),
+    open: (lab, bytesPerSecond) => startThrottlingProxy(machineAddress(lab.layout), port, bytesPerSecond),
     stop: () => server.kill(),
   }
 }
@@ -52,7 +52,7 @@ async function freePort(): Promise<number> {
 }
 
 /** The rate limit applies per host, across all connections of that host. */
-async function openDoor(address: string, registry: number, bytesPerSecond: number): Promise<() => void> {
+async function startThrottlingProxy(address: string, registry: number, bytesPerSecond: number): Promise<() => void> {
   const freeMs = new Map<string, number>()
   const open = new Set<Socket>()
   const slow = (host: string): Transform =>
@@ -91,7 +91,7 @@ async function openDoor(address: string, registry: number, bytesPerSecond: numbe
 export async function useRegistry(lab: Lab, host: LabHost): Promise<void> {
   const registry = `${machineAddress(lab.layout)}:${PORT}`
   const more = { 'registry-mirrors': [`http://${registry}`], 'insecure-registries': [registry] }
-  await done(
+  await runScriptOrThrow(
     host,
     `settings=$(jq '. + ${JSON.stringify(more)}' /etc/docker/daemon.json)
 printf '%s\\n' "$settings" >/etc/docker/daemon.json
@@ -105,7 +105,7 @@ systemctl restart docker`,
  * Pushes the host's product images to the registry. Pads the DTR images, because the stand-in images of UCP and DTR
  * share nearly all layers.
  */
-export async function fill(
+export async function pushProductImages(
   lab: Lab,
   host: LabHost,
   ucp: string,
@@ -113,7 +113,7 @@ export async function fill(
   dtrBytes: number,
 ): Promise<void> {
   const registry = `${machineAddress(lab.layout)}:${PORT}`
-  await done(
+  await runScriptOrThrow(
     host,
     `mkdir /root/weight
 head -c ${dtrBytes} /dev/urandom >/root/weight/weight
@@ -126,7 +126,7 @@ done`,
   )
 }
 
-async function done(host: LabHost, script: string): Promise<void> {
+async function runScriptOrThrow(host: LabHost, script: string): Promise<void> {
   const { code, err } = await host.exec('sh -s', { input: `set -e\n${script}\n` })
   if (code !== 0) throw new Error(`${host.name}: ${err.trim()}`)
 }

@@ -2,7 +2,7 @@ import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 
 /** Downgrades the findings that the playbook accepts to notes, if their rule allows that. */
-export function settle(
+export function applyAcceptances(
   topology: Topology,
   pages: readonly RulePage[],
   findings: readonly Finding[],

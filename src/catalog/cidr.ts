@@ -21,15 +21,15 @@ export function parseCidr(text: string): Cidr | undefined {
   return { base: Math.floor(ip / size) * size, bits }
 }
 
-export function showCidr({ base, bits }: Cidr): string {
+export function formatCidr({ base, bits }: Cidr): string {
   return `${[24, 16, 8, 0].map(shift => Math.floor(base / 2 ** shift) % 256).join('.')}/${bits}`
 }
 
-export function overlaps(a: Cidr, b: Cidr): boolean {
+export function rangesOverlap(a: Cidr, b: Cidr): boolean {
   const size = 2 ** (32 - Math.min(a.bits, b.bits))
   return Math.floor(a.base / size) === Math.floor(b.base / size)
 }
 
-export function contains(range: Cidr, ip: number): boolean {
-  return overlaps(range, { base: ip, bits: 32 })
+export function rangeContains(range: Cidr, ip: number): boolean {
+  return rangesOverlap(range, { base: ip, bits: 32 })
 }

@@ -1,32 +1,32 @@
 import { digest } from '../plan/canonical.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
-import { BREAKS } from '../plan/majority.ts'
-import { ownAlone } from '../plan/only.ts'
-import { order } from '../plan/order.ts'
-import { asked, unique } from '../plan/refs.ts'
+import { MAJORITY_LOSS_CODE } from '../plan/majority.ts'
+import { keepPlaybookSteps } from '../plan/only.ts'
+import { sortByDependencies } from '../plan/order.ts'
+import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Product, ProductSteps } from './product.ts'
 
 /** Compiles a playbook and host facts into a plan. The same input always gives the same bytes. */
-export function compile(
+export function compilePlan(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
   facts: Facts,
 ): Plan {
   const activeProducts = products.filter(product => product.wanted(topology))
-  const stepsByProduct = productSteps(topology, products, facts)
+  const stepsByProduct = buildProductSteps(topology, products, facts)
   const placing = activeProducts.find(product => product.place)
   const steps =
     placing?.place?.({ topology, facts, after: [] }, stepsByProduct) ??
     stepsByProduct.flatMap(product => product.steps)
-  const override = topology.accepts?.find(({ code }) => code === BREAKS)
+  const override = topology.accepts?.find(({ code }) => code === MAJORITY_LOSS_CODE)
   const quorums = activeProducts
     .flatMap(product => product.quorums(topology, facts))
     .map(quorum => (override === undefined ? quorum : { ...quorum, mayBreak: override.reason }))
-  const ordered = order(steps)
+  const ordered = sortByDependencies(steps)
   const { name, hosts, only } = topology
   return {
     format: 'runbook.plan/1',
@@ -34,7 +34,7 @@ export function compile(
     from: { playbook, facts: digest(Object.fromEntries(stableFacts(products, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
     quorums,
-    steps: only?.steps === undefined ? ordered : ownAlone(ordered),
+    steps: only?.steps === undefined ? ordered : keepPlaybookSteps(ordered),
     ...(only && {
       only: {
         chosen: only.chosen,
@@ -56,7 +56,7 @@ export function stableFacts(products: readonly Product[], facts: Facts): Facts {
 }
 
 /** Returns the steps of each product in the playbook, in dependency order. */
-export function productSteps(
+export function buildProductSteps(
   topology: Topology,
   products: readonly Product[],
   facts: Facts,
@@ -76,7 +76,7 @@ export function productSteps(
 }
 
 /** Lists all facts that planning needs: the inputs of plays, the plan's checks and the health checks. */
-export function questions(
+export function listRequiredFacts(
   topology: Topology,
   products: readonly Product[],
   plan: Pick<Plan, 'steps' | 'quorums'>,
@@ -87,11 +87,11 @@ export function questions(
   const health = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.healthy(topology))
-  return unique([...playInputs, ...asked(plan), ...health])
+  return uniqueQueries([...playInputs, ...listPlanQueries(plan), ...health])
 }
 
 /** Runs every product's playbook rules and, if facts are given, its host checks. */
-export function findings(
+export function collectFindings(
   topology: Topology,
   products: readonly Product[],
   facts?: Facts,

@@ -1,4 +1,4 @@
-import { finder } from '../plan/finder.ts'
+import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
 
 export const extraFlagPages: readonly RulePage[] = [
@@ -40,10 +40,10 @@ export const extraFlagPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(extraFlagPages)
+const createFinding = createFindingFactory(extraFlagPages)
 
 /** Flags that runbook sets itself, mapped to the playbook key to use instead. */
-const owned: { readonly [product in 'ucp' | 'dtr']: { readonly [flag: string]: string } } = {
+const managedFlags: { readonly [product in 'ucp' | 'dtr']: { readonly [flag: string]: string } } = {
   ucp: {
     '--host-address': "the address under 'hosts'",
     '--san': "'ucp.sans'",
@@ -73,7 +73,7 @@ const owned: { readonly [product in 'ucp' | 'dtr']: { readonly [flag: string]: s
     '--dtr-use-default-storage': "'storage'",
   },
 }
-const secrets = new Set([
+const secretFlags = new Set([
   '--admin-password',
   '--registry-password',
   '--unlock-key',
@@ -81,7 +81,7 @@ const secrets = new Set([
   '--dtr-key',
   '--passphrase',
 ])
-const careless = new Set([
+const checkSkippingFlags = new Set([
   '--ucp-insecure-tls',
   '--skip-network-test',
   '--force-minimums',
@@ -89,15 +89,15 @@ const careless = new Set([
   '--skip-cloud-provider-check',
 ])
 
-export function extraFlagRules(product: 'ucp' | 'dtr', flags: readonly string[]): readonly Finding[] {
+export function checkExtraFlags(product: 'ucp' | 'dtr', flags: readonly string[]): readonly Finding[] {
   return flags.flatMap((written, i) => {
     const flag = written.split('=')[0] ?? written
     const path = [product, 'extraFlags', i]
-    const instead = owned[product][flag]
-    if (instead !== undefined) return [find('RB0341', path, `${flag} is set by runbook`, `use ${instead}`)]
-    if (secrets.has(flag))
+    const instead = managedFlags[product][flag]
+    if (instead !== undefined) return [createFinding('RB0341', path, `${flag} is set by runbook`, `use ${instead}`)]
+    if (secretFlags.has(flag))
       return [
-        find(
+        createFinding(
           'RB0342',
           path,
           `${flag} puts a secret on the command line`,
@@ -105,16 +105,16 @@ export function extraFlagRules(product: 'ucp' | 'dtr', flags: readonly string[])
         ),
       ]
     if (flag === '--unsafe-join')
-      return [find('RB0343', path, '--unsafe-join may split the registry and lose data', 'delete it')]
-    if (careless.has(flag))
+      return [createFinding('RB0343', path, '--unsafe-join may split the registry and lose data', 'delete it')]
+    if (checkSkippingFlags.has(flag))
       return [
-        find('RB0344', path, `${flag} switches off a check`, 'delete it, or accept RB0344 with a reason'),
+        createFinding('RB0344', path, `${flag} switches off a check`, 'delete it, or accept RB0344 with a reason'),
       ]
     return []
   })
 }
 
-export function flagValue(
+export function findFlagValue(
   flags: readonly string[],
   name: string,
 ): { readonly value: string; readonly index: number } | undefined {

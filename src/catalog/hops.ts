@@ -1,4 +1,4 @@
-import { compareVersions, components } from '../plan/version.ts'
+import { compareVersions, parseVersionNumbers } from '../plan/version.ts'
 
 /** The sequence of versions that an upgrade passes, or the reason why none exists. */
 export type UpgradePath =
@@ -8,15 +8,15 @@ export type UpgradePath =
   | { readonly kind: 'no-station'; readonly line: string }
 
 /** Number of steps of a multi-version upgrade before and after the current steps. */
-export interface HopsBeside {
+export interface SurroundingHops {
   readonly before: number
   readonly after: number
 }
 
-export const alone: HopsBeside = { before: 0, after: 0 }
+export const noSurroundingHops: SurroundingHops = { before: 0, after: 0 }
 
 /** A product's minor versions in order, with the release to install when an upgrade passes through each. */
-export interface Lines {
+export interface ReleaseLines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
   /** For each minor version: the oldest release that can upgrade to it, and the stopover for older releases. */
@@ -27,20 +27,20 @@ export interface Lines {
  * Returns the versions that an upgrade installs, including the target. Minor versions are never skipped.
  * @param newest the newest version on any host after an interrupted upgrade; no hop may be older
  */
-export function pathAlong(
-  { lines, stations, entries = {} }: Lines,
+export function findUpgradePath(
+  { lines, stations, entries = {} }: ReleaseLines,
   from: string,
   to: string,
   newest = from,
 ): UpgradePath {
   if (compareVersions(newest, to) > 0) return { kind: 'downgrade' }
   if (compareVersions(from, to) === 0) return { kind: 'hops', versions: [] }
-  const [start, end] = [lines.indexOf(lineOf(from)), lines.indexOf(lineOf(to))]
-  if (start < 0 || end < 0) return { kind: 'no-station', line: lineOf(start < 0 ? from : to) }
+  const [start, end] = [lines.indexOf(minorVersionOf(from)), lines.indexOf(minorVersionOf(to))]
+  if (start < 0 || end < 0) return { kind: 'no-station', line: minorVersionOf(start < 0 ? from : to) }
   const versions: string[] = []
   for (const line of lines.slice(start + 1, Math.max(start + 1, end))) {
     const known = stations[line]
-    const isReached = lineOf(newest) === line && (known === undefined || compareVersions(newest, known) > 0)
+    const isReached = minorVersionOf(newest) === line && (known === undefined || compareVersions(newest, known) > 0)
     const station = isReached ? newest : known
     if (station === undefined) return { kind: 'no-station', line }
     versions.push(station)
@@ -50,24 +50,24 @@ export function pathAlong(
     kind: 'hops',
     versions: versions.flatMap((version, i) => {
       const before = versions[i - 1] ?? from
-      const entry = lineOf(before) === lineOf(version) ? undefined : entries[lineOf(version)]
+      const entry = minorVersionOf(before) === minorVersionOf(version) ? undefined : entries[minorVersionOf(version)]
       if (!entry || compareVersions(before, entry.least) >= 0) return [version]
       // If some hosts are already past the stopover, use their version, unless it is in the target minor version.
       const stop = compareVersions(newest, entry.stop) > 0 ? newest : entry.stop
-      return lineOf(stop) === lineOf(version) ? [version] : [stop, version]
+      return minorVersionOf(stop) === minorVersionOf(version) ? [version] : [stop, version]
     }),
   }
 }
 
 /** The playbook fields that determine a product's installer image. */
-interface Released {
+interface ImageSpec {
   readonly version: string
   readonly repository: string
   readonly image: string
 }
 
 /** Returns the spec for another version. The image moves to that version's default repository unless it is custom. */
-export function releasedAs<Spec extends Released>(
+export function specAtVersion<Spec extends ImageSpec>(
   spec: Spec,
   name: 'ucp' | 'dtr',
   version: string,
@@ -81,6 +81,6 @@ export function releasedAs<Spec extends Released>(
 }
 
 /** Returns the minor version, such as '2.7' for '2.7.6'. */
-export function lineOf(version: string): string {
-  return components(version).slice(0, 2).join('.')
+export function minorVersionOf(version: string): string {
+  return parseVersionNumbers(version).slice(0, 2).join('.')
 }

@@ -1,21 +1,21 @@
 import { acceptance } from './acceptance/index.ts'
 import { backup } from './backup/index.ts'
 import { docker } from './docker/index.ts'
-import { drill } from './faults/index.ts'
+import { drillProduct } from './faults/index.ts'
 import { dtr } from './dtr/index.ts'
 import { images, imagesAhead } from './images/index.ts'
 import { loadBalancer } from './loadBalancer/index.ts'
 import { os } from './os/index.ts'
 import type { Product } from './product.ts'
 import { registry } from './registry/index.ts'
-import { ownSteps } from './steps/index.ts'
+import { createPlaybookStepsProduct } from './steps/index.ts'
 import { storage } from './storage/index.ts'
 import { departure } from './swarm/departure.ts'
 import { swarm } from './swarm/index.ts'
 import { ucp } from './ucp/index.ts'
 
-const built: readonly Product[] = [
-  drill,
+const builtInProducts: readonly Product[] = [
+  drillProduct,
   os,
   imagesAhead,
   docker,
@@ -32,4 +32,4 @@ const built: readonly Product[] = [
 ]
 
 /** All products in dependency order. The playbook's custom steps are inserted between their steps. */
-export const products: readonly Product[] = [...built, ownSteps(built)]
+export const products: readonly Product[] = [...builtInProducts, createPlaybookStepsProduct(builtInProducts)]

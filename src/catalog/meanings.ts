@@ -1,14 +1,14 @@
-import { serviceMeanings } from './serviceMeanings.ts'
+import { serviceErrorHints } from './serviceMeanings.ts'
 
 /** A pattern in the output of a failed command, and the explanation to show for it. */
-export interface Meaning {
+export interface ErrorHint {
   readonly said: RegExp
   readonly means: string
 }
 
 /** Known error messages of Docker, UCP and DTR. More specific patterns come first. */
-export const meanings: readonly Meaning[] = [
-  ...serviceMeanings,
+export const errorHints: readonly ErrorHint[] = [
+  ...serviceErrorHints,
   {
     said: /replicas that are not working correctly|Unhealthy replicas:/,
     means:
@@ -162,9 +162,9 @@ export const meanings: readonly Meaning[] = [
   },
 ]
 
-export function meaningOf(lines: readonly string[]): string | undefined {
+export function explainOutput(lines: readonly string[]): string | undefined {
   for (const line of [...lines].reverse()) {
-    const hint = meanings.find(meaning => meaning.said.test(line))
+    const hint = errorHints.find(meaning => meaning.said.test(line))
     if (hint !== undefined) return hint.means
   }
   return undefined

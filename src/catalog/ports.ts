@@ -1,16 +1,16 @@
-import { atLeast } from '../plan/version.ts'
+import { isVersionAtLeast } from '../plan/version.ts'
 
-type Uses = { readonly [port: number]: string }
+type PortPurposes = { readonly [port: number]: string }
 
 /** Additional ports that UCP uses from version `from` on, on all nodes and on managers only. */
-interface Later {
+interface AddedPorts {
   readonly from: string
-  readonly nodes: Uses
-  readonly managers: Uses
+  readonly nodes: PortPurposes
+  readonly managers: PortPurposes
 }
 
 /** TCP ports that UCP uses on every node. */
-const nodePorts: Uses = {
+const nodePorts: PortPurposes = {
   179: 'BGP of the pod network',
   6444: 'Kubernetes API reverse proxy',
   7946: 'gossip',
@@ -21,7 +21,7 @@ const nodePorts: Uses = {
 }
 
 /** Additional TCP ports that UCP uses on managers, without the configurable controller port. */
-const managerPorts: Uses = {
+const managerPorts: PortPurposes = {
   2376: 'classic swarm manager',
   2377: 'swarm control',
   6443: 'Kubernetes API',
@@ -39,7 +39,7 @@ const managerPorts: Uses = {
 }
 
 /** Source: docs.mirantis.com/mke/3.3 and /3.7, install/predeployment/configure-networking/open-ports */
-const later: readonly Later[] = [
+const portsAddedByVersion: readonly AddedPorts[] = [
   {
     from: '3.3',
     nodes: { 9091: 'metrics of the pod network' },
@@ -53,15 +53,15 @@ const later: readonly Later[] = [
 ]
 
 /** Returns the TCP ports that a UCP version uses on a node. */
-export function portsOf(version: string, node: 'manager' | 'worker'): Uses {
+export function listUcpPorts(version: string, node: 'manager' | 'worker'): PortPurposes {
   const portGroups = [
     { nodes: nodePorts, managers: managerPorts },
-    ...later.filter(({ from }) => atLeast(version, from)),
+    ...portsAddedByVersion.filter(({ from }) => isVersionAtLeast(version, from)),
   ]
   return Object.assign(
     {},
     ...portGroups.flatMap(group => (node === 'manager' ? [group.nodes, group.managers] : [group.nodes])),
-  ) as Uses
+  ) as PortPurposes
 }
 
 /** Ports that the Interlock proxy, if enabled, publishes on every node through the routing mesh. */

@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../plan/finding.ts'
 import type { KindPage } from '../plan/kind.ts'
 import type { Check, FactRef, Follower, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import type { Model } from '../twin/estate.ts'
+import type { CommandModel } from '../twin/estate.ts'
 
 /** The input of a play. Facts may decide how a step works (which replica to join), never whether it exists. */
 export interface Context {
@@ -70,7 +70,7 @@ export interface Product {
   readonly pages: readonly RulePage[]
   /** A help page for each kind of step that the product creates. */
   readonly kinds: readonly KindPage[]
-  readonly model: Model
+  readonly model: CommandModel
   /** Inserts steps between those of other products. Only the playbook's custom steps use this. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
   /** Lists the steps that `--only` did not select but that a change would trigger. */

@@ -1,31 +1,31 @@
-import { finder } from '../plan/finder.ts'
+import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
-import { wantedPages } from './backup/wanted.ts'
+import { backupRequiredPages } from './backup/wanted.ts'
 import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import type { Topology } from '../playbook/topology.ts'
 import * as backup from './backup/rules.ts'
-import { pages as dockerSeen } from './docker/preflight.ts'
+import { dockerPreflightPages } from './docker/preflight.ts'
 import * as docker from './docker/rules.ts'
-import { pages as dtrSeen } from './dtr/pages.ts'
+import { dtrFindingPages } from './dtr/pages.ts'
 import * as dtr from './dtr/rules.ts'
-import { pages as balancerSeen } from './loadBalancer/findings.ts'
-import { pages as imagesSeen } from './images/pages.ts'
+import { balancerFindingPages } from './loadBalancer/findings.ts'
+import { imageFindingPages } from './images/pages.ts'
 import * as images from './images/rules.ts'
 import * as loadBalancer from './loadBalancer/rules.ts'
-import { pages as certificatePages } from './ownCertificates.ts'
+import { certificateRulePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
-import { pages as osSeen } from './os/preflight.ts'
+import { osFindingPages } from './os/preflight.ts'
 import { formerPages } from './registry/former.ts'
 import { upstreamPages } from './registry/mirror.ts'
 import * as registry from './registry/rules.ts'
-import { pages as registrySeen } from './registry/findings.ts'
-import { pages as stepPages } from './steps/pages.ts'
-import { pages as storageSeen } from './storage/findings.ts'
+import { registryFindingPages } from './registry/findings.ts'
+import { playbookStepPages } from './steps/pages.ts'
+import { storageFindingPages } from './storage/findings.ts'
 import * as storage from './storage/rules.ts'
-import { pages as swarmSeen } from './swarm/findings.ts'
+import { swarmFindingPages } from './swarm/findings.ts'
 import * as swarm from './swarm/rules.ts'
-import { pages as ucpSeen } from './ucp/pages.ts'
+import { ucpFindingPages } from './ucp/pages.ts'
 import { supportPages } from './support.ts'
 import * as ucp from './ucp/rules.ts'
 
@@ -56,45 +56,45 @@ export const rulePages: readonly RulePage[] = [
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
 /** Help pages of findings that need host facts. Offline validation cannot tell whether accepting them is needed. */
-const seenPages = [
-  certificatePages,
-  osSeen,
-  dockerSeen,
-  imagesSeen,
-  ucpSeen,
-  swarmSeen,
-  storageSeen,
-  dtrSeen,
-  balancerSeen,
-  registrySeen,
+const hostFindingPages = [
+  certificateRulePages,
+  osFindingPages,
+  dockerPreflightPages,
+  imageFindingPages,
+  ucpFindingPages,
+  swarmFindingPages,
+  storageFindingPages,
+  dtrFindingPages,
+  balancerFindingPages,
+  registryFindingPages,
   formerPages,
   upstreamPages,
   withoutPages,
   recoverPages,
   majorityPages,
-  wantedPages,
+  backupRequiredPages,
   supportPages,
 ].flat()
 
-const find = finder(acceptPages)
+const createFinding = createFindingFactory(acceptPages)
 
 /**
  * Validates a playbook against the rules of all products, without contacting any host.
  * @param more findings for custom steps, whose rules are loaded on demand
  */
-export function playbookRules(topology: Topology, more: readonly Finding[] = []): readonly Finding[] {
+export function checkPlaybookRules(topology: Topology, more: readonly Finding[] = []): readonly Finding[] {
   const findings = [...products.flatMap(({ rules }) => rules(topology)), ...more]
-  return [...findings, ...acceptances(topology, findings)]
+  return [...findings, ...checkAcceptances(topology, findings)]
 }
 
-function acceptances({ accepts = [] }: Topology, findings: readonly Finding[]): readonly Finding[] {
+function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding[]): readonly Finding[] {
   return accepts.flatMap(({ code }, i) => {
     const path = ['accept', i, 'code']
-    if (seenPages.some(page => page.code === code && page.acceptable === true)) return []
-    const page = [...rulePages, ...stepPages, ...seenPages].find(candidate => candidate.code === code)
+    if (hostFindingPages.some(page => page.code === code && page.acceptable === true)) return []
+    const page = [...rulePages, ...playbookStepPages, ...hostFindingPages].find(candidate => candidate.code === code)
     if (page?.acceptable !== true)
       return [
-        find(
+        createFinding(
           'RB0209',
           path,
           page === undefined
@@ -106,7 +106,7 @@ function acceptances({ accepts = [] }: Topology, findings: readonly Finding[]): 
     return findings.some(finding => finding.code === code)
       ? []
       : [
-          find(
+          createFinding(
             'RB0210',
             path,
             `${code} is accepted in the playbook, but is no longer reported`,

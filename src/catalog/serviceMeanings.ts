@@ -1,5 +1,5 @@
 /** Known error messages of systemd, load balancers, the registry, its storage and package managers. */
-export const serviceMeanings = [
+export const serviceErrorHints = [
   {
     said: /cgroup mountpoint does not exist|Devices cgroup isn't mounted|cannot find cgroup mount destination/i,
     means: 'the host has only cgroup v2, which engines before 20.10 cannot use: `runbook explain RB1144`',

@@ -1,13 +1,13 @@
 import type { RulePage } from '../plan/finding.ts'
-import { compareVersions, components, coversVersion } from '../plan/version.ts'
-import type { OwnSupport, Supported } from '../playbook/topology.ts'
-import { lines as docker } from './docker/support.ts'
-import { lines as dtr } from './dtr/support.ts'
+import { compareVersions, parseVersionNumbers, coversVersion } from '../plan/version.ts'
+import type { SupportOverride, SupportedProduct } from '../playbook/topology.ts'
+import { engineReleaseLines } from './docker/support.ts'
+import { dtrSupportLines } from './dtr/support.ts'
 import type { SupportLine } from './supportLine.ts'
-import { lines as ucp } from './ucp/support.ts'
+import { ucpReleaseLines } from './ucp/support.ts'
 
 /** The known release lines of each product with their support dates, oldest first. */
-export const supportLines: { readonly [product in Supported]: readonly SupportLine[] } = { docker, ucp, dtr }
+export const supportLines: { readonly [product in SupportedProduct]: readonly SupportLine[] } = { docker: engineReleaseLines, ucp: ucpReleaseLines, dtr: dtrSupportLines }
 
 export interface SupportEnd extends SupportLine {
   /** If no date is published: the nearest later release line with a date, which serves as an upper bound. */
@@ -15,14 +15,14 @@ export interface SupportEnd extends SupportLine {
 }
 
 /** Returns the end of support for a version. Dates in the playbook override the built-in dates. */
-export function endOfSupport(
-  product: Supported,
+export function findEndOfSupport(
+  product: SupportedProduct,
   version: string,
-  overrides: readonly OwnSupport[] = [],
+  overrides: readonly SupportOverride[] = [],
 ): SupportEnd {
-  const lines = linesOf(product, overrides)
+  const lines = listSupportLines(product, overrides)
   const found = lines.find(({ line }) => coversVersion(line, version)) ?? {
-    line: components(version).slice(0, 2).join('.'),
+    line: parseVersionNumbers(version).slice(0, 2).join('.'),
   }
   if (found.ends !== undefined) return found
   const later = lines.find(
@@ -33,22 +33,22 @@ export function endOfSupport(
 }
 
 /** Lists the later release lines that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
-export function supportedAfter(
-  product: Supported,
+export function listLinesSupportedAfter(
+  product: SupportedProduct,
   version: string,
   day: string,
-  overrides: readonly OwnSupport[] = [],
+  overrides: readonly SupportOverride[] = [],
 ): readonly string[] {
-  return linesOf(product, overrides)
+  return listSupportLines(product, overrides)
     .filter(({ line }) => compareVersions(line, version) > 0)
     .filter(({ line }) => {
-      const { ends, later } = endOfSupport(product, line, overrides)
+      const { ends, later } = findEndOfSupport(product, line, overrides)
       return (ends ?? later?.ends ?? '9999') > day
     })
     .map(({ line }) => line)
 }
 
-function linesOf(product: Supported, overrides: readonly OwnSupport[]): readonly SupportLine[] {
+function listSupportLines(product: SupportedProduct, overrides: readonly SupportOverride[]): readonly SupportLine[] {
   const corrected = overrides
     .filter(entry => entry.product === product)
     .map(({ line, ends }) => ({ line, ends, source: '`support` of the playbook' }))

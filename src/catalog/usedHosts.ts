@@ -1,21 +1,21 @@
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { swarmIn } from './swarm/swarmIn.ts'
+import { getClusterSpec } from './swarm/swarmIn.ts'
 
 /** Returns the hosts to query and lock: no pure jump hosts and, without a swarm, only hosts that are used. */
 export function usedHosts(topology: Topology): HostName[] {
-  const { ways, named, all } = partsOf(topology)
+  const { ways, named, all } = classifyHosts(topology)
   if (named.size === 0) return all
-  return all.filter(host => named.has(host) || (swarmIn(topology) !== undefined && !ways.has(host)))
+  return all.filter(host => named.has(host) || (getClusterSpec(topology) !== undefined && !ways.has(host)))
 }
 
 /** Returns all hosts that an earlier run may have locked: every host except pure jump hosts. */
 export function lockableHosts(topology: Topology): HostName[] {
-  const { ways, named, all } = partsOf(topology)
+  const { ways, named, all } = classifyHosts(topology)
   return all.filter(host => named.has(host) || !ways.has(host))
 }
 
-function partsOf(topology: Topology) {
+function classifyHosts(topology: Topology) {
   const { hosts, docker, registry, roles, steps = [], loadBalancer, backup, absent } = topology
   const named = new Set([
     ...docker.hosts,

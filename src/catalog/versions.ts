@@ -1,14 +1,14 @@
-import { finder } from '../plan/finder.ts'
+import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
-import { atLeast, compareVersions, components } from '../plan/version.ts'
+import { isVersionAtLeast, compareVersions, parseVersionNumbers } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { brokenAt, saying } from './upgrades/rules.ts'
+import { findViolatedRules, formatCompatibilityRule } from './upgrades/rules.ts'
 
 /**
  * Compatible versions according to the release notes; from 3.4 on partly inferred from Mirantis' pages. The vendor's
  * matrix is no longer public, so an unlisted combination is only a warning.
  */
-const pairs: {
+const compatibleVersions: {
   readonly [ucp: string]: { readonly engines: readonly string[]; readonly dtr: readonly string[] }
 } = {
   '3.0': { engines: ['17.06'], dtr: ['2.5'] },
@@ -77,47 +77,47 @@ export const versionPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(versionPages)
+const createFinding = createFindingFactory(versionPages)
 
-export function ucpVersionRules({ ucp, docker }: Topology): readonly Finding[] {
+export function checkUcpVersion({ ucp, docker }: Topology): readonly Finding[] {
   if (ucp === undefined) return []
   const path = ['ucp', 'version']
-  if (ucp.upgrade?.forceRecentBackup === true && !atLeast(ucp.version, '3.3.0'))
+  if (ucp.upgrade?.forceRecentBackup === true && !isVersionAtLeast(ucp.version, '3.3.0'))
     return [
-      find(
+      createFinding(
         'RB0407',
         ['ucp', 'upgrade', 'forceRecentBackup'],
         `UCP ${ucp.version} has no --force-recent-backup`,
         'delete it: no backup is asked for before 3.3',
       ),
     ]
-  const [major] = components(ucp.version)
+  const [major] = parseVersionNumbers(ucp.version)
   if (major !== 3)
-    return [find('RB0405', path, `UCP ${ucp.version} is not of the 3.x line`, 'use a 3.x version')]
-  const pair = pairs[line(ucp.version)]
+    return [createFinding('RB0405', path, `UCP ${ucp.version} is not of the 3.x line`, 'use a 3.x version')]
+  const pair = compatibleVersions[majorMinorOf(ucp.version)]
   if (pair === undefined)
     return [
-      find(
+      createFinding(
         'RB0403',
         path,
-        `there is no known UCP ${line(ucp.version)}`,
-        `known: ${Object.keys(pairs).join(', ')}`,
+        `there is no known UCP ${majorMinorOf(ucp.version)}`,
+        `known: ${Object.keys(compatibleVersions).join(', ')}`,
       ),
     ]
   const message = `engine ${docker.version} was not released for UCP ${ucp.version}`
-  if (!pair.engines.some(engine => agrees(engine, docker.version)))
-    return [find('RB0401', ['docker', 'version'], message, `use ${pair.engines.join(' or ')}`)]
+  if (!pair.engines.some(engine => versionsMatch(engine, docker.version)))
+    return [createFinding('RB0401', ['docker', 'version'], message, `use ${pair.engines.join(' or ')}`)]
   // The minor versions are compatible, but some patch releases are not.
-  const [rule] = brokenAt({ engine: docker.version, ucp: ucp.version })
-  return rule ? [find('RB0401', ['docker', 'version'], message, saying(rule))] : []
+  const [rule] = findViolatedRules({ engine: docker.version, ucp: ucp.version })
+  return rule ? [createFinding('RB0401', ['docker', 'version'], message, formatCompatibilityRule(rule))] : []
 }
 
-export function dtrVersionRules({ ucp, dtr, docker }: Topology): readonly Finding[] {
+export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Finding[] {
   if (dtr === undefined) return []
   const path = ['dtr', 'version']
-  if (!atLeast(dtr.version, '2.5.0') || atLeast(dtr.version, '3.0.0')) {
+  if (!isVersionAtLeast(dtr.version, '2.5.0') || isVersionAtLeast(dtr.version, '3.0.0')) {
     return [
-      find(
+      createFinding(
         'RB0405',
         path,
         `DTR ${dtr.version} is not of the lines 2.5 to 2.10`,
@@ -125,28 +125,28 @@ export function dtrVersionRules({ ucp, dtr, docker }: Topology): readonly Findin
       ),
     ]
   }
-  const known = [...new Set(Object.values(pairs).flatMap(pair => pair.dtr))]
-  if (!known.includes(line(dtr.version)))
+  const known = [...new Set(Object.values(compatibleVersions).flatMap(pair => pair.dtr))]
+  if (!known.includes(majorMinorOf(dtr.version)))
     return [
-      find(
+      createFinding(
         'RB0403',
         path,
-        `there is no known DTR ${line(dtr.version)}`,
+        `there is no known DTR ${majorMinorOf(dtr.version)}`,
         `known: ${known.sort(compareVersions).join(', ')}`,
       ),
     ]
-  const pair = ucp === undefined ? undefined : pairs[line(ucp.version)]
+  const pair = ucp === undefined ? undefined : compatibleVersions[majorMinorOf(ucp.version)]
   if (ucp === undefined || pair === undefined) return []
-  if (pair.dtr.includes(line(dtr.version))) {
-    const rule = brokenAt({ engine: docker.version, ucp: ucp.version, dtr: dtr.version }).find(
+  if (pair.dtr.includes(majorMinorOf(dtr.version))) {
+    const rule = findViolatedRules({ engine: docker.version, ucp: ucp.version, dtr: dtr.version }).find(
       ({ from, wants }) => [from[0], wants[0]].sort().join() === 'dtr,engine',
     )
     if (!rule) return []
     const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
-    return [find('RB0402', path, message, saying(rule))]
+    return [createFinding('RB0402', path, message, formatCompatibilityRule(rule))]
   }
   return [
-    find(
+    createFinding(
       'RB0402',
       path,
       `DTR ${dtr.version} was not released for UCP ${ucp.version}`,
@@ -155,12 +155,12 @@ export function dtrVersionRules({ ucp, dtr, docker }: Topology): readonly Findin
   ]
 }
 
-function line(version: string): string {
-  return components(version).slice(0, 2).join('.')
+function majorMinorOf(version: string): string {
+  return parseVersionNumbers(version).slice(0, 2).join('.')
 }
 
 /** True if the versions are equal in all components that both have, such as '23' and '23.0.8'. */
-function agrees(a: string, b: string): boolean {
-  const [left, right] = [components(a), components(b)]
+function versionsMatch(a: string, b: string): boolean {
+  const [left, right] = [parseVersionNumbers(a), parseVersionNumbers(b)]
   return left.every((component, i) => right[i] === undefined || right[i] === component)
 }

@@ -1,10 +1,10 @@
 import yargs, { type Argv } from 'yargs'
 import { exits } from '../workflow/terminal/exit.ts'
 import { flags } from './flags.ts'
-import { misuse, requireSense } from './misuse.ts'
-import { processIo } from './processIo.ts'
+import { toUsageError, rejectAmbiguousFlags } from './misuse.ts'
+import { createProcessIo } from './processIo.ts'
 import type { VerbEntry } from './verbEntry.ts'
-import { nameOf, verbTable } from './verbTable.ts'
+import { getCommandName, verbTable } from './verbTable.ts'
 
 const examples = `Examples:
   runbook validate dtr-ha.yml    what is wrong, with line, reason and fix
@@ -17,7 +17,7 @@ const examples = `Examples:
  * Thrown to stop yargs as soon as a command matches. Otherwise yargs formats the command's help text, which takes as
  * long as starting Node.
  */
-const found = new Error('a verb was found')
+const COMMAND_MATCHED = new Error('a verb was found')
 
 /** Parses the command line, runs the command and returns the exit code. Throws `Quit` for invalid arguments. */
 export async function runCommand(
@@ -25,7 +25,7 @@ export async function runCommand(
   version: string,
   set: readonly string[] = [],
 ): Promise<number> {
-  requireSense(argv)
+  rejectAmbiguousFlags(argv)
   let chosen: (() => Promise<number>) | undefined
   const add = (to: Argv, entry: VerbEntry, typed = entry.typed): Argv =>
     to.command(
@@ -45,10 +45,10 @@ export async function runCommand(
       parsed => {
         chosen = async () => {
           const verb = await entry.load()
-          const io = processIo(parsed['color'] as boolean | undefined, parsed['input'] === false)
+          const io = createProcessIo(parsed['color'] as boolean | undefined, parsed['input'] === false)
           return verb(parsed as never, { ...io, set })
         }
-        throw found
+        throw COMMAND_MATCHED
       },
     )
   const parser = verbTable
@@ -56,10 +56,10 @@ export async function runCommand(
       (to, entry) =>
         entry.more === undefined
           ? add(to, entry)
-          : to.command(nameOf(entry), entry.does, y =>
+          : to.command(getCommandName(entry), entry.does, y =>
               [...(entry.more ?? [])].reduce(
                 (inner, subcommand) => add(inner, subcommand),
-                add(y, entry, entry.typed.replace(nameOf(entry), '$0')),
+                add(y, entry, entry.typed.replace(getCommandName(entry), '$0')),
               ),
             ),
       yargs([...argv])
@@ -87,12 +87,12 @@ export async function runCommand(
     .exitProcess(false)
     .fail((message: string | null, error: Error | undefined) => {
       if (error !== undefined && error.name !== 'YError') throw error
-      throw misuse(message ?? 'the command line makes no sense', argv)
+      throw toUsageError(message ?? 'the command line makes no sense', argv)
     })
   try {
     await parser.parseAsync()
   } catch (error) {
-    if (error !== found) throw error
+    if (error !== COMMAND_MATCHED) throw error
   }
   return chosen === undefined ? exits.ok : chosen()
 }

@@ -1,29 +1,29 @@
 import { products } from '../catalog/index.ts'
-import { pages as certificatePages } from '../catalog/ownCertificates.ts'
-import { pages as migratePages } from '../catalog/migrate/led.ts'
+import { certificateRulePages } from '../catalog/ownCertificates.ts'
+import { migrationPages } from '../catalog/migrate/led.ts'
 import { recoverPages } from '../catalog/recover/pages.ts'
 import { rulePages } from '../catalog/rules.ts'
 import { supportPages } from '../catalog/support.ts'
 import type { Fact } from '../plan/fact.ts'
 import type { RulePage } from '../plan/finding.ts'
 import type { KindPage } from '../plan/kind.ts'
-import { wantedPages } from '../catalog/backup/wanted.ts'
+import { backupRequiredPages } from '../catalog/backup/wanted.ts'
 import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
-import { pages } from '../playbook/pages.ts'
+import { playbookPages } from '../playbook/pages.ts'
 
 /** The `runbook explain` page of every finding code, sorted by code. */
 export const codePages: readonly RulePage[] = [
   ...new Map(
     [
-      ...pages,
-      ...certificatePages,
+      ...playbookPages,
+      ...certificateRulePages,
       ...rulePages,
       ...withoutPages,
       ...majorityPages,
-      ...wantedPages,
+      ...backupRequiredPages,
       ...recoverPages,
-      ...migratePages,
+      ...migrationPages,
       ...supportPages,
       ...products.flatMap(product => product.pages),
     ].map(page => [page.code, page]),

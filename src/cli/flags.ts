@@ -255,11 +255,11 @@ export const flags = {
 
 export type FlagName = keyof typeof flags
 
-const lists: readonly FlagName[] = ['without', 'only', 'balancer', 'count', 'except']
+const LIST_FLAGS: readonly FlagName[] = ['without', 'only', 'balancer', 'count', 'except']
 
 /** Finds a list flag that was given twice. The parser would silently drop the first occurrence. */
-export function listedTwice(argv: readonly string[]): FlagName | undefined {
-  return lists.find(
+export function findRepeatedListFlag(argv: readonly string[]): FlagName | undefined {
+  return LIST_FLAGS.find(
     name => argv.filter(word => word === `--${name}` || word.startsWith(`--${name}=`)).length > 1,
   )
 }

@@ -17,7 +17,7 @@ import { Script } from 'node:vm'
 import { userFolder } from '../hosts/login/home.ts'
 
 /** Loads the chunks of the bundle on demand, using a cache of V8's compiled code. */
-export interface Pieces {
+export interface ChunkLoader {
   readonly load: (name: string) => unknown
   /**
    * Saves the compiled code of all loaded chunks for the next start. The cache holds no run-time values, so no secrets.
@@ -27,13 +27,13 @@ export interface Pieces {
 }
 
 /** @param cacheFile the path of the code cache, or undefined to disable caching */
-export function piecesIn(folder: string, cacheFile: string | undefined): Pieces {
+export function createChunkLoader(folder: string, cacheFile: string | undefined): ChunkLoader {
   const nodeRequire = createRequire(join(folder, 'main.cjs'))
   const hash = (bytes: Uint8Array): Buffer => {
     const crypto = nodeRequire('node:crypto') as { readonly createHash: typeof createHash }
     return crypto.createHash('sha256').update(bytes).digest()
   }
-  const compiled = cacheFile === undefined ? new Map<string, Buffer>() : read(cacheFile, hash)
+  const compiled = cacheFile === undefined ? new Map<string, Buffer>() : readCodeCache(cacheFile, hash)
   const loaded = new Map<string, { readonly module: { exports: unknown }; readonly script: Script }>()
   let isCacheStale = false
 
@@ -42,7 +42,7 @@ export function piecesIn(folder: string, cacheFile: string | undefined): Pieces 
     if (existing !== undefined) return existing.module.exports
     const filename = join(folder, name)
     const cachedData = compiled.get(name)
-    const script = new Script(textOf(filename), {
+    const script = new Script(readChunkSource(filename), {
       filename,
       ...(cachedData !== undefined && { cachedData }),
     })
@@ -75,31 +75,31 @@ export function piecesIn(folder: string, cacheFile: string | undefined): Pieces 
   }
 }
 
-let room = Buffer.alloc(0)
+let readBuffer = Buffer.alloc(0)
 
 /** Reuses one buffer for all chunks, because allocating memory costs more than reading the file. */
-function textOf(filename: string): string {
+function readChunkSource(filename: string): string {
   const file = openSync(filename, 'r')
   try {
     const { size } = fstatSync(file)
-    if (room.length < size) room = Buffer.allocUnsafeSlow(Math.max(size, ROOM_BYTES))
+    if (readBuffer.length < size) readBuffer = Buffer.allocUnsafeSlow(Math.max(size, MIN_BUFFER_BYTES))
     let at = 0
-    for (let got = -1; at < size && got !== 0; at += got) got = readSync(file, room, at, size - at, at)
+    for (let got = -1; at < size && got !== 0; at += got) got = readSync(file, readBuffer, at, size - at, at)
     // esbuild emits only ASCII, and latin1 is the fastest way to decode ASCII.
-    return room.toString('latin1', 0, at)
+    return readBuffer.toString('latin1', 0, at)
   } finally {
     closeSync(file)
   }
 }
 
-const ROOM_BYTES = 1 << 20
-const SUM_BYTES = 32
+const MIN_BUFFER_BYTES = 1 << 20
+const CHECKSUM_BYTES = 32
 
 /**
  * Returns the cached code by chunk name. Ignores a cache that is damaged or that another user could have written,
  * because the content is executed.
  */
-function read(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): ReadonlyMap<string, Buffer> {
+function readCodeCache(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): ReadonlyMap<string, Buffer> {
   const codeByChunk = new Map<string, Buffer>()
   let file: number | undefined
   try {
@@ -107,8 +107,8 @@ function read(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): ReadonlyM
     const { uid, mode } = fstatSync(file)
     if (uid !== process.getuid?.() || (mode & 0o022) !== 0) return codeByChunk
     const bytes = readFileSync(file)
-    const body = bytes.subarray(SUM_BYTES)
-    if (!hash(body).equals(bytes.subarray(0, SUM_BYTES))) return codeByChunk
+    const body = bytes.subarray(CHECKSUM_BYTES)
+    if (!hash(body).equals(bytes.subarray(0, CHECKSUM_BYTES))) return codeByChunk
     let at = body.indexOf('\n') + 1
     for (const [name, length] of JSON.parse(body.toString('utf8', 0, at)) as [string, number][]) {
       codeByChunk.set(name, body.subarray(at, at + length))
@@ -126,7 +126,7 @@ function read(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): ReadonlyM
  * Returns the cache file for a command, or undefined for options such as --version, for the demo, and without a home
  * folder.
  */
-export function keptFor(verb: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
+export function codeCachePath(verb: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
   if (verb === undefined || verb === 'demo' || !/^[a-z][a-z-]{0,30}$/.test(verb)) return undefined
   const folder = userFolder('cache', env)
   return folder && join(folder, 'runbook', `${verb}.code`)

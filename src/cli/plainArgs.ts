@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
-import { flags, listedTwice } from './flags.ts'
+import { flags, findRepeatedListFlag } from './flags.ts'
 import type { VerbEntry } from './verbEntry.ts'
-import { nameOf, verbTable } from './verbTable.ts'
+import { getCommandName, verbTable } from './verbTable.ts'
 
 interface Flag {
   readonly type?: 'string' | 'boolean' | 'number'
@@ -14,22 +14,22 @@ interface Flag {
  * Parses a simple command line exactly as yargs would, which saves the time to load yargs. Returns undefined for any
  * other command line, valid or not, so that yargs handles it.
  */
-export function plainArgs(
+export function parseSimpleArgs(
   argv: readonly string[],
 ): { readonly entry: VerbEntry; readonly args: { readonly [name: string]: unknown } } | undefined {
   const [verb, ...rest] = argv
-  const entry = verbTable.find(candidate => nameOf(candidate) === verb)
-  if (entry === undefined || rest.some(isOdd) || listedTwice(rest) !== undefined) return undefined
-  if (entry.more?.some(candidate => nameOf(candidate) === rest[0]) === true) return undefined
+  const entry = verbTable.find(candidate => getCommandName(candidate) === verb)
+  if (entry === undefined || rest.some(needsFullParser) || findRepeatedListFlag(rest) !== undefined) return undefined
+  if (entry.more?.some(candidate => getCommandName(candidate) === rest[0]) === true) return undefined
   const verbFlags = entry.flags.map((name): readonly [string, Flag] => [
     name,
     { ...flags[name], ...entry.instead?.[name] },
   ])
-  const given = parsed(rest, verbFlags)
+  const given = tryParseArgs(rest, verbFlags)
   if (given === undefined) return undefined
   const args: { [name: string]: unknown } = {}
   for (const [name, flag] of verbFlags) {
-    const value = valueOf(given.values[name], flag)
+    const value = convertFlagValue(given.values[name], flag)
     if (value === 'odd') return undefined
     if (value !== undefined)
       args[name.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())] = value.is
@@ -52,7 +52,7 @@ export function plainArgs(
   return { entry, args }
 }
 
-function parsed(
+function tryParseArgs(
   args: readonly string[],
   verbFlags: readonly (readonly [string, Flag])[],
 ):
@@ -78,7 +78,7 @@ function parsed(
 }
 
 /** Returns the flag's value or default, undefined if the flag has neither, or 'odd' if yargs must decide. */
-function valueOf(
+function convertFlagValue(
   given: string | boolean | undefined,
   flag: Flag,
 ): { readonly is: unknown } | 'odd' | undefined {
@@ -89,6 +89,6 @@ function valueOf(
 }
 
 /** True for arguments that Node's `parseArgs` and yargs interpret differently. */
-function isOdd(word: string): boolean {
+function needsFullParser(word: string): boolean {
   return ['', '-', '--', 'true', 'false'].includes(word) || /^-[^-]./.test(word)
 }

@@ -1,20 +1,20 @@
 import { createInterface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
 import { noPaint, type Paint } from '../views/layout.ts'
-import { harmless } from '../views/harmless.ts'
+import { escapeControlsExceptColours } from '../views/harmless.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
-import { withValues } from '../workflow/terminal/givenValues.ts'
+import { addSetFlags } from '../workflow/terminal/givenValues.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { isMute, isSomebodyThere } from '../workflow/terminal/mute.ts'
-import { pagerOf, showPaged } from '../workflow/terminal/pager.ts'
-import { steadyClock } from '../workflow/terminal/steadyClock.ts'
+import { isInputDisabled, canPrompt } from '../workflow/terminal/mute.ts'
+import { choosePager, showInPager } from '../workflow/terminal/pager.ts'
+import { createSteadyClock } from '../workflow/terminal/steadyClock.ts'
 
 /**
  * Creates the `Io` for the real process.
  * @param colour forces colour on or off; detected from the terminal if undefined
  * @param mute disables all prompts
  */
-export function processIo(colour: boolean | undefined, mute = false): Io {
+export function createProcessIo(colour: boolean | undefined, mute = false): Io {
   const { stdout, stderr, stdin } = process
   const env = mute ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env
   const isCi = (env['CI'] ?? '') !== '' && env['CI'] !== 'false'
@@ -25,33 +25,33 @@ export function processIo(colour: boolean | undefined, mute = false): Io {
     ...(yes ? createColors(true) : noPaint),
     // Read the width on every access, because the terminal can be resized.
     get columns() {
-      return columnsOf(stream)
+      return getWrapWidth(stream)
     },
   })
   const errPaint = paint(coloured.err, stderr)
   const mayDraw = stderr.isTTY && !isDumb && !isCi
-  const interactive = isSomebodyThere(env)
+  const interactive = canPrompt(env)
   return {
-    out: text => void stdout.write(harmless(withValues(text))),
-    err: text => void stderr.write(harmless(withValues(text))),
+    out: text => void stdout.write(escapeControlsExceptColours(addSetFlags(text))),
+    err: text => void stderr.write(escapeControlsExceptColours(addSetFlags(text))),
     page(text) {
-      const pager = pagerOf(env, stdout.isTTY && interactive)
-      const safe = harmless(text)
-      if (pager === undefined || !showPaged(safe, pager, env)) stdout.write(safe)
+      const pager = choosePager(env, stdout.isTTY && interactive)
+      const safe = escapeControlsExceptColours(text)
+      if (pager === undefined || !showInPager(safe, pager, env)) stdout.write(safe)
     },
     outPaint: paint(coloured.out, stdout),
     errPaint,
     coloured,
-    terminal: mayDraw ? { stream: stderr, paint: errPaint, unicode: speaksUnicode(env) } : undefined,
+    terminal: mayDraw ? { stream: stderr, paint: errPaint, unicode: supportsUnicode(env) } : undefined,
     interactive,
     env,
     cwd: process.cwd(),
-    clock: steadyClock(),
+    clock: createSteadyClock(),
     async question(text, signal) {
       if (!interactive)
         throw new Quit(
           'unanswered',
-          isMute(env)
+          isInputDisabled(env)
             ? `--no-input was given, and this would be asked: ${text}`
             : `nobody is there to answer: ${text}`,
         )
@@ -61,7 +61,7 @@ export function processIo(colour: boolean | undefined, mute = false): Io {
       reader.once('SIGINT', () => gone.abort()).once('close', () => gone.abort())
       const ends = signal === undefined ? gone.signal : AbortSignal.any([gone.signal, signal])
       try {
-        return await reader.question(harmless(text), { signal: ends })
+        return await reader.question(escapeControlsExceptColours(text), { signal: ends })
       } catch {
         stderr.write('\n')
         throw new Quit('interrupted', 'no answer')
@@ -73,11 +73,11 @@ export function processIo(colour: boolean | undefined, mute = false): Io {
 }
 
 /** Returns the width to wrap text at: the terminal's width, clamped to a readable range. */
-function columnsOf({ isTTY, columns }: NodeJS.WriteStream): number {
+function getWrapWidth({ isTTY, columns }: NodeJS.WriteStream): number {
   return isTTY && columns > 0 ? Math.min(noPaint.columns, Math.max(40, columns)) : noPaint.columns
 }
 
-function speaksUnicode(env: NodeJS.ProcessEnv): boolean {
+function supportsUnicode(env: NodeJS.ProcessEnv): boolean {
   const locale = env['LC_ALL'] ?? env['LC_CTYPE'] ?? env['LANG'] ?? ''
   return /utf-?8/i.test(locale) && env['TERM'] !== 'linux'
 }

@@ -1,7 +1,7 @@
 import { quote } from '../plan/quote.ts'
 
 /** Flags that change what a plan covers. */
-export interface Said {
+export interface PlanScopeFlags {
   readonly prune?: boolean
   readonly without?: string
   readonly only?: string
@@ -9,7 +9,7 @@ export interface Said {
 }
 
 /** Formats the flags for a suggested follow-up command. Each flag has a leading space. */
-export function said({ prune, without, only, mayFail }: Said): string {
+export function formatScopeFlags({ prune, without, only, mayFail }: PlanScopeFlags): string {
   return [
     ...(prune === true ? [' --prune'] : []),
     ...(without === undefined ? [] : [` --without ${quote(without)}`]),

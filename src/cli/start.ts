@@ -1,17 +1,17 @@
-import { heedSignals } from '../hosts/signalEnds.ts'
+import { handleSignalsAsPid1 } from '../hosts/signalEnds.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
-import { withValues } from '../workflow/terminal/givenValues.ts'
-import { helpText, packageVersion } from '../workflow/terminal/package.ts'
-import { takeValues } from './givenValues.ts'
-import { plainArgs } from './plainArgs.ts'
+import { addSetFlags } from '../workflow/terminal/givenValues.ts'
+import { readPrebuiltHelp, packageVersion } from '../workflow/terminal/package.ts'
+import { extractSetOptions } from './givenValues.ts'
+import { parseSimpleArgs } from './plainArgs.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
-  outliveOutput()
-  heedSignals()
+  tolerateOutputErrors()
+  handleSignalsAsPid1()
   // Handle uncaught errors here, because Node would print them without masking secrets.
   process.on('uncaughtException', error => {
-    void lastWords(error, argv).then(code => process.exit(code))
+    void reportFatalError(error, argv).then(code => process.exit(code))
   })
   try {
     // Answer --version and --help without loading yargs, which saves about 150 ms.
@@ -20,34 +20,34 @@ export async function start(argv: readonly string[]): Promise<number> {
       return exits.ok
     }
     if (argv.length === 1 && (argv[0] === '--help' || argv[0] === '-h')) {
-      const help = helpText()
+      const help = readPrebuiltHelp()
       if (help !== undefined) {
         process.stdout.write(help)
         return exits.ok
       }
     }
-    const { words, set } = takeValues(argv)
-    const plain = plainArgs(words)
+    const { words, set } = extractSetOptions(argv)
+    const plain = parseSimpleArgs(words)
     if (plain !== undefined) {
-      const [verb, { processIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
+      const [verb, { createProcessIo: processIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
       return await verb(plain.args as never, { ...processIo(undefined), set })
     }
     const { runCommand } = await import('./commands.ts')
     return await runCommand(words, packageVersion(), set)
   } catch (error) {
-    return lastWords(error, argv)
+    return reportFatalError(error, argv)
   }
 }
 
 /** Prints the error with secrets masked, and returns the exit code. */
-async function lastWords(thrown: unknown, argv: readonly string[]): Promise<number> {
-  const [{ maskAllMet }, { Unreachable }, { visible }] = await Promise.all([
+async function reportFatalError(thrown: unknown, argv: readonly string[]): Promise<number> {
+  const [{ maskKnownSecrets: maskAllMet }, { Unreachable }, { escapeForDisplay: visible }] = await Promise.all([
     import('../run/redact.ts'),
     import('../hosts/session.ts'),
     import('../plan/visible.ts'),
   ])
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
-  const printMasked = (text: string): void => void process.stderr.write(visible(maskAllMet(withValues(text))))
+  const printMasked = (text: string): void => void process.stderr.write(visible(maskAllMet(addSetFlags(text))))
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
@@ -56,7 +56,7 @@ async function lastWords(thrown: unknown, argv: readonly string[]): Promise<numb
   const { message, stack } = error instanceof Error ? error : { message: String(error), stack: undefined }
   printMasked(`runbook: ${message}\n`)
   if (debug) printMasked(`${stack ?? '(no stack)'}\n`)
-  if (isRefusedFile(error)) {
+  if (isLocalFileError(error)) {
     printMasked(
       (error as NodeJS.ErrnoException).syscall === 'uv_cwd'
         ? '  = help: the current folder no longer exists: cd to another folder\n'
@@ -70,7 +70,7 @@ async function lastWords(thrown: unknown, argv: readonly string[]): Promise<numb
 }
 
 /** True for errors of the local file system, such as a full disk or missing permissions. These are not bugs. */
-function isRefusedFile(error: unknown): boolean {
+function isLocalFileError(error: unknown): boolean {
   const { code = '', path, syscall = '' } = (error ?? {}) as NodeJS.ErrnoException
   if (/^(ENOSPC|EDQUOT|EROFS|EMFILE|ENFILE)$/.test(code) || syscall === 'uv_cwd') return true
   // Sockets and signals report the same codes, so also require a path or a file system call.
@@ -79,7 +79,7 @@ function isRefusedFile(error: unknown): boolean {
 }
 
 /** Keeps the command running if stdout or stderr fails, for example on a closed pipe or a full disk. */
-function outliveOutput(): void {
+function tolerateOutputErrors(): void {
   process.stderr.on('error', () => undefined)
   let isReported = false
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

@@ -5,7 +5,7 @@ import type { Io } from '../workflow/terminal/io.ts'
 type Verb = (args: never, io: Io) => Promise<number> | number
 
 /** Description of a positional argument. */
-interface Word {
+interface PositionalArgument {
   readonly describe: string
   readonly choices?: readonly string[]
 }
@@ -16,7 +16,7 @@ export interface VerbEntry {
   readonly typed: string
   readonly does: string
   /** Positional arguments of the usage string, by name. */
-  readonly words?: { readonly [name: string]: Word }
+  readonly words?: { readonly [name: string]: PositionalArgument }
   readonly flags: readonly FlagName[]
   /** Command-specific overrides for the description or choices of a flag. */
   readonly instead?: {

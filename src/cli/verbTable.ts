@@ -372,6 +372,6 @@ export const verbTable: readonly VerbEntry[] = [
 ]
 
 /** Returns the command name from its usage string: 'plan' for 'plan <file>'. */
-export function nameOf({ typed }: VerbEntry): string {
+export function getCommandName({ typed }: VerbEntry): string {
   return typed.split(' ')[0] ?? ''
 }

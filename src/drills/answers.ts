@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { localUser } from '../hosts/login/localUser.ts'
+import { localUserName } from '../hosts/login/localUser.ts'
 import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
-import { visible, visibleLine } from '../plan/visible.ts'
-import { parseForeign } from '../playbook/yaml.ts'
+import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
+import { parseForeignYaml } from '../playbook/yaml.ts'
 import { type Answer, Unanswered } from './engine/stage.ts'
-import { seconds } from './file/resolve.ts'
+import { parseDurationSeconds } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 
@@ -25,7 +25,7 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
   } catch (error) {
     throw invalidFile((error as Error).message)
   }
-  const parsed = parseForeign(text)
+  const parsed = parseForeignYaml(text)
   if ('message' in parsed) throw invalidFile(`line ${parsed.line}: ${parsed.message}`)
   const given = parsed.root?.value
   if (!isObject(given)) throw invalidFile('expected a map from phase ids to answers')
@@ -40,31 +40,31 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
         throw invalidFile(`'after' of '${id}' must be a duration like 90s or 5m`)
       return [
         id,
-        { by, answer: answer as Json, ...(after !== undefined && { afterSeconds: seconds(after) }) },
+        { by, answer: answer as Json, ...(after !== undefined && { afterSeconds: parseDurationSeconds(after) }) },
       ]
     }),
   )
 }
 
-export function asksPeople(phase: Phase, mode: Drill['mode']): boolean {
+export function needsHumanAnswer(phase: Phase, mode: Drill['mode']): boolean {
   if (mode === 'tabletop') return true
   return (
     phase.kind === 'manual' || phase.kind === 'declare' || (phase.kind === 'detect' && phase.by === 'human')
   )
 }
 
-const values: { readonly [type: string]: Json } = { integer: 0, number: 0, string: '', boolean: true }
+const placeholderValues: { readonly [type: string]: Json } = { integer: 0, number: 0, string: '', boolean: true }
 
 /** Builds placeholder answers for a planned or simulated drill: always yes, after the phase's planned duration. */
-export function supposedAnswers(drill: Drill): Answers {
+export function assumeAnswers(drill: Drill): Answers {
   return new Map(
     drill.phases
-      .filter(phase => asksPeople(phase, 'rehearse'))
+      .filter(phase => needsHumanAnswer(phase, 'rehearse'))
       .map(phase => {
         const answer =
           phase.kind === 'manual'
             ? Object.fromEntries(
-                Object.entries(phase.expect).map(([name, type]) => [name, values[type] ?? '']),
+                Object.entries(phase.expect).map(([name, type]) => [name, placeholderValues[type] ?? '']),
               )
             : true
         return [phase.id, { by: 'the plan', answer, afterSeconds: phase.plannedSeconds ?? 60 }]
@@ -78,15 +78,15 @@ export function supposedAnswers(drill: Drill): Answers {
  */
 export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: readonly string[] = []): void {
   const wanted = [
-    ...drill.phases.filter(phase => asksPeople(phase, drill.mode)).map(phase => phase.id),
+    ...drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).map(phase => phase.id),
     ...extra,
   ]
   const missing = wanted.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
     const given = answers.get(phase.id)
-    const problem = given === undefined ? undefined : mismatch(phase, given.answer)
+    const problem = given === undefined ? undefined : findTypeMismatch(phase, given.answer)
     if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
-    const refusal = given === undefined ? undefined : excluded(drill, given.by)
+    const refusal = given === undefined ? undefined : checkExcludedPerson(drill, given.by)
     if (refusal !== undefined) throw new Quit('refused', refusal)
   }
   if (missing.length === 0 || io.interactive) return
@@ -98,7 +98,7 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
 }
 
 /** Returns the prepared answer for a phase, or else prompts at the terminal. */
-export async function answerTo(phase: Phase, drill: Drill, answers: Answers, io: Io): Promise<Answer> {
+export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io: Io): Promise<Answer> {
   const given = answers.get(phase.id)
   const isSimulated = drill.mode === 'rehearse'
   if (given !== undefined) return isSimulated ? given : { by: given.by, answer: given.answer }
@@ -108,19 +108,19 @@ export async function answerTo(phase: Phase, drill: Drill, answers: Answers, io:
     'prompt' in phase
       ? phase.prompt
       : `${phase.title}: what would you do, who does it, how long does it take?`
-  io.err(`\n${visibleLine(phase.title)}\n${visible(prompt)}\n`)
-  const by = await whoAnswers(drill, io)
+  io.err(`\n${escapeToOneLine(phase.title)}\n${escapeForDisplay(prompt)}\n`)
+  const by = await promptForName(drill, io)
   if (phase.kind === 'declare')
-    return { by, answer: (await said('go on? [y/N] ', io)).toLowerCase().startsWith('y') }
+    return { by, answer: (await promptLine('go on? [y/N] ', io)).toLowerCase().startsWith('y') }
   const expected = phase.kind === 'manual' ? Object.entries(phase.expect) : []
-  if (expected.length === 0) return { by, answer: await said('what came of it? ', io) }
+  if (expected.length === 0) return { by, answer: await promptLine('what came of it? ', io) }
   const answer: { [name: string]: Json } = {}
-  for (const [name, type] of expected) answer[name] = await asked(name, type, io)
+  for (const [name, type] of expected) answer[name] = await promptForValue(name, type, io)
   return { by, answer }
 }
 
 /** @throws Unanswered if the prompt is cancelled, for example with Ctrl-C */
-async function said(question: string, io: Io): Promise<string> {
+async function promptLine(question: string, io: Io): Promise<string> {
   try {
     return (await io.question(question)).trim()
   } catch (error) {
@@ -128,18 +128,18 @@ async function said(question: string, io: Io): Promise<string> {
   }
 }
 
-async function whoAnswers(drill: Drill, io: Io): Promise<string> {
+async function promptForName(drill: Drill, io: Io): Promise<string> {
   for (;;) {
-    const by = (await said('who answers? ', io)) || localUser()
-    const refusal = excluded(drill, by)
+    const by = (await promptLine('who answers? ', io)) || localUserName()
+    const refusal = checkExcludedPerson(drill, by)
     if (refusal === undefined) return by
     io.err(`${refusal}\n`)
   }
 }
 
-async function asked(name: string, type: AnswerType, io: Io): Promise<Json> {
+async function promptForValue(name: string, type: AnswerType, io: Io): Promise<Json> {
   for (;;) {
-    const text = await said(`${name} (${type})? `, io)
+    const text = await promptLine(`${name} (${type})? `, io)
     if (type === 'string') return text
     if (type === 'boolean' && /^(y|yes|true|n|no|false)$/i.test(text)) return /^(y|t)/i.test(text)
     const number = Number(text)
@@ -149,11 +149,11 @@ async function asked(name: string, type: AnswerType, io: Io): Promise<Json> {
   }
 }
 
-function excluded({ excluded: excludedPeople }: Drill, by: string): string | undefined {
+function checkExcludedPerson({ excluded: excludedPeople }: Drill, by: string): string | undefined {
   return excludedPeople.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
 }
 
-function mismatch(phase: Phase, answer: Json): string | undefined {
+function findTypeMismatch(phase: Phase, answer: Json): string | undefined {
   if (phase.kind !== 'manual') return undefined
   const given = isObject(answer) ? answer : {}
   for (const [name, type] of Object.entries(phase.expect)) {

@@ -1,31 +1,31 @@
-import { canariesOf } from '../catalog/faults/canaries.ts'
-import { compile } from '../catalog/compile.ts'
+import { buildCanaries } from '../catalog/faults/canaries.ts'
+import { compilePlan } from '../catalog/compile.ts'
 import { products } from '../catalog/index.ts'
-import { localUser } from '../hosts/login/localUser.ts'
+import { localUserName } from '../hosts/login/localUser.ts'
 import type { Phase } from '../plan/drill.ts'
-import { asked } from '../plan/refs.ts'
+import { listPlanQueries } from '../plan/refs.ts'
 import type { HostName, Plan, Quorum } from '../plan/step.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { runDrill } from './engine/runDrill.ts'
-import type { DrillStage, PhasePlan } from './engine/stage.ts'
+import type { DrillContext, PhasePlan } from './engine/stage.ts'
 import type { Event } from '../run/event.ts'
 import { createRedact } from '../run/redact.ts'
 import { openSessions, type Sessions, type World } from '../run/world.ts'
 import type { Store } from '../run/store.ts'
-import { simulatedStore } from '../twin/store.ts'
-import { virtualClock } from '../twin/clock.ts'
+import { createSimulatedStore } from '../twin/store.ts'
+import { createVirtualClock } from '../twin/clock.ts'
 import type { Estate } from '../twin/estate.ts'
 import { connectTwin } from '../twin/connect.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { ValidPlaybook } from '../workflow/reach/load.ts'
-import { simulatedHosts, stageFor } from '../workflow/review/rehearsal.ts'
-import { type Answers, answerTo } from './answers.ts'
+import { createSimulatedHosts, createSimulationStage } from '../workflow/review/rehearsal.ts'
+import { type Answers, getAnswer } from './answers.ts'
 import type { ValidDrill } from './load.ts'
-import { phasePlan, undoPlanOf } from './phasePlan.ts'
+import { buildPhasePlan, buildUndoPlan } from './phasePlan.ts'
 
 /** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
-export interface DrillPart {
+export interface DrillSegment {
   readonly of: ValidDrill
   readonly id: string
   readonly answers: Answers
@@ -42,63 +42,63 @@ export interface DrillPart {
 
 /** Interval between cluster health checks. Each check queries every member. */
 const WATCH_SECONDS = { pretended: 15, real: 10 } as const
-const NAP_MS = { pretended: 3_600_000, real: 1_000 } as const
-const WIDTH = 10
+const MAX_SLEEP_MS = { pretended: 3_600_000, real: 1_000 } as const
+const MAX_PARALLEL_STEPS = 10
 
 /** Runs a drill over sessions that the caller has already opened. */
-export async function runLiveDrill(
-  job: DrillPart,
+export async function runDrillSegment(
+  job: DrillSegment,
   world: World,
   sessions: Sessions,
   time: 'real' | 'pretended' = 'real',
 ): Promise<DrillOutcome> {
   const { of, id, io, kept, keep } = job
   const { drill, playbook, identity } = of
-  const canaries = canariesOf(playbook.topology, drill.canaries.from)
+  const canaries = buildCanaries(playbook.topology, drill.canaries.from)
   if (canaries === undefined)
     throw new Quit('invalid', `${playbook.topology.name} has no registry for the drill to test`)
-  const stage: DrillStage = {
+  const stage: DrillContext = {
     id,
     drill,
     identity,
-    by: localUser(),
+    by: localUserName(),
     world,
     sessions,
     canaries,
-    quorums: groupsIn(playbook),
+    quorums: listWatchedQuorums(playbook),
     past: job.past,
     emit: job.emit,
     signal: job.signal,
     ...(job.continued && { continued: job.continued }),
-    width: WIDTH,
+    width: MAX_PARALLEL_STEPS,
     watchSeconds: WATCH_SECONDS[time],
-    napMs: NAP_MS[time],
+    napMs: MAX_SLEEP_MS[time],
     planOf: async (phase: Phase, run: string): Promise<PhasePlan> => {
       const savedPlan = kept(phase.id)
       const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
       const planned = await (hasStarted && savedPlan !== undefined
-        ? again(savedPlan, phase, of, id, world, sessions)
-        : phasePlan(playbook, drill, id, phase, world, sessions))
+        ? resumePhasePlan(savedPlan, phase, of, id, world, sessions)
+        : buildPhasePlan(playbook, drill, id, phase, world, sessions))
       keep(phase.id, planned)
       return planned
     },
-    undoPlan: (faults, by) => undoPlanOf(playbook, faults, by),
-    answer: phase => answerTo(phase, drill, job.answers, io),
+    undoPlan: (faults, by) => buildUndoPlan(playbook, faults, by),
+    answer: phase => getAnswer(phase, drill, job.answers, io),
     isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
   }
   return runDrill(stage)
 }
 
 /** Lists the quorums with the members that the playbook declares, regardless of current membership. */
-function groupsIn({ topology, digest }: ValidPlaybook): readonly Quorum[] {
+function listWatchedQuorums({ topology, digest }: ValidPlaybook): readonly Quorum[] {
   return [
-    ...compile(topology, digest, products, new Map()).quorums,
+    ...compilePlan(topology, digest, products, new Map()).quorums,
     ...products.flatMap(product => (product.wanted(topology) ? (product.alike?.(topology) ?? []) : [])),
   ]
 }
 
 /** A phase that has already started continues with its saved plan, even if the hosts have changed since. */
-async function again(
+async function resumePhasePlan(
   plan: Plan,
   phase: Phase,
   { playbook, drill }: ValidDrill,
@@ -106,9 +106,9 @@ async function again(
   world: World,
   sessions: Sessions,
 ): Promise<PhasePlan> {
-  const observed = { facts: new Map(), refs: asked(plan) }
+  const observed = { facts: new Map(), refs: listPlanQueries(plan) }
   const faults =
-    phase.kind === 'fault' ? (await phasePlan(playbook, drill, id, phase, world, sessions)).faults : []
+    phase.kind === 'fault' ? (await buildPhasePlan(playbook, drill, id, phase, world, sessions)).faults : []
   return { plan, observed, faults }
 }
 
@@ -118,19 +118,19 @@ function isBusinessHours(now: Date): boolean {
 
 /** Builds the environment for a drill on simulated hosts, in virtual time. */
 export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
-  const { models, facts, secret, file } = stageFor(playbook, estate)
-  const clock = virtualClock(estate.clockMs)
+  const { models, facts, secret, file } = createSimulationStage(playbook, estate)
+  const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(estate, models, clock)
   const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
-  const openStore = (): Store => simulatedStore(estate)
+  const openStore = (): Store => createSimulatedStore(estate)
   const { hosts } = playbook.topology
   return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
 }
 
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
-export async function rehearseDrill(job: DrillPart): Promise<DrillOutcome> {
+export async function rehearseDrill(job: DrillSegment): Promise<DrillOutcome> {
   const { playbook } = job.of
-  const { estate } = await simulatedHosts(playbook, playbook)
+  const { estate } = await createSimulatedHosts(playbook, playbook)
   const world = createSimulatedWorld(playbook, estate)
-  return runLiveDrill(job, world, openSessions(world.hosts, world.connect), 'pretended')
+  return runDrillSegment(job, world, openSessions(world.hosts, world.connect), 'pretended')
 }

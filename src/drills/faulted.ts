@@ -1,19 +1,19 @@
-import type { Rehearsed } from '../plan/rehearsed.ts'
+import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { Plan } from '../plan/step.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
-import { drillState } from './engine/state.ts'
+import { computeDrillState } from './engine/state.ts'
 import type { Event } from '../run/event.ts'
-import { observe } from '../run/observe.ts'
+import { readFactsFromHosts } from '../run/observe.ts'
 import { openSessions, type World } from '../run/world.ts'
 import type { Estate } from '../twin/estate.ts'
-import { type Calls, type Fault, faultKinds, Killed, withFault } from '../twin/faults.ts'
+import { type CallCounter, type Fault, faultKinds, ControllerKilled, injectFault } from '../twin/faults.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { type Draw, drawNumbers, mulberry32, simulatedHosts } from '../workflow/review/rehearsal.ts'
-import { supposedAnswers } from './answers.ts'
-import { createSimulatedWorld, runLiveDrill } from './carry.ts'
+import { type FaultSampling, sampleIntegers, mulberry32, createSimulatedHosts } from '../workflow/review/rehearsal.ts'
+import { assumeAnswers } from './answers.ts'
+import { createSimulatedWorld, runDrillSegment } from './carry.ts'
 import type { ValidDrill } from './load.ts'
 
-interface Carried {
+interface SimulationResult {
   readonly events: readonly Event[]
   readonly outcome: DrillOutcome
   readonly calls: number
@@ -21,7 +21,7 @@ interface Carried {
   readonly on: readonly string[]
 }
 
-const TIMERS_MS = 7 * 86_400_000
+const LONGEST_TIMER_MS = 7 * 86_400_000
 
 /**
  * Simulates a drill once without errors, then repeatedly with failures injected into the controller's calls, resuming
@@ -29,13 +29,13 @@ const TIMERS_MS = 7 * 86_400_000
  */
 export async function rehearseDrillFaults(
   loaded: ValidDrill,
-  draw: Draw,
+  draw: FaultSampling,
   io: Io,
-): Promise<{ readonly events: readonly Event[]; readonly rehearsed: Rehearsed }> {
-  const { estate } = await simulatedHosts(loaded.playbook, loaded.playbook)
-  const baseline = await carried(loaded, estate, [], io)
+): Promise<{ readonly events: readonly Event[]; readonly rehearsed: RehearsalResult }> {
+  const { estate } = await createSimulatedHosts(loaded.playbook, loaded.playbook)
+  const baseline = await simulateDrill(loaded, estate, [], io)
   const faults = baseline.calls * faultKinds.length
-  const drawn = [...drawNumbers(faults, draw.most === 0 ? faults : draw.most, draw.seed)].sort(
+  const drawn = [...sampleIntegers(faults, draw.most === 0 ? faults : draw.most, draw.seed)].sort(
     (a, b) => a - b,
   )
   const faultByIndex = (number: number): Fault => ({
@@ -56,7 +56,7 @@ export async function rehearseDrillFaults(
     const description = injected
       .map(({ kind, at }) => `${kind} at call ${at + 1}`)
       .join(', then in what is left of it ')
-    const end = await carried(loaded, estate, injected, io)
+    const end = await simulateDrill(loaded, estate, injected, io)
     if (end.on.length > 0)
       stuck.push(`${description}: ended ${end.outcome}, and still on: ${end.on.join(', ')}`)
     else if (end.outcome !== 'done') early += 1
@@ -79,29 +79,29 @@ export async function rehearseDrillFaults(
 }
 
 /** @param faults one failure to inject per attempt; a final attempt runs without a failure */
-async function carried(
+async function simulateDrill(
   loaded: ValidDrill,
   before: Estate,
   faults: readonly Fault[],
   io: Io,
-): Promise<Carried> {
+): Promise<SimulationResult> {
   const world = createSimulatedWorld(loaded.playbook, structuredClone(before))
   const { hosts, connect } = world
   const drill = { ...loaded.drill, mode: 'rehearse' as const }
-  const answers = supposedAnswers(drill)
+  const answers = assumeAnswers(drill)
   const events: Event[] = []
   const plans = new Map<string, Plan>()
   let outcome: DrillOutcome = 'stopped'
   let calls = 0
   for (const [part, fault] of [...faults, undefined].entries()) {
-    const counted: Calls = { count: 0, probes: new Set(), dead: false }
-    const failingConnect = withFault(connect, counted, fault)
+    const counted: CallCounter = { count: 0, probes: new Set(), dead: false }
+    const failingConnect = injectFault(connect, counted, fault)
     try {
-      outcome = await runLiveDrill(
+      outcome = await runDrillSegment(
         {
           ...{ of: { ...loaded, drill }, id: 'rehearsal', answers, past: [...events], io },
           emit(event) {
-            if (counted.dead) throw new Killed()
+            if (counted.dead) throw new ControllerKilled()
             events.push(event)
           },
           signal: new AbortController().signal,
@@ -113,21 +113,21 @@ async function carried(
         'pretended',
       )
     } catch (error) {
-      if (!(error instanceof Killed)) throw error
+      if (!(error instanceof ControllerKilled)) throw error
       outcome = 'stopped'
     }
     if (part === 0) calls = counted.count
     // A drill that has finished or was aborted on purpose is not resumed.
     if (outcome === 'done' || outcome === 'aborted') break
   }
-  const on = drillState(events).faults.length === 0 && outcome === 'done' ? [] : await stillOn(world)
+  const on = computeDrillState(events).faults.length === 0 && outcome === 'done' ? [] : await listFaultsAfterTimers(world)
   return { events, outcome, calls, on }
 }
 
-async function stillOn(world: World): Promise<readonly string[]> {
-  await world.clock.sleep(TIMERS_MS)
+async function listFaultsAfterTimers(world: World): Promise<readonly string[]> {
+  await world.clock.sleep(LONGEST_TIMER_MS)
   const refs = Object.keys(world.hosts).map(host => ({ fact: 'drill.faults', host }))
-  const observed = await observe(refs, world, openSessions(world.hosts, world.connect))
+  const observed = await readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect))
   return refs.flatMap(({ fact, host }) => {
     const answer = observed.facts.get(`${fact}@${host}`) as
       | { readonly [id: string]: { readonly state: string } }

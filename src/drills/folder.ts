@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join, resolve } from 'node:path'
 import type { Drill, DrillIdentity } from '../plan/drill.ts'
 import type { Plan } from '../plan/step.ts'
-import { type Past, readJournal } from '../run/journal.ts'
-import { freshFolder } from '../workflow/runs/runFolder.ts'
+import { type JournalContents, readJournal } from '../run/journal.ts'
+import { createIdFolder } from '../workflow/runs/runFolder.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import { packageVersion } from '../workflow/terminal/package.ts'
 
@@ -31,29 +31,29 @@ export interface DrillFolder {
   readonly journal: string
 }
 
-export interface KeptDrill {
+export interface SavedDrill {
   readonly at: DrillFolder
   readonly record: DrillRecord
-  readonly past: Past
+  readonly past: JournalContents
 }
 
-export function newDrill(
+export function createDrillFolder(
   drillsDir: string,
   record: Omit<DrillRecord, 'format' | 'id' | 'tool'>,
   nowMs: number,
 ): DrillFolder {
-  const id = freshFolder(drillsDir, record.drill.name, nowMs)
-  put(join(drillsDir, id, 'drill.json'), {
+  const id = createIdFolder(drillsDir, record.drill.name, nowMs)
+  createJsonFile(join(drillsDir, id, 'drill.json'), {
     format: 'runbook.drill-run/1',
     id,
     tool: packageVersion(),
     ...record,
   })
-  return at(drillsDir, id)
+  return locateDrillFolder(drillsDir, id)
 }
 
 /** Returns the ids, oldest first. @throws Quit if the folder cannot be read */
-export function drillIds(drillsDir: string): readonly string[] {
+export function listDrillIds(drillsDir: string): readonly string[] {
   if (!existsSync(drillsDir)) return []
   try {
     return readdirSync(drillsDir)
@@ -65,8 +65,8 @@ export function drillIds(drillsDir: string): readonly string[] {
 }
 
 /** Reads the drill with this id, or the newest drill. @throws Quit if it is missing or unreadable */
-export function keptDrill(drillsDir: string, id: string | undefined): KeptDrill {
-  const ids = drillIds(drillsDir)
+export function readSavedDrill(drillsDir: string, id: string | undefined): SavedDrill {
+  const ids = listDrillIds(drillsDir)
   const chosen = id ?? ids.at(-1)
   if (chosen === undefined)
     throw new Quit('usage', `there is no drill in ${drillsDir}`, 'start one with: runbook drill run FILE')
@@ -76,7 +76,7 @@ export function keptDrill(drillsDir: string, id: string | undefined): KeptDrill 
       `there is no drill '${chosen}' in ${drillsDir}`,
       ids.length === 0 ? undefined : `drills, the newest first: ${ids.slice(-5).reverse().join(', ')}`,
     )
-  const location = at(drillsDir, chosen)
+  const location = locateDrillFolder(drillsDir, chosen)
   try {
     const record = JSON.parse(readFileSync(join(location.folder, 'drill.json'), 'utf8')) as DrillRecord
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- the value was read from a file and is not validated
@@ -93,7 +93,7 @@ export function keptDrill(drillsDir: string, id: string | undefined): KeptDrill 
 }
 
 /** Reads all drills, oldest first. Unreadable drills are skipped with a warning. */
-export function allDrills(drillsDir: string, warn: (text: string) => void): readonly KeptDrill[] {
+export function readAllDrills(drillsDir: string, warn: (text: string) => void): readonly SavedDrill[] {
   const readOrWarn = <T>(read: () => readonly T[]): readonly T[] => {
     try {
       return read()
@@ -102,31 +102,31 @@ export function allDrills(drillsDir: string, warn: (text: string) => void): read
       return []
     }
   }
-  return readOrWarn(() => drillIds(drillsDir)).flatMap(id => readOrWarn(() => [keptDrill(drillsDir, id)]))
+  return readOrWarn(() => listDrillIds(drillsDir)).flatMap(id => readOrWarn(() => [readSavedDrill(drillsDir, id)]))
 }
 
-export function keptPlan({ folder }: DrillFolder, phase: string): Plan | undefined {
+export function readPhasePlan({ folder }: DrillFolder, phase: string): Plan | undefined {
   const path = join(folder, `${phase}.plan.json`)
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Plan) : undefined
 }
 
 /** Saves a phase's plan next to the journal, replacing any earlier plan of that phase. */
-export function keepPlan({ folder }: DrillFolder, phase: string, plan: Plan): void {
+export function savePhasePlan({ folder }: DrillFolder, phase: string, plan: Plan): void {
   writeFileSync(join(folder, `${phase}.plan.json`), `${JSON.stringify(plan, null, 1)}\n`, {
     mode: 0o600,
     flush: true,
   })
 }
 
-export function discardDrill({ folder, journal }: DrillFolder): void {
+export function removeUnstartedDrill({ folder, journal }: DrillFolder): void {
   if (!existsSync(journal) || statSync(journal).size === 0) rmSync(folder, { recursive: true, force: true })
 }
 
-function at(drillsDir: string, id: string): DrillFolder {
+function locateDrillFolder(drillsDir: string, id: string): DrillFolder {
   const folder = resolve(drillsDir, id)
   return { id, folder, journal: join(folder, 'journal.jsonl') }
 }
 
-function put(path: string, content: object): void {
+function createJsonFile(path: string, content: object): void {
   writeFileSync(path, `${JSON.stringify(content, null, 1)}\n`, { mode: 0o600, flag: 'wx', flush: true })
 }

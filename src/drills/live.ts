@@ -4,26 +4,26 @@ import { Quit } from '../workflow/terminal/exit.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { readHosts } from '../workflow/reach/readHosts.ts'
-import { secondsOf } from '../workflow/terminal/seconds.ts'
-import { compile } from '../catalog/compile.ts'
+import { parseDurationFlag } from '../workflow/terminal/seconds.ts'
+import { compilePlan } from '../catalog/compile.ts'
 import { recipes } from '../catalog/recover/index.ts'
-import { fenced } from '../run/lease.ts'
+import { fenceSessions } from '../run/lease.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { exits } from '../workflow/terminal/exit.ts'
-import { factsOf } from '../workflow/reach/connect.ts'
-import { type DrillPart, runLiveDrill } from './carry.ts'
+import { indexFactDefinitions } from '../workflow/reach/connect.ts'
+import { type DrillSegment, runDrillSegment } from './carry.ts'
 import { usesBackups } from './load.ts'
 
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
-const BEAT_MS = 20_000
+const HEARTBEAT_MS = 20_000
 
 /**
  * Runs a drill on real hosts and locks them for its duration. A host that a fault makes unreachable stays locked
  * through its lease.
  * @throws Quit if a host is locked by another run, or is unreachable at the start
  */
-export async function liveDrill(
-  job: DrillPart & {
+export async function runDrillWithLocks(
+  job: DrillSegment & {
     readonly lockTimeout?: string
     /** Called once all hosts are locked. May throw Quit to prevent the drill from starting. */
     readonly onHeld: () => void
@@ -34,7 +34,7 @@ export async function liveDrill(
   const stores = usesBackups(drill) ? playbook.topology.backup : undefined
   const { world: base, sessions, seen } = await readHosts(playbook, products, 'change', io, undefined, stores)
   // Recovery recipes may need facts that a normal apply does not.
-  const world = { ...base, facts: factsOf([...recipes.flatMap(recipe => recipe.products([])), ...products]) }
+  const world = { ...base, facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]) }
   try {
     const unreachable = [...seen.unreachable.keys()]
     if (unreachable.length > 0 && job.past.length === 0)
@@ -43,13 +43,13 @@ export async function liveDrill(
         `${unreachable.join(', ')} cannot be reached`,
         'all hosts must be reachable when a drill starts; nothing was done',
       )
-    const plan = compile(playbook.topology, playbook.digest, products, seen.facts)
+    const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const held = await lockHosts(scope, plan, sessions, {
       run: job.id,
       drill: true,
       continues: [job.id],
-      lockTimeoutSeconds: secondsOf(job.lockTimeout ?? '0s', '--lock-timeout'),
+      lockTimeoutSeconds: parseDurationFlag(job.lockTimeout ?? '0s', '--lock-timeout'),
       io,
     })
     const lockLost = new AbortController()
@@ -62,16 +62,16 @@ export async function liveDrill(
         },
         () => undefined,
       )
-    }, BEAT_MS)
+    }, HEARTBEAT_MS)
     heartbeat.unref()
     let code: number = exits.bug
     try {
       job.onHeld()
       const signal = AbortSignal.any([job.signal, lockLost.signal])
-      const outcome = await runLiveDrill(
+      const outcome = await runDrillSegment(
         { ...job, signal, continued: held.lease.continued },
         world,
-        fenced(sessions, held.lease),
+        fenceSessions(sessions, held.lease),
       )
       code = outcome === 'done' ? exits.ok : exits.failed
       return outcome

@@ -1,15 +1,15 @@
 import { dirname, resolve } from 'node:path'
-import { recipeNamed, recipes } from '../catalog/recover/index.ts'
+import { findRecipeByName, recipes } from '../catalog/recover/index.ts'
 import { type Drill, type DrillIdentity, type DrillMode, drillModes } from '../plan/drill.ts'
 import { hasErrors } from '../playbook/diagnostic.ts'
 import { loadDrill } from './file/read.ts'
-import { countLine, renderDiagnostics } from '../playbook/frame.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/frame.ts'
 import { resolveDrill } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
-import { rememberValues } from '../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../workflow/terminal/givenValues.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../workflow/reach/load.ts'
-import { specOf } from '../workflow/backups.ts'
+import { requireBackupSpec } from '../workflow/backups.ts'
 
 /** A validated drill, together with the playbook of the cluster that it tests. */
 export interface ValidDrill {
@@ -27,7 +27,7 @@ export const recipeNames: readonly string[] = ['apply', 'undo', ...recipes.map((
 /** True if the drill creates or restores a backup. */
 export function usesBackups({ phases }: Drill): boolean {
   return phases.some(
-    phase => phase.kind === 'backup' || ('recipe' in phase && recipeNamed(phase.recipe)?.restores === true),
+    phase => phase.kind === 'backup' || ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
   )
 }
 
@@ -43,7 +43,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     if (diagnostics.length === 0) return
     const named = diagnostics.map(diagnostic => ({ ...diagnostic, file }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
-    if (hasErrors(named)) throw new Quit('invalid', `${file}: ${countLine(named)}; nothing was done`)
+    if (hasErrors(named)) throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(named)}; nothing was done`)
   }
   if (parsed.file === undefined || hasErrors(parsed.diagnostics)) {
     printAndCheck(parsed.diagnostics)
@@ -51,10 +51,10 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   }
   const playbook = resolve(dirname(path), parsed.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
-  rememberValues(path, file, validPlaybook.set)
+  rememberSetValues(path, file, validPlaybook.set)
   const { drill, findings } = resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
   printAndCheck([...parsed.diagnostics, ...parsed.place(findings)])
-  if (usesBackups(drill)) specOf(validPlaybook)
+  if (usesBackups(drill)) requireBackupSpec(validPlaybook)
   if (mode !== undefined && !drillModes.some(known => known === mode))
     throw new Quit('usage', `there is no mode '${mode}'`, `one of ${drillModes.join(', ')}`)
   return {

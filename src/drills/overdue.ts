@@ -5,11 +5,11 @@ import type { Plan } from '../plan/step.ts'
 import type { DrillReport } from './report/report.ts'
 import type { OverdueDrill } from '../views/status.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { allDrills, type KeptDrill } from './folder.ts'
-import { reportOf } from './reports.ts'
+import { readAllDrills, type SavedDrill } from './folder.ts'
+import { buildSavedDrillReport } from './reports.ts'
 
 /** Returns the days since the named drill last completed in one of the given modes, or undefined if it never did. */
-export function daysSince(
+export function daysSinceLastCompleted(
   name: string,
   reports: readonly DrillReport[],
   modes: readonly string[],
@@ -22,18 +22,18 @@ export function daysSince(
 }
 
 /** Filters by host address, because other clusters may keep drills of the same name in the same folder. */
-export function reportsOn(hosts: Plan['hosts'], drills: readonly KeptDrill[]): readonly DrillReport[] {
+export function buildReportsForHosts(hosts: Plan['hosts'], drills: readonly SavedDrill[]): readonly DrillReport[] {
   const addresses = new Set(Object.values(hosts).map(({ address }) => address))
   return drills
     .filter(({ record }) => Object.values(record.hosts).some(({ address }) => addresses.has(address)))
-    .map(reportOf)
+    .map(buildSavedDrillReport)
 }
 
 /**
  * Finds the drills in the playbook's `drills` folder that have not run on real hosts within their `cadence`. The most
  * overdue drill comes first.
  */
-export function overdueDrills(
+export function findOverdueDrills(
   playbook: string,
   hosts: Plan['hosts'],
   drillsDir: string,
@@ -51,10 +51,10 @@ export function overdueDrills(
       return [{ name: file.name, path, everyDays: Number.parseInt(file.cadence, 10) }]
     })
   if (scheduled.length === 0) return []
-  const reports = reportsOn(hosts, allDrills(resolve(io.cwd, drillsDir), io.err))
+  const reports = buildReportsForHosts(hosts, readAllDrills(resolve(io.cwd, drillsDir), io.err))
   return scheduled
     .flatMap(({ name, path, everyDays }) => {
-      const days = daysSince(name, reports, ['isolated', 'live'], io.clock.now())
+      const days = daysSinceLastCompleted(name, reports, ['isolated', 'live'], io.clock.now())
       if (days !== undefined && days <= everyDays) return []
       return [
         {

@@ -1,27 +1,27 @@
 import { products } from '../catalog/index.ts'
-import { faultSteps, undoStep } from '../catalog/faults/faults.ts'
-import { givingUp, leftBehind } from '../catalog/faults/givenUp.ts'
-import { restoreProducts } from '../catalog/backup/restoring.ts'
+import { buildFaultSteps, buildUndoStep } from '../catalog/faults/faults.ts'
+import { keepAbandonedHostsOff, listAbandonedHosts } from '../catalog/faults/givenUp.ts'
+import { productsForRestore } from '../catalog/backup/restoring.ts'
 import type { Product } from '../catalog/product.ts'
-import { recipeNamed } from '../catalog/recover/index.ts'
+import { findRecipeByName } from '../catalog/recover/index.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
-import { asked } from '../plan/refs.ts'
+import { listPlanQueries } from '../plan/refs.ts'
 import type { HostName, Plan, Step } from '../plan/step.ts'
 import type { PhasePlan } from './engine/stage.ts'
-import { FAULTS, faultsSeen } from './engine/watch.ts'
-import { observe } from '../run/observe.ts'
-import { passedMs, type Sessions, type World } from '../run/world.ts'
-import { leaveOut } from '../workflow/reach/leaveOut.ts'
+import { FAULTS_FACT, getObservedFaults } from './engine/watch.ts'
+import { readFactsFromHosts } from '../run/observe.ts'
+import { monotonicMs, type Sessions, type World } from '../run/world.ts'
+import { excludeHosts } from '../workflow/reach/leaveOut.ts'
 import type { ValidPlaybook } from '../workflow/reach/load.ts'
-import { orQuit, productsForSet, specOf, verifiedSet } from '../workflow/backups.ts'
-import { type Survey, survey } from '../workflow/reach/survey.ts'
+import { quitOnStoreError, createBackupProducts, requireBackupSpec, verifySetForRestore } from '../workflow/backups.ts'
+import { type Survey, surveyHosts } from '../workflow/reach/survey.ts'
 
 /** Returns the products that a recovery recipe plans with. For `apply`, returns all products. */
-export function productsOf(recipe: string, lost: readonly HostName[]) {
-  return recipeNamed(recipe)?.products(lost) ?? products
+export function getRecipeProducts(recipe: string, lost: readonly HostName[]) {
+  return findRecipeByName(recipe)?.products(lost) ?? products
 }
 
-function planWith({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
+function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {
     format: 'runbook.plan/1',
     name: `${topology.name}: ${name}`,
@@ -33,13 +33,13 @@ function planWith({ topology, digest }: ValidPlaybook, name: string, steps: read
   }
 }
 
-export function undoPlanOf(
+export function buildUndoPlan(
   playbook: ValidPlaybook,
   faults: readonly { readonly fault: string; readonly host: HostName }[],
   by: string,
 ): Plan {
-  const steps = faults.map(({ fault, host }) => undoStep(host, fault, by))
-  return planWith(playbook, 'undo the faults', steps)
+  const steps = faults.map(({ fault, host }) => buildUndoStep(host, fault, by))
+  return wrapStepsInPlan(playbook, 'undo the faults', steps)
 }
 
 /**
@@ -47,7 +47,7 @@ export function undoPlanOf(
  * `runbook recover`.
  * @throws Error if a required host is unreachable or the recipe does not apply
  */
-export async function phasePlan(
+export async function buildPhasePlan(
   playbook: ValidPlaybook,
   drill: Drill,
   drillId: string,
@@ -57,18 +57,18 @@ export async function phasePlan(
 ): Promise<PhasePlan> {
   const { topology } = playbook
   if (phase.kind === 'fault') {
-    const steps = faultSteps(phase.faults, topology, drillId, phase.id)
-    const plan = planWith(playbook, `${drill.name}, ${phase.id}`, steps)
-    const faults = steps.map(({ id, host, goal }) => ({ step: id, host, fault: faultOf(goal[0]?.is) }))
-    return { plan, observed: { facts: new Map(), refs: asked(plan) }, faults }
+    const steps = buildFaultSteps(phase.faults, topology, drillId, phase.id)
+    const plan = wrapStepsInPlan(playbook, `${drill.name}, ${phase.id}`, steps)
+    const faults = steps.map(({ id, host, goal }) => ({ step: id, host, fault: getFaultIdFromGoal(goal[0]?.is) }))
+    return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
   if (phase.kind === 'backup')
-    return planFor(playbook, phase, 'the backup', productsForSet(playbook, drillId), [], world, sessions)
+    return surveyAndPlan(playbook, phase, 'the backup', createBackupProducts(playbook, drillId), [], world, sessions)
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
   const planRecovery = async (involved: readonly Product[], ignoredCode?: string): Promise<PhasePlan> => {
-    const planned = await planFor(
+    const planned = await surveyAndPlan(
       playbook,
       phase,
       `the recipe ${recipe}`,
@@ -78,31 +78,31 @@ export async function phasePlan(
       sessions,
       ignoredCode,
     )
-    const faults = await faultsOn(leftBehind(planned.plan, topology), world, sessions)
-    return { ...planned, plan: givingUp(planned.plan, topology, faults) }
+    const faults = await queryActiveFaults(listAbandonedHosts(planned.plan, topology), world, sessions)
+    return { ...planned, plan: keepAbandonedHostsOff(planned.plan, topology, faults) }
   }
-  const of = productsOf(recipe, lost)
-  if (recipeNamed(recipe)?.restores !== true) return planRecovery(of)
+  const of = getRecipeProducts(recipe, lost)
+  if (findRecipeByName(recipe)?.restores !== true) return planRecovery(of)
   // Like `runbook recover`, confirm that the data is lost before reading the whole backup.
   await planRecovery(of, 'RB0866')
-  const spec = specOf(playbook)
+  const spec = requireBackupSpec(playbook)
   const store = world.openStore?.(spec.store, sessions)
   if (store === undefined) throw new Error('no backup store is available')
-  const ownBackup = (await orQuit(store.folders())).find(name => name === drillId)
+  const ownBackup = (await quitOnStoreError(store.folders())).find(name => name === drillId)
   return planRecovery(
-    restoreProducts(await verifiedSet({ store, spec, secret: world.secret, playbook }, ownBackup)),
+    productsForRestore(await verifySetForRestore({ store, spec, secret: world.secret, playbook }, ownBackup)),
   )
 }
 
-async function faultsOn(
+async function queryActiveFaults(
   hosts: readonly HostName[],
   world: World,
   sessions: Sessions,
 ): Promise<readonly { readonly fault: string; readonly host: HostName }[]> {
-  const refs = hosts.map(host => ({ fact: FAULTS, host }))
-  const { facts } = await observe(refs, world, sessions)
+  const refs = hosts.map(host => ({ fact: FAULTS_FACT, host }))
+  const { facts } = await readFactsFromHosts(refs, world, sessions)
   return hosts.flatMap(host =>
-    Object.entries(faultsSeen(facts, host) ?? {}).flatMap(([fault, { state }]) =>
+    Object.entries(getObservedFaults(facts, host) ?? {}).flatMap(([fault, { state }]) =>
       state === 'undone' ? [] : [{ fault, host }],
     ),
   )
@@ -112,15 +112,15 @@ async function faultsOn(
  * Findings that can appear for a few seconds after a failure, while hosts still report stale state. For example, a
  * swarm still lists its old leader, or a wiped node still looks alive.
  */
-const ofBefore = ['RB0862', 'RB0828']
-const showsWithinMs = 120_000
-const lookAgainMs = 5_000
+const staleStateCodes = ['RB0862', 'RB0828']
+const STALE_STATE_TIMEOUT_MS = 120_000
+const RETRY_INTERVAL_MS = 5_000
 
 /**
  * @param ignoredCode a finding that does not block the plan
  * @throws Error if a host is unreachable or a rule reports an error
  */
-async function planFor(
+async function surveyAndPlan(
   { topology, digest }: ValidPlaybook,
   phase: Phase,
   subject: string,
@@ -131,12 +131,12 @@ async function planFor(
   ignoredCode?: string,
 ): Promise<PhasePlan> {
   const runSurvey = async (): Promise<Survey> =>
-    leaveOut(await survey(topology, digest, involved, world, sessions, lost), lost)
-  const isSettled = ({ findings }: Survey): boolean => !findings.some(({ code }) => ofBefore.includes(code))
+    excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, lost), lost)
+  const isSettled = ({ findings }: Survey): boolean => !findings.some(({ code }) => staleStateCodes.includes(code))
   let surveyed = await runSurvey()
-  const untilMs = passedMs(world.clock) + showsWithinMs
-  while (!isSettled(surveyed) && passedMs(world.clock) < untilMs) {
-    await world.clock.sleep(lookAgainMs)
+  const untilMs = monotonicMs(world.clock) + STALE_STATE_TIMEOUT_MS
+  while (!isSettled(surveyed) && monotonicMs(world.clock) < untilMs) {
+    await world.clock.sleep(RETRY_INTERVAL_MS)
     surveyed = await runSurvey()
   }
   const unreachable = [...surveyed.unreachable.keys()].filter(host => !lost.includes(host))
@@ -154,6 +154,6 @@ async function planFor(
   return { plan: surveyed.plan, observed: { facts: surveyed.facts, refs: surveyed.refs }, faults: [] }
 }
 
-function faultOf(expected: unknown): string {
+function getFaultIdFromGoal(expected: unknown): string {
   return typeof expected === 'object' && expected !== null ? (Object.keys(expected)[0] ?? '') : ''
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { signText } from '../workflow/review/approvals.ts'
-import { sshKeygen } from '../workflow/review/sshKeygen.ts'
+import { runSshKeygen } from '../workflow/review/sshKeygen.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { DrillFolder } from './folder.ts'
@@ -13,7 +13,7 @@ const MANIFEST = 'manifest.sha256'
 
 /** Signs a manifest of the drill's files. The manifest uses the sha256sum format, so it can be checked without runbook. */
 export function signReport(drill: DrillFolder, key: string, io: Io): number {
-  const text = manifestOf(drill)
+  const text = buildChecksumManifest(drill)
   const signature = signText(text, key, NAMESPACE, io)
   const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
   writeFileSync(manifest, text)
@@ -36,18 +36,18 @@ export function verifyReport(drill: DrillFolder, allowed: string, io: Io): numbe
     )
   const text = readFileSync(manifest, 'utf8')
   const list = resolve(io.cwd, allowed)
-  const principals = sshKeygen(['-Y', 'find-principals', '-f', list, '-s', signaturePath], '')
+  const principals = runSshKeygen(['-Y', 'find-principals', '-f', list, '-s', signaturePath], '')
   const [name] = principals.stdout.trim().split('\n')
   if (!principals.ok || name === undefined || name === '')
     throw new Quit('refused', `nobody in ${allowed} has signed ${drill.id}`)
   const verifyArgs = ['-Y', 'verify', '-f', list, '-I', name, '-n', NAMESPACE, '-s', signaturePath]
-  if (!sshKeygen(verifyArgs, text).ok)
+  if (!runSshKeygen(verifyArgs, text).ok)
     throw new Quit(
       'refused',
       `the signature of ${drill.id} is not valid`,
       'the manifest was changed after it was signed',
     )
-  const currentManifest = manifestOf(drill)
+  const currentManifest = buildChecksumManifest(drill)
   if (currentManifest !== text) {
     const changed = text.split('\n').filter(line => !currentManifest.includes(line))
     throw new Quit('refused', `${drill.id} was changed after ${name} signed it:\n${changed.join('\n')}`)
@@ -56,7 +56,7 @@ export function verifyReport(drill: DrillFolder, allowed: string, io: Io): numbe
   return exits.ok
 }
 
-function manifestOf({ folder }: DrillFolder): string {
+function buildChecksumManifest({ folder }: DrillFolder): string {
   return readdirSync(folder)
     .filter(name => !name.startsWith(MANIFEST))
     .sort()

@@ -1,6 +1,6 @@
 import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { recordsOf } from '../plan/drill.ts'
+import { pickDrillRecords } from '../plan/drill.ts'
 import { toUtf8 } from '../plan/encoding.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { DrillReport } from './report/report.ts'
@@ -14,11 +14,11 @@ const PAYLOAD_TYPE = 'application/vnd.in-toto+json'
  * Describes a drill as an in-toto test result with one test per objective. An unknown result is a warning, never a
  * pass.
  */
-export function statementOf(report: DrillReport, json: string): object {
+export function buildInTotoStatement(report: DrillReport, json: string): object {
   const objectivesWith = (met: boolean | null): readonly string[] =>
     report.objectives.filter(result => result.met === met).map(result => result.objective)
   const result = report.passed === null ? 'WARNED' : report.passed ? 'PASSED' : 'FAILED'
-  const records = recordsOf(report)
+  const records = pickDrillRecords(report)
   return {
     _type: STATEMENT,
     subject: [
@@ -47,8 +47,8 @@ export function statementOf(report: DrillReport, json: string): object {
 }
 
 /** @throws Quit if `keyFile` is not a readable private key in PEM format */
-export function envelopeOf(statement: object, keyFile: string): string {
-  const key = keyIn(keyFile)
+export function signDsseEnvelope(statement: object, keyFile: string): string {
+  const key = readPrivateKey(keyFile)
   const body = Buffer.from(JSON.stringify(statement))
   const signed = Buffer.concat([
     Buffer.from(`DSSEv1 ${PAYLOAD_TYPE.length} ${PAYLOAD_TYPE} ${body.length} `),
@@ -69,7 +69,7 @@ export function envelopeOf(statement: object, keyFile: string): string {
   return `${JSON.stringify(envelope, null, 1)}\n`
 }
 
-function keyIn(file: string): KeyObject {
+function readPrivateKey(file: string): KeyObject {
   try {
     return createPrivateKey(toUtf8(readFileSync(file)))
   } catch (error) {

@@ -1,11 +1,11 @@
-import { localUser } from '../hosts/login/localUser.ts'
+import { localUserName } from '../hosts/login/localUser.ts'
 import type { DrillEvent, DrillOutcome } from '../run/drillEvent.ts'
 import { Unanswered } from './engine/stage.ts'
-import { answerTo } from './answers.ts'
-import type { DrillPart } from './carry.ts'
+import { getAnswer } from './answers.ts'
+import type { DrillSegment } from './carry.ts'
 
 /** Runs a drill as a discussion: each phase is a question whose answer is recorded. No host is contacted. */
-export async function tabletopDrill({ of, id, answers, emit, signal, io }: DrillPart): Promise<DrillOutcome> {
+export async function runTabletopDrill({ of, id, answers, emit, signal, io }: DrillSegment): Promise<DrillOutcome> {
   const { drill, identity } = of
   const record = (event: DrillEvent): void => {
     emit({ at: new Date(io.clock.now()).toISOString(), ...event })
@@ -16,14 +16,14 @@ export async function tabletopDrill({ of, id, answers, emit, signal, io }: Drill
     name: drill.name,
     mode: 'tabletop',
     ...identity,
-    by: localUser(),
+    by: localUserName(),
     resumed: false,
   })
   for (const phase of drill.phases) {
     record({ kind: 'phase-started', phase: phase.id, title: phase.title })
     try {
       if (signal.aborted) throw new Unanswered('the drill was stopped')
-      const { by, answer } = await answerTo(phase, drill, answers, io)
+      const { by, answer } = await getAnswer(phase, drill, answers, io)
       record({ kind: 'manual', phase: phase.id, by, answer })
     } catch (error) {
       if (!(error instanceof Unanswered)) throw error

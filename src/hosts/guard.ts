@@ -9,9 +9,9 @@ export interface EffectGuard {
 }
 
 /** Session methods that only read from the host or store run records. */
-type Harmless = 'probe' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
+type UnguardedMethod = 'probe' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
 /** All other session methods. Adding a method to `Session` causes a compile error until the method is classified. */
-type Effects = { readonly [name in Exclude<keyof Session, Harmless>]: unknown }
+type GuardedMethods = { readonly [name in Exclude<keyof Session, UnguardedMethod>]: unknown }
 
 /** Wraps a session so that every method that changes the host applies the guard. */
 export function guardEffects(session: Session, { before, fence }: EffectGuard): Session {
@@ -33,7 +33,7 @@ export function guardEffects(session: Session, { before, fence }: EffectGuard): 
             session.take?.(path, from, bytes, mode, fence ?? callerFence) ??
             Promise.reject(new Error('it takes no files')),
         )),
-  } satisfies Effects & { readonly [name in keyof Effects]: Session[name] | undefined }
+  } satisfies GuardedMethods & { readonly [name in keyof GuardedMethods]: Session[name] | undefined }
   const { batch: batched, take: taken, ...always } = effects
   return { ...session, ...always, ...(batched && { batch: batched }), ...(taken && { take: taken }) }
 }

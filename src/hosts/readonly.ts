@@ -1,16 +1,16 @@
 import type { Connect, Session } from './session.ts'
 
 /** A change was attempted on a read-only session. This always indicates a bug in runbook. */
-export class ReadOnly extends Error {
+export class ReadOnlyViolation extends Error {
   override readonly name = 'ReadOnly'
 }
 
 /** Wraps `connect` so that `exec` and `write` throw before sending anything. Used by plan, status and dry runs. */
-export function readonly(connect: Connect): Connect {
+export function connectReadOnly(connect: Connect): Connect {
   return async host => {
     const session = await connect(host)
     const refuse = (action: string): never => {
-      throw new ReadOnly(`${action} on ${host.name} in a read-only session; this is a bug in runbook`)
+      throw new ReadOnlyViolation(`${action} on ${host.name} in a read-only session; this is a bug in runbook`)
     }
     return {
       probe: (lines, options) => session.probe(lines, options),

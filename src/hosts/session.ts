@@ -1,10 +1,10 @@
 import type { Exit } from '../plan/fact.ts'
 import type { Host } from '../plan/step.ts'
 import type { Batch, BatchStop } from './protocol/batch.ts'
-import type { Fence, KeepAct, LeaseAct, LeaseSeen } from './agent/lease.ts'
+import type { Fence, RunStoreAction, LeaseAction, LeaseStatus } from './agent/lease.ts'
 
 /** A command that is ready to run, with all placeholders and secrets resolved. */
-export interface Line {
+export interface CommandLine {
   readonly argv: readonly string[]
   readonly stdin?: string
   readonly env: { readonly [name: string]: string }
@@ -29,7 +29,7 @@ export interface ExecOptions {
 export interface ProbeOptions {
   readonly timeoutMs: number
   /** Receives the host's lease, which is read in the same round trip just before the probes run. */
-  readonly onLease?: (lease: LeaseSeen) => void
+  readonly onLease?: (lease: LeaseStatus) => void
 }
 
 /** The exit code of `timeout`. A command can also exit with 124 by itself, so check `timedOut` to be sure. */
@@ -38,9 +38,9 @@ export const TIMED_OUT = 124
 /** An open session with one host. Methods may be called concurrently, and throw Unreachable if the host is lost. */
 export interface Session {
   /** Runs read-only commands in one round trip and returns their results in the same order. */
-  probe(lines: readonly Line[], options: ProbeOptions): Promise<readonly Exit[]>
+  probe(lines: readonly CommandLine[], options: ProbeOptions): Promise<readonly Exit[]>
   /** Runs a command that changes the host. The result has `code: undefined` if the outcome is unknown. */
-  exec(line: Line, options: ExecOptions): Promise<Exit>
+  exec(line: CommandLine, options: ExecOptions): Promise<Exit>
   /** Writes a file atomically, by renaming a temporary file that already has the right mode. */
   write(path: string, content: Uint8Array, mode: string, fence?: Fence): Promise<Exit>
   /**
@@ -50,9 +50,9 @@ export interface Session {
    */
   batch?(batch: Batch): Promise<BatchStop | undefined>
   /** Reads, takes, renews or ends the host's lease. Absent if the session does not support leases. */
-  lease?(act: LeaseAct): Promise<LeaseSeen>
+  lease?(act: LeaseAction): Promise<LeaseStatus>
   /** Reads or writes run records stored on the host. Returns undefined if the file is missing or not writable. */
-  keep?(act: KeepAct): Promise<Uint8Array | undefined>
+  keep?(act: RunStoreAction): Promise<Uint8Array | undefined>
   /** Returns the last lines of the host's audit log. */
   audit?(lines: number): Promise<string>
   /** Returns the host key as 'ssh-ed25519 SHA256:…', or undefined if the transport has no host key. */
@@ -61,19 +61,19 @@ export interface Session {
    * Reads `blocks` blocks of BLOCK_BYTES from a file, starting at block `from`. Returns undefined if the file is
    * missing.
    */
-  read?(path: string, from: number, blocks: number): Promise<Piece | undefined>
+  read?(path: string, from: number, blocks: number): Promise<FileChunk | undefined>
   /** Truncates the file after `from` blocks and appends the bytes. Creates the file if `from` is 0. Safe to retry. */
-  take?(path: string, from: number, bytes: Uint8Array | Source, mode: string, fence?: Fence): Promise<Exit>
+  take?(path: string, from: number, bytes: Uint8Array | ByteSource, mode: string, fence?: Fence): Promise<Exit>
   close(): Promise<void>
 }
 
 /** A stream of bytes that can be read again from the start after a lost connection. */
-export interface Source {
+export interface ByteSource {
   readonly length: number
   readonly read: () => AsyncIterable<Uint8Array>
 }
 
-export interface Piece {
+export interface FileChunk {
   readonly bytes: Uint8Array
   /** Size of the whole file in bytes. */
   readonly size: number

@@ -1,14 +1,14 @@
-import { holds } from './check.ts'
+import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import { OWED_FACT } from './owed.ts'
 import type { Step } from './step.ts'
 
 /** The type of change that a step makes, as shown in the summary of a merge request. */
-export type Action = 'create' | 'update' | 'delete'
+export type ChangeType = 'create' | 'update' | 'delete'
 
 /** Returns 'create' if nothing of the unmet goal exists yet, 'delete' if the goal is an absence, and 'update' otherwise or when unknown. */
-export function actionOf(step: Step, facts: Facts): Action {
-  const unmet = step.goal.filter(check => !holds(check, facts))
+export function classifyChange(step: Step, facts: Facts): ChangeType {
+  const unmet = step.goal.filter(check => !checkHolds(check, facts))
   if (unmet.length === 0) return 'update'
   if (unmet.every(check => check.is === null && check.fact !== OWED_FACT)) return 'delete'
   return unmet.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'

@@ -6,36 +6,36 @@ import type { Digest, Json, Plan } from './step.ts'
  * Serializes JSON with sorted keys and no whitespace, so that equal values give equal bytes. Omits undefined members.
  * @throws TypeError for values that JSON would silently lose, such as a function, a Map or NaN
  */
-export function canonical(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`
+export function canonicalJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`
   if (typeof value === 'object' && value !== null) {
     const prototype: unknown = Object.getPrototypeOf(value)
-    if (prototype !== Object.prototype && prototype !== null) throw notJson(value)
+    if (prototype !== Object.prototype && prototype !== null) throw notJsonError(value)
     let members = ''
     for (const key of Object.keys(value).sort()) {
       const member = (value as { readonly [key: string]: unknown })[key]
       if (member !== undefined)
-        members += `${members === '' ? '' : ','}${JSON.stringify(key)}:${canonical(member)}`
+        members += `${members === '' ? '' : ','}${JSON.stringify(key)}:${canonicalJson(member)}`
     }
     return `{${members}}`
   }
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return JSON.stringify(value)
   if (typeof value === 'number' && Number.isFinite(value)) return JSON.stringify(value)
-  throw notJson(value)
+  throw notJsonError(value)
 }
 
-function notJson(value: unknown): TypeError {
+function notJsonError(value: unknown): TypeError {
   return new TypeError(`not JSON, so it has no canonical form: ${String(value)}`)
 }
 
 /** Returns the sha256 of a value's canonical JSON. */
 export function digest(value: Json | object): Digest {
-  return createHash('sha256').update(canonical(value)).digest('hex')
+  return createHash('sha256').update(canonicalJson(value)).digest('hex')
 }
 
-const digests = new WeakMap<Plan, Digest>()
+const planDigestCache = new WeakMap<Plan, Digest>()
 
 /** Returns the digest of a plan. Cached, because plans are immutable and a rehearsal needs the digest thousands of times. */
 export function planDigest(plan: Plan): Digest {
-  return getOrCompute(digests, plan, () => digest(plan))
+  return getOrCompute(planDigestCache, plan, () => digest(plan))
 }

@@ -2,20 +2,20 @@ import type { Check, Json } from './step.ts'
 import { factKey, type Facts } from './fact.ts'
 
 /** True if `actual` contains every member of `wanted`, recursively. Arrays must have the same length and match item by item. */
-export function matches(wanted: Json, actual: Json | undefined): boolean {
+export function matchesSubset(wanted: Json, actual: Json | undefined): boolean {
   if (actual === undefined) return false
   if (Array.isArray(wanted)) {
     return (
       Array.isArray(actual) &&
       wanted.length === actual.length &&
-      wanted.every((item, i) => matches(item as Json, actual[i] as Json))
+      wanted.every((item, i) => matchesSubset(item as Json, actual[i] as Json))
     )
   }
   if (isObject(wanted)) {
     return (
       isObject(actual) &&
       Object.entries(wanted).every(
-        ([key, value]) => Object.hasOwn(actual, key) && matches(value, actual[key]),
+        ([key, value]) => Object.hasOwn(actual, key) && matchesSubset(value, actual[key]),
       )
     )
   }
@@ -25,7 +25,7 @@ export function matches(wanted: Json, actual: Json | undefined): boolean {
 /** True if `actual` has a value that conflicts with `wanted`. Unlike in `matchesSubset`, a missing member is not a conflict. */
 export function contradicts(wanted: Json, actual: Json | undefined): boolean {
   if (actual === undefined) return false
-  if (!isObject(wanted) || !isObject(actual)) return !matches(wanted, actual)
+  if (!isObject(wanted) || !isObject(actual)) return !matchesSubset(wanted, actual)
   return Object.entries(wanted).some(
     ([key, value]) => Object.hasOwn(actual, key) && contradicts(value, actual[key]),
   )
@@ -36,6 +36,6 @@ export function isObject(value: Json | undefined): value is { readonly [key: str
 }
 
 /** True if the fact is known and matches the check. An unknown fact never holds. */
-export function holds(check: Check, facts: Facts): boolean {
-  return matches(check.is, facts.get(factKey(check)))
+export function checkHolds(check: Check, facts: Facts): boolean {
+  return matchesSubset(check.is, facts.get(factKey(check)))
 }

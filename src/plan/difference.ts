@@ -1,4 +1,4 @@
-import { canonical, digest } from './canonical.ts'
+import { canonicalJson, digest } from './canonical.ts'
 import { showOp } from './show.ts'
 import type { Digest, Op, Plan, Step, StepId } from './step.ts'
 
@@ -24,35 +24,35 @@ export interface PlanDifference {
 }
 
 /** Compares two plans. If no difference is reported, both have the same digest. */
-export function difference(before: Plan, after: Plan): PlanDifference {
+export function comparePlans(before: Plan, after: Plan): PlanDifference {
   const oldSteps = new Map(before.steps.map(step => [step.id, step]))
   const newSteps = new Map(after.steps.map(step => [step.id, step]))
   const common = after.steps.flatMap(step => {
     const oldStep = oldSteps.get(step.id)
     return oldStep === undefined ? [] : [{ was: oldStep, step }]
   })
-  const changed = common.filter(({ was: oldStep, step }) => canonical(oldStep) !== canonical(step))
+  const changed = common.filter(({ was: oldStep, step }) => canonicalJson(oldStep) !== canonicalJson(step))
   return {
     from: digest(before),
     to: digest(after),
     added: after.steps.filter(step => !oldSteps.has(step.id)).map(step => step.id),
     removed: before.steps.filter(step => !newSteps.has(step.id)).map(step => step.id),
-    changed: changed.map(({ was: oldStep, step }) => changedStep(oldStep, step)),
+    changed: changed.map(({ was: oldStep, step }) => compareSteps(oldStep, step)),
     unchanged: common.length - changed.length,
-    inputs: inputs(before, after),
+    inputs: listChangedInputs(before, after),
   }
 }
 
-export function isSame(planDifference: PlanDifference): boolean {
+export function arePlansEqual(planDifference: PlanDifference): boolean {
   return planDifference.from === planDifference.to
 }
 
-function changedStep(oldStep: Step, step: Step): ChangedStep {
-  const [oldMembers, newMembers] = [members(oldStep), members(step)]
+function compareSteps(oldStep: Step, step: Step): ChangedStep {
+  const [oldMembers, newMembers] = [serializeMembers(oldStep), serializeMembers(step)]
   const names = [...new Set([...oldMembers.keys(), ...newMembers.keys()])]
     .filter(name => oldMembers.get(name) !== newMembers.get(name))
     .sort()
-  const [before, after] = [oldStep.run.map(shown), step.run.map(shown)]
+  const [before, after] = [oldStep.run.map(describeOp), step.run.map(describeOp)]
   return {
     step: step.id,
     members: names,
@@ -64,26 +64,26 @@ function changedStep(oldStep: Step, step: Step): ChangedStep {
 }
 
 /** Formats an operation for comparison. A file's content is too long to show, so its digest is appended. */
-function shown(op: Op): string {
+function describeOp(op: Op): string {
   const text = showOp(op)
   return 'write' in op ? `${text} sha256:${digest([op.content]).slice(0, 12)}` : text
 }
 
-function members(step: Step): ReadonlyMap<string, string> {
-  return new Map(Object.entries(step).map(([name, value]) => [name, canonical([value])]))
+function serializeMembers(step: Step): ReadonlyMap<string, string> {
+  return new Map(Object.entries(step).map(([name, value]) => [name, canonicalJson([value])]))
 }
 
-function inputs(before: Plan, after: Plan): readonly string[] {
+function listChangedInputs(before: Plan, after: Plan): readonly string[] {
   const order = (plan: Plan): string =>
-    canonical(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
+    canonicalJson(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
   const ids = new Set(before.steps.map(step => step.id))
   const sharedIds = new Set(after.steps.map(step => step.id).filter(id => ids.has(id)))
   return [
     ...(before.name === after.name ? [] : ['name']),
     ...(before.from.playbook === after.from.playbook ? [] : ['playbook']),
     ...(before.from.facts === after.from.facts ? [] : ['facts']),
-    ...(canonical(before.hosts) === canonical(after.hosts) ? [] : ['hosts']),
-    ...(canonical(before.quorums) === canonical(after.quorums) ? [] : ['quorums']),
+    ...(canonicalJson(before.hosts) === canonicalJson(after.hosts) ? [] : ['hosts']),
+    ...(canonicalJson(before.quorums) === canonicalJson(after.quorums) ? [] : ['quorums']),
     ...(order(before) === order(after) ? [] : ['order']),
   ]
 }

@@ -15,8 +15,8 @@ export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'liv
 export type DrillMode = (typeof drillModes)[number]
 
 /** Client operations whose availability a drill measures, each with its own recurring test request (canary). */
-export const services = ['pull', 'push', 'metadata'] as const
-export type Service = (typeof services)[number]
+export const drillServices = ['pull', 'push', 'metadata'] as const
+export type Service = (typeof drillServices)[number]
 
 export const faultKinds = [
   'stop-containers',
@@ -116,8 +116,8 @@ export interface AbortRule {
   readonly forSeconds: number
 }
 
-export const requirements = ['quorums-full', 'canaries-good', 'on-call-acked', 'business-hours'] as const
-export type Requirement = (typeof requirements)[number]
+export const drillRequirements = ['quorums-full', 'canaries-good', 'on-call-acked', 'business-hours'] as const
+export type Requirement = (typeof drillRequirements)[number]
 
 /** A weakness that an earlier drill revealed. */
 export interface Shortcoming {
@@ -137,7 +137,7 @@ export interface DrillRecords {
   readonly shortcomings?: readonly Shortcoming[]
 }
 
-export function recordsOf({ analysis, suppliers, shortcomings }: DrillRecords): DrillRecords {
+export function pickDrillRecords({ analysis, suppliers, shortcomings }: DrillRecords): DrillRecords {
   return {
     ...(analysis !== undefined && { analysis }),
     ...(suppliers !== undefined && { suppliers }),

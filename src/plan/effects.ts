@@ -1,10 +1,10 @@
 import { isObject } from './check.ts'
-import { besidesNotes } from './owed.ts'
-import { plainPath, plainPaths } from './plainCommand.ts'
+import { stripNoteHandling } from './owed.ts'
+import { normalizePath, findAccessedPaths } from './plainCommand.ts'
 import type { Check, Command, HostName, Json, Step, Touches } from './step.ts'
 
 /** True for a step of the playbook's `steps:`, as opposed to a step of a product. */
-export function isOwn({ kind }: Pick<Step, 'kind'>): boolean {
+export function isPlaybookAction({ kind }: Pick<Step, 'kind'>): boolean {
   return kind.startsWith('step.')
 }
 
@@ -27,31 +27,31 @@ export interface Effects {
 const PRODUCT_TOUCHES: Touches = { programs: { spare: [] } }
 
 /** Returns the effects of a step for each host that it changes. */
-export function effectsOf(step: Step): readonly (readonly [HostName, Effects])[] {
-  const touches = step.touches ?? (isOwn(step) ? undefined : PRODUCT_TOUCHES)
+export function computeEffects(step: Step): readonly (readonly [HostName, Effects])[] {
+  const touches = step.touches ?? (isPlaybookAction(step) ? undefined : PRODUCT_TOUCHES)
   if (touches !== undefined && Object.keys(touches).length === 0) return []
   const changes = step.run.filter(
-    op => !('await' in op || 'ask' in op || ('exec' in op && besidesNotes(op.exec) === undefined)),
+    op => !('await' in op || 'ask' in op || ('exec' in op && stripNoteHandling(op.exec) === undefined)),
   )
-  const commands = touches?.commands ? commandsOf(step) : []
+  const commands = touches?.commands ? listStepCommands(step) : []
   const writes = [
-    ...commands.flatMap(({ argv }) => plainPaths(argv)?.writes ?? []),
+    ...commands.flatMap(({ argv }) => findAccessedPaths(argv)?.writes ?? []),
     ...changes.flatMap(op =>
-      'write' in op && !touches?.goalPaths ? [plainPath(op.replaces ?? op.write)] : [],
+      'write' in op && !touches?.goalPaths ? [normalizePath(op.replaces ?? op.write)] : [],
     ),
   ]
   const effects: Effects = {
     step,
     touches,
     results: (touches?.goalPaths ? step.goal : []).flatMap(check => {
-      const path = pathOf(check)
+      const path = checkedPath(check)
       return path === undefined ? [] : [{ path, is: check.is }]
     }),
     writes,
-    paths: [...writes, ...(touches?.paths ?? []).map(plainPath)],
+    paths: [...writes, ...(touches?.paths ?? []).map(normalizePath)],
     text: commands
-      .filter(({ argv }) => plainPaths(argv) === undefined)
-      .map(textOf)
+      .filter(({ argv }) => findAccessedPaths(argv) === undefined)
+      .map(commandText)
       .join('\n'),
   }
   const hosts = new Set(changes.map(op => ('on' in op ? op.on : undefined) ?? step.host))
@@ -59,27 +59,27 @@ export function effectsOf(step: Step): readonly (readonly [HostName, Effects])[]
 }
 
 /** Returns the commands of a step without the bookkeeping of `onChange`. */
-export function commandsOf({ run }: Pick<Step, 'run'>): readonly Command[] {
-  return run.flatMap(op => ('exec' in op ? (besidesNotes(op.exec) ?? []) : []))
+export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[] {
+  return run.flatMap(op => ('exec' in op ? (stripNoteHandling(op.exec) ?? []) : []))
 }
 
 /** Returns the arguments, environment values and input of a command, one per line. */
-export function textOf({ argv, env, stdin }: Command): string {
+export function commandText({ argv, env, stdin }: Command): string {
   return [...argv, ...Object.values(env ?? {}), stdin].filter(value => typeof value === 'string').join('\n')
 }
 
 /** Cached, because each check is compared with every earlier step. */
-const checkedPaths = new WeakMap<Check, string | undefined>()
+const checkedPathCache = new WeakMap<Check, string | undefined>()
 
 /** Returns the path that a check asks about, if any. */
-export function pathOf(check: Check): string | undefined {
-  if (!checkedPaths.has(check)) {
-    const path = member(check.args, 'path')
-    checkedPaths.set(check, typeof path === 'string' ? plainPath(path) : undefined)
+export function checkedPath(check: Check): string | undefined {
+  if (!checkedPathCache.has(check)) {
+    const path = getMember(check.args, 'path')
+    checkedPathCache.set(check, typeof path === 'string' ? normalizePath(path) : undefined)
   }
-  return checkedPaths.get(check)
+  return checkedPathCache.get(check)
 }
 
-export function member(value: Json | undefined, name: string): Json | undefined {
+export function getMember(value: Json | undefined, name: string): Json | undefined {
   return isObject(value) ? value[name] : undefined
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Digest } from './step.ts'
 
 /** Returns the byte order of UTF-16 that a byte order mark announces, or undefined without such a mark. */
-export function utf16OrderOf([first, second]: Uint8Array): 'little' | 'big' | undefined {
+export function detectUtf16Order([first, second]: Uint8Array): 'little' | 'big' | undefined {
   if (first === 0xff && second === 0xfe) return 'little'
   return first === 0xfe && second === 0xff ? 'big' : undefined
 }
@@ -14,7 +14,7 @@ export function utf16OrderOf([first, second]: Uint8Array): 'little' | 'big' | un
 export function toUtf8(content: Uint8Array): Buffer {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length)
   if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return bytes.subarray(3)
-  const order = utf16OrderOf(bytes)
+  const order = detectUtf16Order(bytes)
   if (order === undefined) return bytes
   try {
     const littleEndian = order === 'little' ? bytes : Buffer.from(bytes).swap16()

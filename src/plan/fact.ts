@@ -1,6 +1,6 @@
 import { getOrCompute } from './cached.ts'
 import type { Command, FactRef, HostName, Json } from './step.ts'
-import { canonical } from './canonical.ts'
+import { canonicalJson } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
 
 /** The result of a command. `code` is undefined if the outcome is unknown, as after a lost connection. */
@@ -59,12 +59,12 @@ export type Facts = ReadonlyMap<string, Json>
  */
 export type Question<Answer extends Json> = FactRef & { readonly answer?: Answer }
 
-export function ask<Answer extends Json>(fact: Fact<Answer>, host: HostName, args?: Json): Question<Answer> {
+export function factQuery<Answer extends Json>(fact: Fact<Answer>, host: HostName, args?: Json): Question<Answer> {
   return { fact: fact.name, host, ...(args !== undefined && { args }) }
 }
 
 /** Returns the answer to a query: null if the thing does not exist, undefined if the answer is unknown. */
-export function answerTo<Answer extends Json>(
+export function lookUpAnswer<Answer extends Json>(
   question: Question<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
@@ -77,9 +77,9 @@ export function factKey(ref: FactRef): string {
 }
 
 /** Cached, because keys are computed very often and query arguments are immutable. */
-const known = new WeakMap<object, string>()
+const argsKeyCache = new WeakMap<object, string>()
 
 function canonicalArgs(args: Json): string {
-  if (typeof args !== 'object' || args === null) return canonical(args)
-  return getOrCompute(known, args, () => canonical(args))
+  if (typeof args !== 'object' || args === null) return canonicalJson(args)
+  return getOrCompute(argsKeyCache, args, () => canonicalJson(args))
 }

@@ -1,9 +1,9 @@
-import { isOfPlaybook } from './only.ts'
+import { comesFromPlaybook } from './only.ts'
 import type { HostName, Plan, Step, StepId } from './step.ts'
-import { needing } from './without.ts'
+import { createHostDependencyTest } from './without.ts'
 
 /** Tracks the failed hosts of groups that tolerate failures (`Step.mayFail`). */
-export class Failing {
+export class FailedHosts {
   /** Failed hosts by group name. */
   readonly #hosts = new Map<string, Set<HostName>>()
 
@@ -26,13 +26,13 @@ export class Failing {
  * A step that needs a failed host is postponed to the next run, and so are its dependents. The exception is a step that also
  * runs on healthy hosts: its dependents continue. Product steps never continue, because each relies on all earlier steps.
  */
-export function goOn(
+export function listContinuableSteps(
   plan: Plan,
   failedHosts: readonly HostName[],
   isDone: (step: StepId) => boolean,
 ): readonly Step[] {
-  const needsFailedHost = needing(plan, failedHosts)
-  const workOnOtherHosts = new Set(plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(workOf))
+  const needsFailedHost = createHostDependencyTest(plan, failedHosts)
+  const workOnOtherHosts = new Set(plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost))
   const postponed = new Set<StepId>()
   /** Postponed steps that do not block their dependents, mapped to their own dependencies. */
   const bypassed = new Map<StepId, readonly StepId[]>()
@@ -41,19 +41,19 @@ export function goOn(
     if (isDone(step.id)) continue
     const dependencies = [...new Set(step.needs.flatMap(need => bypassed.get(need) ?? [need]))]
     const isBlocked = dependencies.some(need => postponed.has(need))
-    const isPlaybookStep = step.barrier === true || isOfPlaybook(step)
+    const isPlaybookStep = step.barrier === true || comesFromPlaybook(step)
     if (!isBlocked && isPlaybookStep && (step.barrier === true || needsFailedHost(step) === undefined)) {
       continuable.push({ ...step, needs: dependencies })
       continue
     }
     postponed.add(step.id)
-    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(workOf(step)))
+    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(stepIdWithoutHost(step)))
       bypassed.set(step.id, dependencies)
   }
   return continuable
 }
 
 /** Returns 'step.file:release' for 'step.file@w1:release'. */
-function workOf({ id }: Step): string {
+function stepIdWithoutHost({ id }: Step): string {
   return id.replace(/@[^:]*/, '')
 }

@@ -1,7 +1,7 @@
 import type { Finding, RulePage } from './finding.ts'
 
 /** Returns a function that creates findings with the severity from their explain page. That function throws for a code without a page. */
-export function finder(pages: readonly RulePage[]) {
+export function createFindingFactory(pages: readonly RulePage[]) {
   const severities = new Map(pages.map(page => [page.code, page.severity]))
   return (code: string, path: Finding['path'], message: string, help?: string): Finding => {
     const severity = severities.get(code)

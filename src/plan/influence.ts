@@ -1,6 +1,6 @@
-import { commandsOf, type Effects, member, pathOf } from './effects.ts'
+import { listStepCommands, type Effects, getMember, checkedPath } from './effects.ts'
 import { OWED_FACT } from './owed.ts'
-import { isIn, namesPath, plainPaths, VOLATILE_FOLDERS } from './plainCommand.ts'
+import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './plainCommand.ts'
 import type { Check, Json, Step } from './step.ts'
 
 /** The effect of a step on a later check. 'may': unknown beforehand. 'makes' and 'breaks': the check then certainly holds, or fails. */
@@ -10,14 +10,14 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
  * Returns the effect of a step on a check of the later playbook step `asking`, on the same host. Steps declare what they touch.
  * The arguments of the check tell what it is about: a command (`argv`), a `path`, the network (`port`, `url`) or a `name`.
  */
-export function influence(effects: Effects, check: Check, asking: Step): Influence {
+export function predictInfluence(effects: Effects, check: Check, asking: Step): Influence {
   // `Step.leaves` predicts owed restarts, and a precondition is no reason to run a step.
   if (check.fact === OWED_FACT || asking.requires.some(({ fact }) => fact === check.fact)) return 'none'
   const { touches } = effects
   if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
-  const argv = member(check.args, 'argv')
+  const argv = getMember(check.args, 'argv')
   if (Array.isArray(argv)) return changesCommand(effects, argv as readonly string[], asking) ? 'may' : 'none'
-  const path = pathOf(check)
+  const path = checkedPath(check)
   // A mount point is among the paths that its step touches, and is checked as a mount, not as a file.
   const isFile = path !== undefined && asking.touches?.paths?.includes(path) !== true
   for (const result of isFile ? effects.results : []) {
@@ -34,25 +34,25 @@ function changesCommand(
   argv: readonly string[],
   asking: Step,
 ): boolean {
-  const accessed = plainPaths(argv)
+  const accessed = findAccessedPaths(argv)
   if (accessed === undefined || accessed.writes.length > 0) return true
   const changed = [...paths, ...results.map(({ path }) => path)]
-  if (accessed.reads.some(path => changed.some(other => overlap(path, other)))) return true
+  if (accessed.reads.some(path => changed.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
   // Assume that other programs do not change a file that the checked step writes itself. Playbook commands might.
   const ownFiles = touches.commands
     ? []
-    : commandsOf(asking).flatMap(command => plainPaths(command.argv)?.writes ?? [])
+    : listStepCommands(asking).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
   const spared = [...touches.programs.spare, ...ownFiles]
-  return accessed.reads.some(path => isVolatile(path) || !spared.some(folder => isIn(path, folder)))
+  return accessed.reads.some(path => isVolatile(path) || !spared.some(folder => isInFolder(path, folder)))
 }
 
 function changesFile({ touches, paths, text }: Effects, path: string, check: Check): boolean {
   const isWanted = wantsPresence(check)
-  if (paths.some(other => isIn(path, other) || (!isWanted && isIn(other, path)))) return true
+  if (paths.some(other => isInFolder(path, other) || (!isWanted && isInFolder(other, path)))) return true
   if (touches?.programs !== undefined && isVolatile(path)) return true
   // Any command may remove the path that `creates` names.
-  return text !== '' && (check.is === true || namesPath(text, path, isWanted))
+  return text !== '' && (check.is === true || mentionsPath(text, path, isWanted))
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
@@ -61,21 +61,21 @@ function changesSetting(
   check: Check,
   asking: Step,
 ): boolean {
-  if (member(check.args, 'port') !== undefined || member(check.args, 'url') !== undefined)
+  if (getMember(check.args, 'port') !== undefined || getMember(check.args, 'url') !== undefined)
     return touches?.programs !== undefined
-  const subject = subjectOf(check)
+  const subject = checkSubject(check)
   if (
     subject !== undefined &&
-    step.goal.some(goalCheck => goalCheck.fact === check.fact && subjectOf(goalCheck) === subject)
+    step.goal.some(goalCheck => goalCheck.fact === check.fact && checkSubject(goalCheck) === subject)
   )
     return true
-  if (subject !== undefined && mentions(text, subject)) return true
+  if (subject !== undefined && mentionsName(text, subject)) return true
   // A setting can also change through the files that store it, which its step lists in `touches`.
   return (asking.touches?.paths ?? []).some(
     store =>
-      results.some(({ path, is }) => isIn(path, store) || (is === null && isIn(store, path))) ||
-      writes.some(path => overlap(path, store)) ||
-      (text !== '' && namesPath(text, store, false)),
+      results.some(({ path, is }) => isInFolder(path, store) || (is === null && isInFolder(store, path))) ||
+      writes.some(path => pathsOverlap(path, store)) ||
+      (text !== '' && mentionsPath(text, store, false)),
   )
 }
 
@@ -84,8 +84,8 @@ function changesByName({ touches }: Effects, check: Check): boolean {
   if (touches?.addsUnknown && !wantsPresence(check)) return true
   const names = touches?.names
   if (names === undefined) return false
-  return [subjectOf(check), member(check.is, 'owner'), member(check.is, 'group')].some(
-    word => typeof word === 'string' && names.some(name => mentions(word, name)),
+  return [checkSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')].some(
+    word => typeof word === 'string' && names.some(name => mentionsName(word, name)),
   )
 }
 
@@ -94,23 +94,23 @@ function compareResult(result: Effects['results'][number], path: string, check: 
   const isWanted = wantsPresence(check)
   const asksExistence = check.is === true
   if (result.is === null) {
-    if (!isIn(path, result.path)) return 'none'
-    return isWanted && member(check.args, 'state') !== 'absent' ? 'breaks' : 'makes'
+    if (!isInFolder(path, result.path)) return 'none'
+    return isWanted && getMember(check.args, 'state') !== 'absent' ? 'breaks' : 'makes'
   }
   if (path !== result.path) {
     // The content is unknown behind a changed link, and in a folder from an archive or a repository.
-    const hidesContent = result.is === 'same' || member(result.is, 'target') !== undefined
-    if (hidesContent && isIn(path, result.path)) return 'may'
-    if (!isIn(result.path, path)) return 'none'
+    const hidesContent = result.is === 'same' || getMember(result.is, 'target') !== undefined
+    if (hidesContent && isInFolder(path, result.path)) return 'may'
+    if (!isInFolder(result.path, path)) return 'none'
     return isWanted ? (asksExistence ? 'makes' : 'none') : 'breaks'
   }
   if (!isWanted) return 'breaks'
   if (asksExistence) return 'makes'
   // Two steps that edit lines of one file do not conflict, or the playbook is refused.
-  if (member(check.args, 'text') !== undefined) return result.is === 'same' ? 'none' : 'may'
+  if (getMember(check.args, 'text') !== undefined) return result.is === 'same' ? 'none' : 'may'
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
-    const value = member(result.is, name)
+    const value = getMember(result.is, name)
     // `same` refers to a secret text, which cannot be compared here.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
@@ -121,22 +121,22 @@ function wantsPresence({ is }: Check): boolean {
   return is !== null && is !== false
 }
 
-function subjectOf(check: Check): string | undefined {
-  const name = member(check.args, 'name')
-  return pathOf(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
+function checkSubject(check: Check): string | undefined {
+  const name = getMember(check.args, 'name')
+  return checkedPath(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }
 
 /** True if a word of the text is the name or begins with it (chrony, chronyd). */
-function mentions(text: string, name: string): boolean {
+function mentionsName(text: string, name: string): boolean {
   for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1))
     if (!/[A-Za-z0-9]/.test(text[at - 1] ?? '')) return true
   return false
 }
 
-function overlap(path: string, other: string): boolean {
-  return isIn(path, other) || isIn(other, path)
+function pathsOverlap(path: string, other: string): boolean {
+  return isInFolder(path, other) || isInFolder(other, path)
 }
 
 function isVolatile(path: string): boolean {
-  return VOLATILE_FOLDERS.some(folder => isIn(path, folder))
+  return VOLATILE_FOLDERS.some(folder => isInFolder(path, folder))
 }

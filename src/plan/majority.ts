@@ -1,17 +1,17 @@
-import { holds } from './check.ts'
+import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { RulePage } from './finding.ts'
-import { preview } from './preview.ts'
-import { project, projectInto } from './project.ts'
-import { tally } from './quorum.ts'
+import { forecastPlan } from './preview.ts'
+import { assumeChecks, assumeChecksInPlace } from './project.ts'
+import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
 /** Accepting this finding code allows a step to take a quorum below its majority. */
-export const BREAKS = 'RB0868'
+export const MAJORITY_LOSS_CODE = 'RB0868'
 
 export const majorityPages: readonly RulePage[] = [
   {
-    code: BREAKS,
+    code: MAJORITY_LOSS_CODE,
     severity: 'error',
     title: 'A step would cost a group its majority',
     acceptable: true,
@@ -21,7 +21,7 @@ export const majorityPages: readonly RulePage[] = [
 ]
 
 /** A quorum that would lose its majority, with its member counts at that moment. */
-export interface Broken {
+export interface BrokenQuorum {
   readonly quorum: Quorum
   readonly up: number
   readonly members: number
@@ -32,19 +32,19 @@ export interface Broken {
  * A healthy quorum of one or two members may lose one member, since it could never be changed otherwise.
  * @param others the `during` checks of the steps that run at the same time
  */
-export function broken(
+export function findBrokenQuorums(
   step: Pick<Step, 'during'>,
   others: Step['during'],
   quorums: readonly Quorum[],
   expected: Facts,
-): readonly Broken[] {
+): readonly BrokenQuorum[] {
   if (step.during.length === 0) return []
   const guessed = new Set([...others, ...step.during].map(factKey).filter(key => !expected.has(key)))
-  const before = project(expected, others)
-  const together = project(before, step.during)
-  return quorums.flatMap((quorum): readonly Broken[] => {
-    const now = tally(quorum, before, guessed)
-    const then = tally(quorum, together, guessed)
+  const before = assumeChecks(expected, others)
+  const together = assumeChecks(before, step.during)
+  return quorums.flatMap((quorum): readonly BrokenQuorum[] => {
+    const now = countQuorum(quorum, before, guessed)
+    const then = countQuorum(quorum, together, guessed)
     if (now.members === 0 || then.spare >= 0 || then.spare >= now.spare) return []
     if (now.spare === 0 && now.up === now.members && then.up === now.up - 1) return []
     return [{ quorum, up: then.up, members: then.members }]
@@ -52,20 +52,20 @@ export function broken(
 }
 
 /** Returns the steps that would cost a quorum its majority even if they ran alone. Pure. */
-export function breaking(
+export function findQuorumBreakingSteps(
   plan: Plan,
   facts: Facts,
-): readonly { readonly step: StepId; readonly groups: readonly Broken[] }[] {
-  const outlooks = new Map(preview(plan, facts).map(forecast => [forecast.step, forecast.will]))
+): readonly { readonly step: StepId; readonly groups: readonly BrokenQuorum[] }[] {
+  const outlooks = new Map(forecastPlan(plan, facts).map(forecast => [forecast.step, forecast.will]))
   const expected = new Map(facts)
   return plan.steps.flatMap(step => {
     if (
       outlooks.get(step.id) === 'hold' ||
-      (step.goal.length > 0 && step.goal.every(check => holds(check, expected)))
+      (step.goal.length > 0 && step.goal.every(check => checkHolds(check, expected)))
     )
       return []
-    const groups = broken(step, [], plan.quorums, expected)
-    projectInto(expected, step.goal)
+    const groups = findBrokenQuorums(step, [], plan.quorums, expected)
+    assumeChecksInPlace(expected, step.goal)
     return groups.length === 0 ? [] : [{ step: step.id, groups }]
   })
 }

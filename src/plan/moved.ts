@@ -1,10 +1,10 @@
-import { canonical } from './canonical.ts'
+import { canonicalJson } from './canonical.ts'
 import { isObject } from './check.ts'
 import type { Facts } from './fact.ts'
 import type { HostName, Json } from './step.ts'
 
 /** A difference in one fact between two readings. */
-export interface Moved {
+export interface FactChange {
   readonly host: HostName
   /** The fact's name and arguments, such as `web.node {"port":80}`. */
   readonly question: string
@@ -15,32 +15,32 @@ export interface Moved {
   readonly is: string
 }
 
-const MOST_SHOWN = 120
+const MAX_SHOWN_CHARS = 120
 
 /** Returns the differences between two sets of facts, one per changed member, sorted by host. */
-export function moved(before: Facts, after: Facts): readonly Moved[] {
+export function diffFacts(before: Facts, after: Facts): readonly FactChange[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])].sort()
   return keys
     .flatMap(key => {
-      const { host, question } = splitKey(key)
-      return leaves('', before.get(key), after.get(key)).map(leaf => ({ host, question, ...leaf }))
+      const { host, question } = parseFactKey(key)
+      return diffValues('', before.get(key), after.get(key)).map(leaf => ({ host, question, ...leaf }))
     })
     .sort((a, b) => (a.host === b.host ? 0 : a.host < b.host ? -1 : 1))
 }
 
 /** Formats a change as in `web.node@web-1 up was true, is false`. */
-export function movedLine({ host, question, at, was, is }: Moved): string {
+export function formatFactChange({ host, question, at, was, is }: FactChange): string {
   const [fact = '', ...args] = question.split(' ')
   const place = [`${fact}@${host}`, ...args, ...(at === '' ? [] : [at])].join(' ')
   return `${place} was ${was}, is ${is}`
 }
 
-export function splitKey(key: string): { readonly host: HostName; readonly question: string } {
+export function parseFactKey(key: string): { readonly host: HostName; readonly question: string } {
   const [, fact = '', host = '', args = ''] = /^([^@]*)@([^ ]*)(?: ([^]*))?$/.exec(key) ?? []
   return { host, question: args === '' ? fact : `${fact} ${args}` }
 }
 
-function leaves(
+function diffValues(
   at: string,
   was: Json | undefined,
   is: Json | undefined,
@@ -48,18 +48,18 @@ function leaves(
   if (isObject(was) && isObject(is)) {
     const keys = [...new Set([...Object.keys(was), ...Object.keys(is)])].sort()
     return keys.flatMap(key =>
-      leaves(
+      diffValues(
         at === '' ? key : `${at}.${key}`,
         Object.hasOwn(was, key) ? was[key] : undefined,
         Object.hasOwn(is, key) ? is[key] : undefined,
       ),
     )
   }
-  const [a, b] = [words(was), words(is)]
+  const [a, b] = [formatAnswer(was), formatAnswer(is)]
   return a.whole === b.whole ? [] : [{ at, was: a.shown, is: b.shown }]
 }
 
-function words(value: Json | undefined): { readonly whole: string; readonly shown: string } {
-  const whole = value === undefined ? 'could not be told' : value === null ? 'nothing' : canonical(value)
-  return { whole, shown: whole.length <= MOST_SHOWN ? whole : `${whole.slice(0, MOST_SHOWN)}...` }
+function formatAnswer(value: Json | undefined): { readonly whole: string; readonly shown: string } {
+  const whole = value === undefined ? 'could not be told' : value === null ? 'nothing' : canonicalJson(value)
+  return { whole, shown: whole.length <= MAX_SHOWN_CHARS ? whole : `${whole.slice(0, MAX_SHOWN_CHARS)}...` }
 }

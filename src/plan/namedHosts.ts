@@ -1,7 +1,7 @@
 import type { HostName, Plan } from './step.ts'
 
 /** Returns the hosts that a plan's steps or quorums refer to. Pure jump hosts and unused hosts are left out. */
-export function namedHosts({
+export function listInvolvedHosts({
   hosts,
   steps,
   quorums,
@@ -23,8 +23,8 @@ export function namedHosts({
 }
 
 /** Returns every host that a run of this plan may have locked, in any version of runbook: all except pure jump hosts. */
-export function lockableOf(plan: Plan): readonly HostName[] {
-  const involved = new Set(namedHosts(plan))
+export function listLockableHosts(plan: Plan): readonly HostName[] {
+  const involved = new Set(listInvolvedHosts(plan))
   const jumpHosts = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))
   return Object.keys(plan.hosts).filter(host => involved.has(host) || !jumpHosts.has(host))
 }

@@ -1,40 +1,40 @@
-import type { Outlook } from './preview.ts'
+import type { StepForecast } from './preview.ts'
 import type { Follower, HostName, Plan, Step, StepId } from './step.ts'
 
 /** True for a step from the playbook's `steps:` and its helper steps, such as drains and barriers. */
-export function isOfPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
+export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
 /** Removes the products' steps, and keeps the order of the remaining steps by passing dependencies through. */
-export function ownAlone(steps: readonly Step[]): readonly Step[] {
+export function keepPlaybookSteps(steps: readonly Step[]): readonly Step[] {
   const bypassed = new Map<StepId, readonly StepId[]>()
   const kept: Step[] = []
   for (const step of steps) {
     const needs = [...new Set(step.needs.flatMap(need => bypassed.get(need) ?? [need]))]
-    if (isOfPlaybook(step)) kept.push({ ...step, needs })
+    if (comesFromPlaybook(step)) kept.push({ ...step, needs })
     else bypassed.set(step.id, needs)
   }
   return kept
 }
 
 /** Returns the hosts that the plan skips although they were wanted. Hosts that `--only` did not select are not included. */
-export function missing({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
+export function listMissingHosts({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
   const hosts = without?.hosts ?? []
   return only === undefined ? hosts : hosts.filter(host => only.hosts.includes(host))
 }
 
 /** Returns the unselected `onChange` steps that will be pending after the plan has run: certainly (`sure`) or possibly (`may`). */
-export function owedAfterwards(
+export function listPendingFollowers(
   { only, steps }: Pick<Plan, 'only' | 'steps'>,
-  outlooks: readonly Outlook[],
+  outlooks: readonly StepForecast[],
 ): { readonly sure: readonly Follower[]; readonly may: readonly Follower[] } {
   const will = new Map(outlooks.map(outlook => [outlook.step, outlook.will]))
-  const notesLeftBy = (forecast: Outlook['will']): ReadonlySet<string> =>
+  const notesLeftBy = (forecast: StepForecast['will']): ReadonlySet<string> =>
     new Set(
       steps
         .filter(({ id }) => will.get(id) === forecast)
-        .flatMap(({ leaves = [] }) => leaves.map(({ args }) => stepOf(args))),
+        .flatMap(({ leaves = [] }) => leaves.map(({ args }) => readStepArgument(args))),
     )
   const [run, depend] = [notesLeftBy('run'), notesLeftBy('depend')]
   const isSure = ({ owed, since }: Follower): boolean => since !== undefined || run.has(owed)
@@ -45,6 +45,6 @@ export function owedAfterwards(
   }
 }
 
-function stepOf(args: unknown): string {
+function readStepArgument(args: unknown): string {
   return typeof args === 'object' && args !== null && 'step' in args ? String(args.step) : ''
 }

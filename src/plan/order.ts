@@ -4,7 +4,7 @@ import type { HostName, Op, Step, StepId } from './step.ts'
  * Sorts steps topologically by `needs`, staying as close to the given order as possible.
  * @throws Error on a duplicate id, an unknown dependency or a cycle, each of which is a bug in the catalog
  */
-export function order(steps: readonly Step[]): readonly Step[] {
+export function sortByDependencies(steps: readonly Step[]): readonly Step[] {
   const byId = new Map<StepId, Step>()
   for (const step of steps) {
     if (byId.has(step.id)) throw new Error(`two steps have the id ${step.id}`)
@@ -31,20 +31,20 @@ export function order(steps: readonly Step[]): readonly Step[] {
 }
 
 /** True if two steps on the same host may run at the same time. */
-export function areBeside(step: Step, other: Step): boolean {
+export function canRunConcurrently(step: Step, other: Step): boolean {
   return step.beside?.includes(other.id) === true || other.beside?.includes(step.id) === true
 }
 
-export function hostsOf(step: Step): readonly HostName[] {
+export function listStepHosts(step: Step): readonly HostName[] {
   const remoteHost = (op: Op): readonly HostName[] =>
     'await' in op || 'ask' in op || op.on === undefined ? [] : [op.on]
   return [step.host, ...step.run.flatMap(remoteHost)]
 }
 
 /** Returns the resources that a step holds exclusively while it runs: its hosts and its lane. A barrier holds none. */
-export function placesOf(step: Step): readonly string[] {
+export function listExclusiveResources(step: Step): readonly string[] {
   if (step.barrier) return []
-  const hosts = new Set(hostsOf(step))
+  const hosts = new Set(listStepHosts(step))
   return [
     ...[...hosts].map(host => `host ${host}`),
     ...(step.lane === undefined ? [] : [`lane ${step.lane}`]),

@@ -10,71 +10,71 @@ import type { Check, Command, HostName, Op, Step } from './step.ts'
  * The name of a follower's notes on one host, such as 'dtr-ha/time-service@w1'. A reboot's name ends in '+boot', and its notes
  * are kept in /run, which every reboot clears.
  */
-export type Owed = string
+export type NoteName = string
 
 /** Name of the fact that lists the pending notes of a step. */
 export const OWED_FACT = 'step.owed'
 
 /** Shell code that sets `runbook_owed` to the notes folder: under /var/lib/runbook if the user owns that, else under the home folder. */
-export const OWED_PLACE =
+export const SET_NOTES_FOLDER =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
-export const BOOT_PLACE = '/run/runbook/owed'
+export const REBOOT_NOTES_FOLDER = '/run/runbook/owed'
 
 /** Writes notes. An existing note is kept, so that it names the run since which the step has been pending. */
-const NOTE = `${OWED_PLACE}
+const WRITE_NOTE_SCRIPT = `${SET_NOTES_FOLDER}
 run=$1 cause=$2
 shift 2
 umask 077
 for step do
-  case $step in *+boot) folder=${BOOT_PLACE}/$step ;; *) folder=$runbook_owed/$step ;; esac
+  case $step in *+boot) folder=${REBOOT_NOTES_FOLDER}/$step ;; *) folder=$runbook_owed/$step ;; esac
   mkdir -p "$folder" && { [ -s "$folder/$cause" ] || echo "$run" >"$folder/$cause"; } || exit
 done`
-export const NOTE_NAME = 'runbook-owed-note'
+export const WRITE_NOTE_SCRIPT_NAME = 'runbook-owed-note'
 
-const FORGET = `${OWED_PLACE}
+const CLEAR_NOTES_SCRIPT = `${SET_NOTES_FOLDER}
 rm -rf -- "$runbook_owed/$1"`
-export const FORGET_NAME = 'runbook-owed-forget'
+export const CLEAR_NOTES_SCRIPT_NAME = 'runbook-owed-forget'
 
-const ONCE = `${OWED_PLACE}
+const RUN_AND_CLEAR_SCRIPT = `${SET_NOTES_FOLDER}
 runbook_owed=$runbook_owed/$1
 shift
 "$@" || exit
 rm -rf -- "$runbook_owed"`
-export const ONCE_NAME = 'runbook-owed-once'
+export const RUN_AND_CLEAR_SCRIPT_NAME = 'runbook-owed-once'
 
-export function nothingOwed(host: HostName, step: Owed): Check {
+export function noNotePendingCheck(host: HostName, step: NoteName): Check {
   return { fact: OWED_FACT, host, args: { step }, is: null }
 }
 
-export function somethingOwed(host: HostName, step: Owed): Check {
-  return { ...nothingOwed(host, step), is: {} }
+export function notePendingCheck(host: HostName, step: NoteName): Check {
+  return { ...noNotePendingCheck(host, step), is: {} }
 }
 
 /** Returns an operation that marks the steps as pending. `cause` names the step that triggers them. */
-export function note(cause: string, steps: readonly Owed[]): Op {
+export function writeNotesOp(cause: string, steps: readonly NoteName[]): Op {
   return {
-    exec: { argv: ['sh', '-c', NOTE, NOTE_NAME, { run: 'id' }, cause, ...steps] },
+    exec: { argv: ['sh', '-c', WRITE_NOTE_SCRIPT, WRITE_NOTE_SCRIPT_NAME, { run: 'id' }, cause, ...steps] },
     timeoutSeconds: 30,
   }
 }
 
 /** Returns an operation that deletes a step's notes on the host `on`. */
-export function forget(on: HostName, step: Owed): Op {
-  return { exec: { argv: ['sh', '-c', FORGET, FORGET_NAME, step] }, on, timeoutSeconds: 30 }
+export function clearNotesOp(on: HostName, step: NoteName): Op {
+  return { exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, step] }, on, timeoutSeconds: 30 }
 }
 
 /** Wraps a command so that it deletes the step's notes on its host if it succeeds. */
-export function once(command: Command, step: Owed): Command {
-  return { ...command, argv: ['sh', '-c', ONCE, ONCE_NAME, step, ...command.argv] }
+export function clearNotesOnSuccess(command: Command, step: NoteName): Command {
+  return { ...command, argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, step, ...command.argv] }
 }
 
 /** Returns the command without its note handling, or undefined if it only handles notes. */
-export function besidesNotes(command: Command): Command | undefined {
+export function stripNoteHandling(command: Command): Command | undefined {
   switch (command.argv[3]) {
-    case NOTE_NAME:
-    case FORGET_NAME:
+    case WRITE_NOTE_SCRIPT_NAME:
+    case CLEAR_NOTES_SCRIPT_NAME:
       return undefined
-    case ONCE_NAME:
+    case RUN_AND_CLEAR_SCRIPT_NAME:
       return { ...command, argv: command.argv.slice(5) }
     default:
       return command
@@ -82,7 +82,7 @@ export function besidesNotes(command: Command): Command | undefined {
 }
 
 /** Returns the verb that plans show for a pending step: 'restart', 'reload', 'reboot' or 'run'. */
-export function owedWord({ run }: Pick<Step, 'run'>): string {
+export function describePendingAction({ run }: Pick<Step, 'run'>): string {
   const words = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
   return words.includes('restart')
     ? 'restart'

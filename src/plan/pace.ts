@@ -12,36 +12,36 @@ export interface Pace {
 export type Paces = { readonly [kind: string]: Pace }
 
 /** The duration of one step, as a factor (`share`) of the catalog's estimate. */
-export interface Sample {
+export interface DurationSample {
   readonly kind: string
   readonly share: number
 }
 
-const LEAST_SAMPLES = 3
+const MIN_SAMPLES = 3
 
 /** Returns the median and 90th percentile for each step kind that has enough samples. */
-export function pacesOf(samples: readonly Sample[]): Paces {
+export function computePaces(samples: readonly DurationSample[]): Paces {
   const byKind = new Map<string, number[]>()
   for (const { kind, share } of samples) byKind.set(kind, [...(byKind.get(kind) ?? []), share])
   return Object.fromEntries(
     [...byKind]
-      .filter(([, shares]) => shares.length >= LEAST_SAMPLES)
+      .filter(([, shares]) => shares.length >= MIN_SAMPLES)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([kind, shares]) => {
         const sorted = [...shares].sort((a, b) => a - b)
-        return [kind, { p50: rank(sorted, 0.5), p90: rank(sorted, 0.9), steps: sorted.length }]
+        return [kind, { p50: percentile(sorted, 0.5), p90: percentile(sorted, 0.9), steps: sorted.length }]
       }),
   )
 }
 
 /** Returns the nearest-rank percentile, rounded to two decimals. */
-function rank(sorted: readonly number[], fraction: number): number {
+function percentile(sorted: readonly number[], fraction: number): number {
   const index = Math.max(0, Math.ceil(fraction * sorted.length) - 1)
   return Math.round((sorted[index] ?? 0) * 100) / 100
 }
 
 /** Estimates a step's duration from earlier runs of its kind, and falls back to the catalog's estimate. */
-export function takesOf({ kind, takes }: Pick<Step, 'kind' | 'takes'>, paces: Paces = {}): Step['takes'] {
+export function estimateStepDuration({ kind, takes }: Pick<Step, 'kind' | 'takes'>, paces: Paces = {}): Step['takes'] {
   const pace = Object.hasOwn(paces, kind) ? paces[kind] : undefined
   if (pace === undefined) return takes
   const seconds = (factor: number): number => Math.round(takes.p50Seconds * factor * 10) / 10

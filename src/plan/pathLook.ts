@@ -8,33 +8,33 @@
  */
 export type PathQuestion = 'there' | 'path' | 'file'
 
-const SEEN = '%F|%a|%U|%G'
+const STAT_FORMAT = '%F|%a|%U|%G'
 /** Files of at least this size are hashed with openssl if available, which is four times as fast as sha256sum. */
 const LARGE_BYTES = 10_000_000
-const FILE = [
-  `seen=$(stat -c "${SEEN}|%s" -- "$1") || exit; printf '%s\\n' "\${seen%|*}"; [ -f "$1" ] || exit 0`,
+const STAT_AND_HASH_SCRIPT = [
+  `seen=$(stat -c "${STAT_FORMAT}|%s" -- "$1") || exit; printf '%s\\n' "\${seen%|*}"; [ -f "$1" ] || exit 0`,
   `[ "\${seen##*|}" -ge ${String(LARGE_BYTES)} ] && openssl dgst -sha256 -r <"$1" 2>/dev/null && exit`,
   'exec sha256sum <"$1"',
 ].join('; ')
-const WORDS: { readonly [asks in PathQuestion]: readonly string[] } = {
+const PROBE_ARGV: { readonly [asks in PathQuestion]: readonly string[] } = {
   there: ['stat', '-c', 'there', '--'],
-  path: ['stat', '-c', SEEN, '--'],
-  file: ['sh', '-c', FILE, 'runbook-step-file'],
+  path: ['stat', '-c', STAT_FORMAT, '--'],
+  file: ['sh', '-c', STAT_AND_HASH_SCRIPT, 'runbook-step-file'],
 }
 
 /** Returns the command line that probes an absolute path. */
-export function pathLook(asks: PathQuestion, path: string): readonly string[] {
-  return [...WORDS[asks], path]
+export function buildPathProbe(asks: PathQuestion, path: string): readonly string[] {
+  return [...PROBE_ARGV[asks], path]
 }
 
 /** Recognizes a command line from `buildPathProbe`. Returns undefined for any other command. */
-export function pathLookOf(
+export function parsePathProbe(
   argv: readonly string[],
 ): { readonly asks: PathQuestion; readonly path: string } | undefined {
   const path = argv[4]
   if (argv.length !== 5 || path === undefined) return undefined
   const asks = (['there', 'path', 'file'] as const).find(question =>
-    WORDS[question].every((word, i) => argv[i] === word),
+    PROBE_ARGV[question].every((word, i) => argv[i] === word),
   )
   return asks && { asks, path }
 }

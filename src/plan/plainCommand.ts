@@ -1,16 +1,16 @@
 import type { Value } from './step.ts'
-import { unwrapped } from './wrapped.ts'
+import { unwrapCommand } from './wrapped.ts'
 
 /** The paths a command reads and writes. */
-export interface Paths {
+export interface AccessedPaths {
   readonly reads: readonly string[]
   readonly writes: readonly string[]
 }
 
 /** Programs that access no files, whatever their arguments. */
-const silent = new Set(['true', 'false', ':', 'echo', 'printf', 'sleep', 'exit'])
+const PROGRAMS_WITHOUT_FILES = new Set(['true', 'false', ':', 'echo', 'printf', 'sleep', 'exit'])
 /** Programs that read their operands, with the number of leading operands that are not files. */
-const readers: { readonly [program: string]: number } = {
+const READING_PROGRAMS: { readonly [program: string]: number } = {
   cat: 0,
   cmp: 0,
   diff: 0,
@@ -24,7 +24,7 @@ const readers: { readonly [program: string]: number } = {
   wc: 0,
 }
 /** Programs that write their operands, with the number of leading operands that are not files. */
-const writers: { readonly [program: string]: number } = {
+const WRITING_PROGRAMS: { readonly [program: string]: number } = {
   chmod: 1,
   chown: 1,
   mkdir: 0,
@@ -39,19 +39,19 @@ const writers: { readonly [program: string]: number } = {
 export const VOLATILE_FOLDERS = ['/run', '/tmp', '/var/tmp', '/proc', '/dev']
 
 /** Symlinks that every distribution has, such as /var/run and /bin. */
-const links = [
+const STANDARD_SYMLINKS = [
   [/^\/var\/run(?=\/|$)/, '/run'],
   [/^\/(?=(?:bin|sbin|lib)(?:\/|$))/, '/usr/'],
 ] as const
 
 /** Removes trailing slashes and resolves the standard symlinks. */
-export function plainPath(path: string): string {
+export function normalizePath(path: string): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
-  return links.reduce((current, [link, target]) => current.replace(link, target), trimmed)
+  return STANDARD_SYMLINKS.reduce((current, [link, target]) => current.replace(link, target), trimmed)
 }
 
 /** True if `path` is `folder` or lies inside it. */
-export function isIn(path: string, folder: string): boolean {
+export function isInFolder(path: string, folder: string): boolean {
   // This function is on a hot path, so it avoids building strings.
   return (
     path.startsWith(folder) &&
@@ -63,22 +63,22 @@ export function isIn(path: string, folder: string): boolean {
  * Returns the files that a command reads and writes, if it only runs well-known programs on absolute paths. Returns undefined
  * if the command may do anything else.
  */
-export function plainPaths(argv: readonly Value[]): Paths | undefined {
-  if (!known.has(argv)) known.set(argv, readPaths(argv))
-  return known.get(argv)
+export function findAccessedPaths(argv: readonly Value[]): AccessedPaths | undefined {
+  if (!accessedPathsCache.has(argv)) accessedPathsCache.set(argv, analyzeCommand(argv))
+  return accessedPathsCache.get(argv)
 }
 
 /** Cached, because each command is compared with every earlier command. */
-const known = new WeakMap<readonly Value[], Paths | undefined>()
+const accessedPathsCache = new WeakMap<readonly Value[], AccessedPaths | undefined>()
 
-function readPaths(wrapped: readonly Value[]): Paths | undefined {
-  const argv = unwrapped(wrapped)
+function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
+  const argv = unwrapCommand(wrapped)
   if (!argv.every(word => typeof word === 'string')) return undefined
   const [program, flag, line, ...more] = argv
   const isShell = program === 'sh' && flag === '-c' && line !== undefined && more.length === 0
-  const commands = isShell ? commandsOf(line) : [{ words: argv, into: [], from: [] }]
+  const commands = isShell ? parseShellLine(line) : [{ words: argv, into: [], from: [] }]
   const found = commands?.map(({ words, into, from }) => {
-    const operands = pathsOf(words)
+    const operands = analyzeProgramCall(words)
     return operands && { reads: [...operands.reads, ...from], writes: [...operands.writes, ...into] }
   })
   if (found === undefined || !found.every(paths => paths !== undefined)) return undefined
@@ -89,12 +89,12 @@ function readPaths(wrapped: readonly Value[]): Paths | undefined {
   if (![...reads, ...writes].every(path => path.startsWith('/'))) return undefined
   if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path) || /\/\.\.?(?:\/|$)/.test(path)))
     return undefined
-  return { reads: reads.map(plainPath), writes: writes.map(plainPath) }
+  return { reads: reads.map(normalizePath), writes: writes.map(normalizePath) }
 }
 
-function pathsOf(argv: readonly string[]): Paths | undefined {
+function analyzeProgramCall(argv: readonly string[]): AccessedPaths | undefined {
   const [program = '', ...words] = argv[0] === '!' ? argv.slice(1) : argv
-  if (silent.has(program)) return { reads: [], writes: [] }
+  if (PROGRAMS_WITHOUT_FILES.has(program)) return { reads: [], writes: [] }
   if (program === 'test' || program === '[') {
     const paths = words.filter(word => word.startsWith('/'))
     const isPlain = words.every(word => paths.includes(word) || /^(?:-[a-zA-Z]{1,2}|!|\]|\d+)$/.test(word))
@@ -102,23 +102,23 @@ function pathsOf(argv: readonly string[]): Paths | undefined {
   }
   const operands = words.filter(word => !/^-[A-Za-z]+$/.test(word))
   // An option's value, as in `mkdir -m 0755`, is taken for a relative path, which makes the caller give up.
-  const files = operands.slice(readers[program] ?? writers[program] ?? 0)
-  if (Object.hasOwn(readers, program)) return { reads: files, writes: [] }
-  if (Object.hasOwn(writers, program)) return { reads: [], writes: files }
+  const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
+  if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
+  if (Object.hasOwn(WRITING_PROGRAMS, program)) return { reads: [], writes: files }
   return program === 'cp' ? { reads: files.slice(0, -1), writes: files.slice(-1) } : undefined
 }
 
-interface Simple {
+interface SimpleCommand {
   readonly words: string[]
   readonly into: string[]
   readonly from: string[]
 }
 
 /** Parses a shell line into commands. Returns undefined if it uses more than plain words, quotes, redirections and `&& || ; |`. */
-function commandsOf(line: string): readonly Simple[] | undefined {
+function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
   const token =
     /[ \t]*(?:(&&|\|\||[;|\n])|(2>&1)|([12]?>>?|<)|(\[(?=\s)|\](?=\s|[;&|]|$)|(?:'[^']*'|"[^"$`\\]*"|[^\s'"$`\\*?[\]{}()<>|&;~#])+))[ \t]*/y
-  const commands: Simple[] = [{ words: [], into: [], from: [] }]
+  const commands: SimpleCommand[] = [{ words: [], into: [], from: [] }]
   let into: 'words' | 'into' | 'from' = 'words'
   while (token.lastIndex < line.length) {
     const [, end, , redirect, word] = token.exec(line) ?? []
@@ -134,34 +134,34 @@ function commandsOf(line: string): readonly Simple[] | undefined {
 }
 
 /** True if a command's text mentions the path or a parent folder. A glob counts up to its first wildcard. */
-export function namesPath(text: string, path: string, isWanted: boolean): boolean {
+export function mentionsPath(text: string, path: string, isWanted: boolean): boolean {
   const candidates = [...text.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(([word]) => word)
   return candidates.some(word => {
     const wildcard = /[*?[{$]/.exec(word)
     if (wildcard !== null) return path.startsWith(word.slice(0, wildcard.index))
-    const mentioned = plainPath(word)
+    const mentioned = normalizePath(word)
     // A folder that should be absent is also recreated by writing a path inside it.
-    return isIn(path, mentioned) || (!isWanted && isIn(mentioned, path))
+    return isInFolder(path, mentioned) || (!isWanted && isInFolder(mentioned, path))
   })
 }
 
 const PROGRAM = /^(?:(?:\/usr)?\/s?bin\/)?([A-Za-z0-9_.:+[\]-]+)$/
 const INTERPRETER = /^(?:\.|source|eval|sh|bash|dash|python[\d.]*|perl|ruby|node|make)$/
 /** Matches the operators and keywords that separate the commands of a shell line. */
-const BETWEEN = /&&|\|\||[;|&\n(){}`!]|\b(?:if|then|elif|else|while|until|do|exec|sudo|env|nohup)\s/
+const COMMAND_SEPARATOR = /&&|\|\||[;|&\n(){}`!]|\b(?:if|then|elif|else|while|until|do|exec|sudo|env|nohup)\s/
 
 /** True if a command runs a script, a custom program or generated code, so that its effects cannot be read from its text. */
-export function runsForeign(argv: readonly Value[]): boolean {
-  const [program = '', flag, line = ''] = unwrapped(argv).map(word => (typeof word === 'string' ? word : '$'))
-  if (!/^(?:ba|da)?sh$/.test(program) || flag !== '-c') return isForeign(program)
+export function runsUnknownCode(argv: readonly Value[]): boolean {
+  const [program = '', flag, line = ''] = unwrapCommand(argv).map(word => (typeof word === 'string' ? word : '$'))
+  if (!/^(?:ba|da)?sh$/.test(program) || flag !== '-c') return isUnknownProgram(program)
   return line
     .replaceAll(/'[^']*'|"[^"$`]*"/g, 'text')
-    .split(BETWEEN)
+    .split(COMMAND_SEPARATOR)
     .map(part => part.trim().replace(/^(?:\w+=\S*\s*)+/, ''))
-    .some(part => part !== '' && !part.startsWith('#') && isForeign(part.split(/\s/)[0] ?? ''))
+    .some(part => part !== '' && !part.startsWith('#') && isUnknownProgram(part.split(/\s/)[0] ?? ''))
 }
 
-function isForeign(program: string): boolean {
+function isUnknownProgram(program: string): boolean {
   const name = PROGRAM.exec(program)?.[1]
   return name === undefined || INTERPRETER.test(name)
 }

@@ -1,15 +1,15 @@
 import { getOrCompute } from './cached.ts'
-import { canonical } from './canonical.ts'
-import { contradicts, holds } from './check.ts'
-import { type Effects, effectsOf, isOwn } from './effects.ts'
+import { canonicalJson } from './canonical.ts'
+import { contradicts, checkHolds } from './check.ts'
+import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
-import { influence } from './influence.ts'
-import { project, projectInto } from './project.ts'
-import { type Margin, margins } from './quorum.ts'
+import { predictInfluence } from './influence.ts'
+import { assumeChecks, assumeChecksInPlace } from './project.ts'
+import { type Margin, computeMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 
 /** The prediction of what a step will do. */
-export interface Outlook {
+export interface StepForecast {
   readonly step: StepId
   /** 'run': the step is needed. 'hold': its goal is already met. 'depend': the outcome is known only at run time. */
   readonly will: 'run' | 'hold' | 'depend'
@@ -31,7 +31,7 @@ export interface Outlook {
  * Predicts each step of a plan by applying the goals to the facts in order. Pure. An unknown fact stays unknown until an
  * earlier step determines it.
  */
-export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
+export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expected = new Map(facts)
   const guessed = new Set<string>()
   const guess = (checks: readonly Check[]): void => {
@@ -39,18 +39,18 @@ export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
   }
   const activeSteps: Step[] = []
   const activeIds = new Set<StepId>()
-  const influences = new Influences()
-  const pendingNotes = new Leavings()
+  const influences = new EffectTracker()
+  const pendingNotes = new PendingNoteTracker()
   return plan.steps.map(step => {
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
-    if (knownAfter.length > 0) forgetLate(step, expected)
+    if (knownAfter.length > 0) dropStaleLateAnswers(step, expected)
     const changedBy = influences.on(step, expected)
     const because = pendingNotes.against(step, expected)
-    const { will: needed, decided } = lesser(
-      outlook(step, expected, guessed),
-      spared(step, expected, guessed, influences),
+    const { will: needed, decided } = combineForecasts(
+      forecastGoal(step, expected, guessed),
+      forecastOnlyFor(step, expected, guessed, influences),
     )
-    const after = needed === 'run' ? causes(step, decided, activeSteps) : []
+    const after = needed === 'run' ? findIndirectCauses(step, decided, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
     const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
     influences.add(step, will !== 'hold')
@@ -59,8 +59,8 @@ export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
       activeIds.add(step.id)
     }
     if (will !== 'hold') guess([...step.during, ...step.goal])
-    const lowest = margins(plan.quorums, will === 'hold' ? expected : project(expected, step.during), guessed)
-    if (will !== 'hold') projectInto(expected, step.goal)
+    const lowest = computeMargins(plan.quorums, will === 'hold' ? expected : assumeChecks(expected, step.during), guessed)
+    if (will !== 'hold') assumeChecksInPlace(expected, step.goal)
     pendingNotes.add(step, will, expected)
     return {
       step: step.id,
@@ -70,43 +70,43 @@ export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
       ...(because.length > 0 && { because }),
       ...(will !== 'hold' && knownAfter.length > 0 && { knownAfter }),
       lowest,
-      margins: margins(plan.quorums, expected, guessed),
+      margins: computeMargins(plan.quorums, expected, guessed),
     }
   })
 }
 
 /** Discards answers to checks that use a late value, since that value will change. An answer of "does not exist" stays valid. */
-function forgetLate({ goal, onlyFor = [] }: Step, expected: Map<string, Json>): void {
+function dropStaleLateAnswers({ goal, onlyFor = [] }: Step, expected: Map<string, Json>): void {
   const affected = [...onlyFor, ...goal.filter(check => expected.get(factKey(check)) !== null)]
-  for (const check of affected) if (hasLate(check.args)) expected.delete(factKey(check))
+  for (const check of affected) if (containsLateValue(check.args)) expected.delete(factKey(check))
 }
 
-function hasLate(value: Json | undefined): boolean {
+function containsLateValue(value: Json | undefined): boolean {
   if (typeof value !== 'object' || value === null) return false
-  return 'pick' in value || Object.values(value).some(hasLate)
+  return 'pick' in value || Object.values(value).some(containsLateValue)
 }
 
 /** Tracks how the steps that will run affect the checks of later playbook steps. */
-class Influences {
+class EffectTracker {
   readonly #effects = new Map<HostName, Effects[]>()
   /** For each fact key, the number of effects on its host when a step last ensured that fact. */
   readonly #settled = new Map<string, number>()
 
   /** Applies earlier effects to the expected answers of a step's goal, and returns the steps that may change those answers. */
   on(step: Step, expected: Map<string, Json>): readonly StepId[] {
-    if (!isOwn(step)) return []
+    if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
     for (const check of step.goal) {
       const key = factKey(check)
       const effects = this.#effects.get(check.host) ?? []
       let possibleCauses: StepId[] = []
       for (const effect of effects.slice(this.#settled.get(key) ?? 0)) {
-        const verdict = influence(effect, check, step)
+        const verdict = predictInfluence(effect, check, step)
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
         possibleCauses = []
-        if (verdict === 'makes') projectInto(expected, [check])
-        else if (holds(check, expected)) expected.set(key, check.is === null ? {} : null)
+        if (verdict === 'makes') assumeChecksInPlace(expected, [check])
+        else if (checkHolds(check, expected)) expected.set(key, check.is === null ? {} : null)
       }
       for (const id of possibleCauses) changedBy.add(id)
     }
@@ -114,7 +114,7 @@ class Influences {
   }
 
   add(step: Step, isActive: boolean): void {
-    for (const [host, effects] of isActive ? effectsOf(step) : [])
+    for (const [host, effects] of isActive ? computeEffects(step) : [])
       getOrCompute(this.#effects, host, () => []).push(effects)
     // A step's goal is verified when it finishes, even if the step had nothing to do.
     for (const check of step.goal)
@@ -123,82 +123,82 @@ class Influences {
 }
 
 /** Tracks the `onChange` notes that steps leave for later steps. */
-class Leavings {
+class PendingNoteTracker {
   /** The steps that leave a note, by fact key. */
   readonly #by = new Map<string, StepId[]>()
 
   /** Returns the steps whose notes may make this step's goal unmet. */
   against({ goal }: Step, expected: Facts): readonly StepId[] {
     if (this.#by.size === 0) return []
-    const missing = goal.filter(check => !holds(check, expected))
+    const missing = goal.filter(check => !checkHolds(check, expected))
     return [...new Set(missing.flatMap(check => this.#by.get(factKey(check)) ?? []))]
   }
 
   /** Records a step's notes: as present if the step will run, and as unknown if it only may run. */
-  add({ id, leaves = [] }: Step, will: Outlook['will'], expected: Map<string, Json>): void {
+  add({ id, leaves = [] }: Step, will: StepForecast['will'], expected: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
       const key = factKey(check)
       this.#by.set(key, [...(this.#by.get(key) ?? []), id])
-      if (will === 'run') projectInto(expected, [check])
-      else if (!holds(check, expected)) expected.delete(key)
+      if (will === 'run') assumeChecksInPlace(expected, [check])
+      else if (!checkHolds(check, expected)) expected.delete(key)
     }
   }
 }
 
 /** Returns the earlier steps that may meet this step's unmet checks as a side effect, according to `mayFollow`. */
-function causes(
+function findIndirectCauses(
   { mayFollow }: Step,
   unmet: readonly Check[],
   activeSteps: readonly Step[],
 ): readonly StepId[] {
   if (mayFollow === undefined) return []
-  const followingChecks = new Set(mayFollow.checks.map(words))
-  if (!unmet.every(check => followingChecks.has(words(check)))) return []
+  const followingChecks = new Set(mayFollow.checks.map(checkKey))
+  if (!unmet.every(check => followingChecks.has(checkKey(check)))) return []
   return activeSteps
-    .filter(step => places(step).some(host => mayFollow.hosts.includes(host)))
+    .filter(step => listAffectedHosts(step).some(host => mayFollow.hosts.includes(host)))
     .map(step => step.id)
 }
 
-function words(check: Check): string {
-  return `${factKey(check)} ${canonical(check.is)}`
+function checkKey(check: Check): string {
+  return `${factKey(check)} ${canonicalJson(check.is)}`
 }
 
-function places({ host, run, goal }: Step): readonly HostName[] {
+function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
 /** Predicts whether a step is needed according to its `onlyFor` checks. */
-function spared(
+function forecastOnlyFor(
   step: Step,
   expected: Map<string, Json>,
   guessed: ReadonlySet<string>,
-  influences: Influences,
-): Outlook['will'] {
+  influences: EffectTracker,
+): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
   // `onlyFor` holds goals of playbook steps, so evaluate it like the goal of a playbook step.
   const wanted = { ...step, kind: 'step.', goal: step.onlyFor }
   const mayChange = influences.on(wanted, expected).length > 0
-  const { will } = outlook(wanted, expected, guessed)
+  const { will } = forecastGoal(wanted, expected, guessed)
   return will === 'hold' && mayChange ? 'depend' : will
 }
 
 /** A step certainly runs only if both its goal and its `onlyFor` say so. */
-function lesser(
-  goalForecast: ReturnType<typeof outlook>,
-  needed: Outlook['will'],
-): ReturnType<typeof outlook> {
+function combineForecasts(
+  goalForecast: ReturnType<typeof forecastGoal>,
+  needed: StepForecast['will'],
+): ReturnType<typeof forecastGoal> {
   if (needed === 'run' || goalForecast.will === 'hold') return goalForecast
   return { ...goalForecast, will: needed }
 }
 
 /** Predicts a step from its goal alone. `decided` lists the checks that are known to fail. */
-function outlook(
+function forecastGoal(
   step: Step,
   expected: Facts,
   guessed: ReadonlySet<string>,
-): { readonly will: Outlook['will']; readonly decided: readonly Check[] } {
-  const missing = step.goal.filter(check => !holds(check, expected))
+): { readonly will: StepForecast['will']; readonly decided: readonly Check[] } {
+  const missing = step.goal.filter(check => !checkHolds(check, expected))
   const decided = missing.filter(check => {
     const key = factKey(check)
     return guessed.has(key) ? contradicts(check.is, expected.get(key)) : expected.has(key)

@@ -3,24 +3,24 @@ import { factKey, type Facts } from './fact.ts'
 import type { Check, Json } from './step.ts'
 
 /** Returns the facts as they would be once the checks hold. Members that the checks do not mention are kept. */
-export function project(facts: Facts, checks: readonly Check[]): Facts {
+export function assumeChecks(facts: Facts, checks: readonly Check[]): Facts {
   if (checks.length === 0) return facts
   const after = new Map(facts)
-  projectInto(after, checks)
+  assumeChecksInPlace(after, checks)
   return after
 }
 
 /** Like `assumeChecks`, but modifies the map. Copying the map for every step would take quadratic time. */
-export function projectInto(facts: Map<string, Json>, checks: readonly Check[]): void {
+export function assumeChecksInPlace(facts: Map<string, Json>, checks: readonly Check[]): void {
   for (const check of checks) {
     const key = factKey(check)
-    facts.set(key, merge(facts.get(key), check.is))
+    facts.set(key, mergeJson(facts.get(key), check.is))
   }
 }
 
-function merge(current: Json | undefined, wanted: Json): Json {
+function mergeJson(current: Json | undefined, wanted: Json): Json {
   if (!isObject(current) || !isObject(wanted)) return wanted
   const merged = new Map(Object.entries(current))
-  for (const [key, value] of Object.entries(wanted)) merged.set(key, merge(merged.get(key), value))
+  for (const [key, value] of Object.entries(wanted)) merged.set(key, mergeJson(merged.get(key), value))
   return Object.fromEntries(merged)
 }

@@ -1,4 +1,4 @@
-import { contradicts, holds, matches } from './check.ts'
+import { contradicts, checkHolds, matchesSubset } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { Check, Quorum } from './step.ts'
 
@@ -18,7 +18,7 @@ const NONE: ReadonlySet<string> = new Set()
  * Counts the members of a quorum. A voter of unknown membership counts as a member that is down.
  * @param guessed keys of facts that are only predicted, so that a member they do not mention is unknown
  */
-export function tally(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
+export function countQuorum(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
   let members = 0
   let up = 0
   let untold = 0
@@ -29,31 +29,31 @@ export function tally(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
     if (
       guessed.has(key)
         ? contradicts(voter.member.is, membership)
-        : isKnown && !matches(voter.member.is, membership)
+        : isKnown && !matchesSubset(voter.member.is, membership)
     )
       continue
     members += 1
-    if (isKnown && holds(voter.up, facts)) up += 1
-    else if (!isKnown || mayHold(voter.up, facts, guessed)) untold += 1
+    if (isKnown && checkHolds(voter.up, facts)) up += 1
+    else if (!isKnown || isPossiblyTrue(voter.up, facts, guessed)) untold += 1
   }
   const spare = members === 0 ? 0 : up - (Math.floor(members / 2) + 1)
   return { up, members, spare, ...(untold > 0 && { untold }) }
 }
 
-function mayHold(check: Check, facts: Facts, guessed: ReadonlySet<string>): boolean {
+function isPossiblyTrue(check: Check, facts: Facts, guessed: ReadonlySet<string>): boolean {
   const key = factKey(check)
   return !facts.has(key) || (guessed.has(key) && !contradicts(check.is, facts.get(key)))
 }
 
 /** True if the majority is lost even if all members of unknown state are up. */
-export function isLost({ spare, untold = 0 }: Margin): boolean {
+export function isMajorityLost({ spare, untold = 0 }: Margin): boolean {
   return spare + untold < 0
 }
 
-export function margins(
+export function computeMargins(
   quorums: readonly Quorum[],
   facts: Facts,
   guessed = NONE,
 ): { readonly [quorum: string]: Margin } {
-  return Object.fromEntries(quorums.map(quorum => [quorum.name, tally(quorum, facts, guessed)]))
+  return Object.fromEntries(quorums.map(quorum => [quorum.name, countQuorum(quorum, facts, guessed)]))
 }

@@ -6,6 +6,6 @@ export function quote(word: string): string {
 }
 
 /** Replaces the placeholder FILE in a suggested command with the playbook's quoted path. */
-export function withFile(advice: string, file: string): string {
+export function insertPlaybookPath(advice: string, file: string): string {
   return advice.replace(/\bFILE\b/g, () => quote(file))
 }

@@ -1,5 +1,5 @@
 /** The result of running a plan on simulated hosts: once normally, then once for each injected failure. */
-export interface Rehearsed {
+export interface RehearsalResult {
   /** The initial state of the simulated hosts: 'bare hosts', or the playbook that was applied to them. */
   readonly from: string
   /** Number of steps that were not rehearsed because their goal was already met. */
@@ -26,12 +26,12 @@ export interface Rehearsed {
   readonly wrong: readonly string[]
 }
 
-export function isClean({ stuck, diverged, wrong }: Rehearsed): boolean {
+export function isRehearsalClean({ stuck, diverged, wrong }: RehearsalResult): boolean {
   return stuck.length + diverged.length + wrong.length === 0
 }
 
 /** Returns a summary such as 'rehearsed on the twin from bare hosts: 400 of 1685 failures injected (seed 1), 0 stuck'. */
-export function rehearsedWords(result: Rehearsed): string {
+export function summarizeRehearsal(result: RehearsalResult): string {
   const failureCount =
     result.seed === undefined
       ? `${result.injected} failures`

@@ -1,13 +1,13 @@
-import { canonical, digest, planDigest } from './canonical.ts'
+import { canonicalJson, digest, planDigest } from './canonical.ts'
 import type { Facts } from './fact.ts'
 import type { Finding } from './finding.ts'
 import type { Paces } from './pace.ts'
-import { splitKey } from './moved.ts'
-import type { Rehearsed } from './rehearsed.ts'
+import { parseFactKey } from './moved.ts'
+import type { RehearsalResult } from './rehearsed.ts'
 import type { Digest, HostName, Json, Plan } from './step.ts'
 
 /** The source of a plan's facts: the hosts ('live'), a file from `inspect` ('snapshot'), or none, assuming empty hosts ('offline'). */
-export type Level = 'live' | 'snapshot' | 'offline'
+export type FactSource = 'live' | 'snapshot' | 'offline'
 
 /**
  * A plan file that can be reviewed, approved and applied. It contains no secrets. `digest` covers `plan`, which includes the
@@ -20,7 +20,7 @@ export interface SavedPlan {
   readonly plan: Plan
   /** The playbook's path as given on the command line. */
   readonly playbook: string
-  readonly level: Level
+  readonly level: FactSource
   /** True if the plan removes what is no longer in the playbook. */
   readonly prune?: true
   /** Number of hosts on which playbook steps may fail before the run stops. */
@@ -48,16 +48,16 @@ export interface SavedPlan {
   /** For an offline plan: the playbook assumed to be applied already. By default the hosts are assumed to be empty. */
   readonly after?: string
   /** The result of the rehearsal on simulated hosts, if one was requested. */
-  readonly rehearsed?: Rehearsed
+  readonly rehearsed?: RehearsalResult
 }
 
 /** Thrown for a file that is not a saved plan or has been modified. */
-export class NotSaved extends Error {
+export class InvalidSavedPlanError extends Error {
   override readonly name = 'NotSaved'
 }
 
 /** Bundles a plan with its inputs. `facts` must be the non-volatile facts whose digest is `plan.from.facts`. */
-export function savedPlan(
+export function createSavedPlan(
   parts: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
 ): SavedPlan {
   const facts = Object.fromEntries(parts.facts)
@@ -66,12 +66,12 @@ export function savedPlan(
     format: 'runbook.saved-plan/1',
     digest: planDigest(parts.plan),
     facts,
-    perHost: perHost(parts.facts),
+    perHost: digestFactsPerHost(parts.facts),
   }
 }
 
-export function savedBytes(saved: SavedPlan): string {
-  return `${canonical(saved)}\n`
+export function serializeSavedPlan(saved: SavedPlan): string {
+  return `${canonicalJson(saved)}\n`
 }
 
 /** Parses a saved plan and verifies all its digests. @throws InvalidSavedPlanError */
@@ -80,21 +80,21 @@ export function readSavedPlan(text: string): SavedPlan {
   try {
     parsed = JSON.parse(text)
   } catch (error) {
-    throw new NotSaved(`it is not JSON: ${(error as Error).message}`)
+    throw new InvalidSavedPlanError(`it is not JSON: ${(error as Error).message}`)
   }
-  if (!isSavedPlan(parsed)) throw new NotSaved('it is not a saved plan (format runbook.saved-plan/1)')
+  if (!isSavedPlan(parsed)) throw new InvalidSavedPlanError('it is not a saved plan (format runbook.saved-plan/1)')
   const isComplete =
     typeof parsed.plan === 'object' &&
     (parsed.plan.format as string) === 'runbook.plan/1' &&
     Array.isArray(parsed.plan.steps) &&
     typeof parsed.facts === 'object'
-  if (!isComplete) throw new NotSaved('parts of it are missing')
+  if (!isComplete) throw new InvalidSavedPlanError('parts of it are missing')
   if (digest(parsed.plan) !== parsed.digest)
-    throw new NotSaved('its plan was changed after it was made: the digest does not fit')
+    throw new InvalidSavedPlanError('its plan was changed after it was made: the digest does not fit')
   if (digest(parsed.facts) !== parsed.plan.from.facts)
-    throw new NotSaved('what the plan was made from was changed afterwards: the digest does not fit')
-  if (canonical(perHost(new Map(Object.entries(parsed.facts)))) !== canonical(parsed.perHost))
-    throw new NotSaved('the digests of its hosts were changed afterwards')
+    throw new InvalidSavedPlanError('what the plan was made from was changed afterwards: the digest does not fit')
+  if (canonicalJson(digestFactsPerHost(new Map(Object.entries(parsed.facts)))) !== canonicalJson(parsed.perHost))
+    throw new InvalidSavedPlanError('the digests of its hosts were changed afterwards')
   return parsed
 }
 
@@ -107,10 +107,10 @@ export function isSavedPlan(document: unknown): document is SavedPlan {
   )
 }
 
-export function perHost(facts: Facts): { readonly [host: HostName]: Digest } {
+export function digestFactsPerHost(facts: Facts): { readonly [host: HostName]: Digest } {
   const hosts = new Map<HostName, Map<string, Json>>()
   for (const [key, value] of facts) {
-    const { host } = splitKey(key)
+    const { host } = parseFactKey(key)
     const hostFacts = hosts.get(host) ?? new Map<string, Json>()
     hosts.set(host, hostFacts.set(key, value))
   }

@@ -23,19 +23,19 @@ export function judgeAnswer(
 ): ShellVerdict {
   if (code === undefined || timedOut || code === 124 || code === 137) return 'unknown'
   const text = `${code}|${stdout.replace(/\n+$/, '')}|${stderr.split('\n')[0] ?? ''}`
-  if (fits(holds, text)) return 'holds'
-  return known.some(pattern => fits(pattern, text)) ? 'lacks' : 'unknown'
+  if (matchesGlob(holds, text)) return 'holds'
+  return known.some(pattern => matchesGlob(pattern, text)) ? 'lacks' : 'unknown'
 }
 
 /** Escapes text for a shell pattern. Returns undefined for text with NUL or a backslash, which shells treat differently. */
-export function literal(text: string): string | undefined {
+export function escapeGlob(text: string): string | undefined {
   return /[\\\u0000]/.test(text) ? undefined : text.replaceAll(/[*?[]/g, char => `[${char}]`)
 }
 
-const compiled = new Map<string, RegExp>()
+const globCache = new Map<string, RegExp>()
 
-function fits(pattern: string, text: string): boolean {
-  let regex = compiled.get(pattern)
+function matchesGlob(pattern: string, text: string): boolean {
+  let regex = globCache.get(pattern)
   if (regex === undefined) {
     const source = pattern.replaceAll(
       /\*|\?|\[(!?)([^\]]+)\]|[^A-Za-z0-9]/g,
@@ -48,8 +48,8 @@ function fits(pattern: string, text: string): boolean {
       },
     )
     regex = new RegExp(`^${source}$`, 'su')
-    if (compiled.size > 10_000) compiled.clear()
-    compiled.set(pattern, regex)
+    if (globCache.size > 10_000) globCache.clear()
+    globCache.set(pattern, regex)
   }
   return regex.test(text)
 }

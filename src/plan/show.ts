@@ -1,7 +1,7 @@
-import { canonical } from './canonical.ts'
+import { canonicalJson } from './canonical.ts'
 import { quote } from './quote.ts'
 import type { Check, Command, ImageCopy, Op, StoreAddress, Transfer, Value } from './step.ts'
-import { visible, visibleLine } from './visible.ts'
+import { escapeForDisplay, escapeToOneLine } from './visible.ts'
 
 /** Formats a value, showing references instead of resolving them. Does not escape control characters. */
 export function showValue(value: Value): string {
@@ -22,22 +22,22 @@ function isExpression(pick: string): boolean {
 
 /** Formats a command as a shell line. Secrets and late values appear as references, and invisible characters are escaped. */
 export function showCommand(command: Command): string {
-  const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showWord(value)}`)
-  const line = [...env, ...command.argv.map(showWord)].join(' ')
-  return command.stdin === undefined ? line : `${line} <<< ${showWord(command.stdin)}`
+  const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showArgument(value)}`)
+  const line = [...env, ...command.argv.map(showArgument)].join(' ')
+  return command.stdin === undefined ? line : `${line} <<< ${showArgument(command.stdin)}`
 }
 
 export function showOp(op: Op): string {
   if ('exec' in op) return showCommand(op.exec)
-  if ('write' in op) return visibleLine(`write ${op.write} (mode ${op.mode})`)
+  if ('write' in op) return escapeToOneLine(`write ${op.write} (mode ${op.mode})`)
   if ('await' in op) return `wait up to ${op.withinSeconds} s until ${op.await.map(showCheck).join(' and ')}`
-  if ('ask' in op) return `ask: ${visible(op.ask)}`
+  if ('ask' in op) return `ask: ${escapeForDisplay(op.ask)}`
   if ('send' in op)
-    return visibleLine(
+    return escapeToOneLine(
       `send ${op.send} (${op.bytes} bytes, sha256 ${op.sha256.slice(0, 12)}) to ${op.to} (mode ${op.mode})`,
     )
-  if ('copy' in op) return visibleLine(showCopy(op))
-  return visibleLine(showHaul(op))
+  if ('copy' in op) return escapeToOneLine(showCopy(op))
+  return escapeToOneLine(showTransfer(op))
 }
 
 function showCopy({ copy, into, also, except, last }: ImageCopy): string {
@@ -47,7 +47,7 @@ function showCopy({ copy, into, also, except, last }: ImageCopy): string {
   return `${precondition}copy every image that ${into.url} misses from ${copy.url}${untagged}${exclusions}; compare every digest`
 }
 
-function showHaul(op: Transfer): string {
+function showTransfer(op: Transfer): string {
   const location = showStore(op.store)
   if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op)
@@ -67,11 +67,11 @@ export function showStore(store: StoreAddress): string {
 
 /** Formats a check as in `web.ping@d1 is {"code":200}`. */
 export function showCheck(check: Check): string {
-  const args = check.args === undefined ? '' : ` ${canonical(check.args)}`
-  return visible(`${check.fact}@${check.host}${args} is ${canonical(check.is)}`)
+  const args = check.args === undefined ? '' : ` ${canonicalJson(check.args)}`
+  return escapeForDisplay(`${check.fact}@${check.host}${args} is ${canonicalJson(check.is)}`)
 }
 
-function showWord(value: Value): string {
-  const text = visible(showValue(value))
+function showArgument(value: Value): string {
+  const text = escapeForDisplay(showValue(value))
   return typeof value === 'string' ? quote(text) : text
 }

@@ -1,5 +1,5 @@
 /** Formats a size in decimal units, such as '1.2 GB'. */
-export function sizeText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB']
   let value = bytes
   let unit = 0

@@ -23,7 +23,7 @@ export interface Check extends FactRef {
  * A check that must hold before a step starts. With `withinSeconds`, the step waits that long for the check. Without it, a
  * failing check means that the plan is stale.
  */
-export interface Need extends Check {
+export interface Precondition extends Check {
   readonly withinSeconds?: number
 }
 
@@ -78,7 +78,7 @@ export type StoreAddress = {
  * Criteria for a valid archive. Each of `entries` is a regular expression that must match a name in the archive. The form
  * 'images' is a tar of a registry's folder in which every tag has all its layers.
  */
-export interface Proof {
+export interface ArchiveCriteria {
   readonly form: 'tar' | 'json' | 'images'
   readonly entries: readonly string[]
   readonly atLeast: number
@@ -107,7 +107,7 @@ export type Transfer = {
       readonly passphrase?: { readonly secret: string }
     }
   | {
-      readonly prove: readonly { readonly name: string; readonly proof: Proof }[]
+      readonly prove: readonly { readonly name: string; readonly proof: ArchiveCriteria }[]
       readonly manifest: string
     }
 )
@@ -224,7 +224,7 @@ export interface Step extends Change {
   readonly section: string
   readonly host: HostName
   readonly needs: readonly StepId[]
-  readonly requires: readonly Need[]
+  readonly requires: readonly Precondition[]
   readonly during: readonly Check[]
   readonly risk: Risk
   /**
@@ -311,11 +311,11 @@ export interface Plan {
     readonly left: readonly { readonly step: StepId; readonly title: string; readonly why: string }[]
   }
   /** The selection made with `--only`. Unselected hosts are listed in `without`. */
-  readonly only?: Only
+  readonly only?: PlanSelection
 }
 
 /** The part of a playbook that `--only` selects. */
-export interface Only {
+export interface PlanSelection {
   /** The hosts, roles and step names as given, sorted. */
   readonly chosen: readonly string[]
   /** The hosts that may be changed. */

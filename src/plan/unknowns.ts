@@ -1,8 +1,8 @@
-import type { Outlook } from './preview.ts'
+import type { StepForecast } from './preview.ts'
 import type { FactRef, Plan, Step, StepId } from './step.ts'
 
 /** A value that is unknown during planning. It is read just before use and never stored. */
-export interface Unknown {
+export interface RuntimeValue {
   readonly fact: string
   readonly host: string
   /** Dotted path into the answer. */
@@ -16,7 +16,7 @@ export interface Unknown {
 }
 
 /** Facts about the operating system and playbook facts exist before any step has run. */
-const THERE = new Set(['os.', 'step.'])
+const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
 
 /**
  * Lists the values that become known only during the run, in order of first use. The producing step is the first match of:
@@ -25,14 +25,14 @@ const THERE = new Set(['os.', 'step.'])
  * - the last earlier step whose goal checks the same product on the same host
  * A value without a producing step is already available and is not listed.
  */
-export function unknowns(plan: Plan, outlooks: readonly Outlook[]): readonly Unknown[] {
+export function findRuntimeValues(plan: Plan, outlooks: readonly StepForecast[]): readonly RuntimeValue[] {
   const held = new Set(outlooks.filter(forecast => forecast.will === 'hold').map(forecast => forecast.step))
-  const found = new Map<string, Unknown & { readonly usedBy: StepId[] }>()
+  const found = new Map<string, RuntimeValue & { readonly usedBy: StepId[] }>()
   const alreadyAvailable = new Set<string>()
-  const producers = new Sources()
+  const producers = new ProducerIndex()
   for (const step of plan.steps) {
     if (held.has(step.id)) continue
-    for (const { ref, pick } of latesOf(step)) {
+    for (const { ref, pick } of listLateValues(step)) {
       const key = `${ref.fact}@${ref.host} ${pick}`
       if (alreadyAvailable.has(key)) continue
       const known = found.get(key)
@@ -54,34 +54,34 @@ export function unknowns(plan: Plan, outlooks: readonly Outlook[]): readonly Unk
 }
 
 /** Indexes the steps seen so far by the facts that their goals check. */
-class Sources {
+class ProducerIndex {
   readonly #first = new Map<string, StepId>()
   readonly #last = new Map<string, StepId>()
   add({ id, goal }: Step): void {
     for (const { fact, host } of goal) {
       const key = `${fact}@${host}`
       if (!this.#first.has(key)) this.#first.set(key, id)
-      this.#last.set(`${productOf(fact)}@${host}`, id)
+      this.#last.set(`${factPrefix(fact)}@${host}`, id)
     }
   }
-  of({ fact, host }: FactRef, consumer: Step): Pick<Unknown, 'step' | 'when'> | undefined {
+  of({ fact, host }: FactRef, consumer: Step): Pick<RuntimeValue, 'step' | 'when'> | undefined {
     if (consumer.goal.some(check => check.fact === fact && check.host === host))
       return { step: consumer.id, when: 'while' }
-    const product = productOf(fact)
+    const product = factPrefix(fact)
     const step =
       this.#first.get(`${fact}@${host}`) ??
-      (THERE.has(product) ? undefined : this.#last.get(`${product}@${host}`))
+      (PREEXISTING_FACT_PREFIXES.has(product) ? undefined : this.#last.get(`${product}@${host}`))
     return step === undefined ? undefined : { step, when: 'after' }
   }
 }
 
 /** Returns 'ucp.' for 'ucp.node'. */
-function productOf(fact: string): string {
+function factPrefix(fact: string): string {
   return fact.slice(0, fact.indexOf('.') + 1)
 }
 
 /** Returns the distinct fact references in a step's operations. */
-function latesOf(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
+function listLateValues(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
   const found = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
   const visit = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return

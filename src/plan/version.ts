@@ -1,5 +1,5 @@
 /** Parses '19.03.15-ce' as [19, 3, 15], ignoring everything after '-'. The rebuild '25.0.8m1' gives [25, 0, 8, 1]. */
-export function components(version: string): readonly number[] {
+export function parseVersionNumbers(version: string): readonly number[] {
   const [plain = ''] = version.split('-')
   return plain
     .replace(/(\d)m(\d+)$/, '$1.$2')
@@ -9,7 +9,7 @@ export function components(version: string): readonly number[] {
 
 /** Returns a negative number if `a` is older, 0 if equal, and a positive number if newer. Missing components count as 0. */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [components(a), components(b)]
+  const [left, right] = [parseVersionNumbers(a), parseVersionNumbers(b)]
   for (let i = 0; i < Math.max(left.length, right.length); i++) {
     const difference = (left[i] ?? 0) - (right[i] ?? 0)
     if (difference !== 0) return difference
@@ -17,12 +17,12 @@ export function compareVersions(a: string, b: string): number {
   return 0
 }
 
-export function atLeast(version: string, minimum: string): boolean {
+export function isVersionAtLeast(version: string, minimum: string): boolean {
   return compareVersions(version, minimum) >= 0
 }
 
 /** True if the version starts with the components of `prefix`. '19.03' covers 19.03.15 but not 19.030. */
 export function coversVersion(prefix: string, version: string): boolean {
-  const actual = components(version)
-  return components(prefix).every((component, i) => actual[i] === component)
+  const actual = parseVersionNumbers(version)
+  return parseVersionNumbers(prefix).every((component, i) => actual[i] === component)
 }

@@ -1,29 +1,29 @@
 /** Invisible characters that can disguise text: controls, direction marks, joiners, lone surrogates and Unicode line separators. */
-const unseen =
+const INVISIBLE =
   /[\0-\x08\x0B-\x1F\x7F-\x9F\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800\uFFF9-\uFFFB]/gu
 /** Fast path: almost all text is printable ASCII. */
-const plain = /^[\n\t -~]*$/
+const PRINTABLE_ASCII = /^[\n\t -~]*$/
 /** Matches the start of a CI logging command, such as `::name …::` or `##vso[`. */
-const command = /(?<!\S):(?=:[A-Za-z][\w-]*(?:\s[^\n]*?)?::)|(?<=#)#(?=(?:vso|teamcity)?\[[A-Za-z])/g
+const CI_COMMAND_START = /(?<!\S):(?=:[A-Za-z][\w-]*(?:\s[^\n]*?)?::)|(?<=#)#(?=(?:vso|teamcity)?\[[A-Za-z])/g
 
 /** Scripts that need zero-width joiners between their letters. */
 const JOINING =
   /[\p{Script=Arabic}\p{Script=Syriac}\p{Script=Devanagari}\p{Script=Bengali}\p{Script=Gurmukhi}\p{Script=Gujarati}\p{Script=Oriya}\p{Script=Tamil}\p{Script=Telugu}\p{Script=Kannada}\p{Script=Malayalam}\p{Script=Sinhala}\p{Script=Khmer}\p{Script=Myanmar}]$/u
 /** An emoji, which a variation selector or a joiner may follow. */
-const PICTURE = /(?:\p{Extended_Pictographic}|\p{Emoji_Modifier})\uFE0F?$/u
+const EMOJI = /(?:\p{Extended_Pictographic}|\p{Emoji_Modifier})\uFE0F?$/u
 
 /** Replaces invisible characters and CI command markers. Keeps the joiners and selectors that a script or an emoji needs. */
-export function replaceUnseen(text: string, replace: (character: string) => string): string {
-  const withoutCommands = /::|##/.test(text) ? text.replace(command, replace) : text
-  if (plain.test(withoutCommands)) return withoutCommands
-  return withoutCommands.replace(unseen, (character: string, at: number) => {
+export function replaceInvisible(text: string, replace: (character: string) => string): string {
+  const withoutCommands = /::|##/.test(text) ? text.replace(CI_COMMAND_START, replace) : text
+  if (PRINTABLE_ASCII.test(withoutCommands)) return withoutCommands
+  return withoutCommands.replace(INVISIBLE, (character: string, at: number) => {
     const before = withoutCommands.slice(Math.max(0, at - 3), at)
     const isNeeded =
       character === '\u200C'
         ? JOINING.test(before)
         : character === '\u200D'
-          ? JOINING.test(before) || PICTURE.test(before)
-          : character === '\uFE0F' && PICTURE.test(before)
+          ? JOINING.test(before) || EMOJI.test(before)
+          : character === '\uFE0F' && EMOJI.test(before)
     return isNeeded ? character : replace(character)
   })
 }
@@ -32,38 +32,38 @@ export function replaceUnseen(text: string, replace: (character: string) => stri
  * Escapes invisible characters for display, as `\x1b` or `<U+202E>`. Keeps newlines and tabs. Never use it on text that is run
  * or written.
  */
-export function visible(text: string): string {
-  return replaceUnseen(text, spelt)
+export function escapeForDisplay(text: string): string {
+  return replaceInvisible(text, escapeCharacter)
 }
 
 /** Like `escapeForDisplay`, but also escapes newlines and tabs. */
-export function visibleLine(text: string): string {
-  return /[\n\t]/.test(text) ? visible(text.replaceAll('\n', '\\n').replaceAll('\t', '\\t')) : visible(text)
+export function escapeToOneLine(text: string): string {
+  return /[\n\t]/.test(text) ? escapeForDisplay(text.replaceAll('\n', '\\n').replaceAll('\t', '\\t')) : escapeForDisplay(text)
 }
 
 /** Applies `escapeToOneLine` to every key and string in a value. Returns the same object if nothing needs escaping. */
-export function visibleInside<T>(value: T): T {
-  if (typeof value === 'string') return visibleLine(value) as T
+export function escapeStringsDeep<T>(value: T): T {
+  if (typeof value === 'string') return escapeToOneLine(value) as T
   if (typeof value !== 'object' || value === null) return value
   const members: [string, unknown][] = Object.entries(value)
-  const escaped = members.map(([key, member]): [string, unknown] => [visibleLine(key), visibleInside(member)])
+  const escaped = members.map(([key, member]): [string, unknown] => [escapeToOneLine(key), escapeStringsDeep(member)])
   if (escaped.every(([key, member], i) => key === members[i]?.[0] && member === members[i][1])) return value
   return (Array.isArray(value) ? escaped.map(([, member]) => member) : Object.fromEntries(escaped)) as T
 }
 
 /** Escapes invisible characters as `\uXXXX`, which keeps JSON valid and equivalent. */
-export function visibleJson(json: string): string {
-  return replaceUnseen(json, character =>
-    Array.from({ length: character.length }, (_, i) => `\\u${hex(character.charCodeAt(i), 4)}`).join(''),
+export function escapeInvisibleInJson(json: string): string {
+  return replaceInvisible(json, character =>
+    Array.from({ length: character.length }, (_, i) => `\\u${toHex(character.charCodeAt(i), 4)}`).join(''),
   )
 }
 
-function spelt(character: string): string {
+function escapeCharacter(character: string): string {
   const code = character.codePointAt(0) ?? 0
   if (character === '\r') return '\\r'
-  return code < 0x100 && code !== 0xad ? `\\x${hex(code, 2)}` : `<U+${hex(code, 4).toUpperCase()}>`
+  return code < 0x100 && code !== 0xad ? `\\x${toHex(code, 2)}` : `<U+${toHex(code, 4).toUpperCase()}>`
 }
 
-function hex(code: number, width: number): string {
+function toHex(code: number, width: number): string {
   return code.toString(16).padStart(width, '0')
 }

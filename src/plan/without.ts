@@ -1,7 +1,7 @@
-import { holds } from './check.ts'
+import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { RulePage } from './finding.ts'
-import { isOfPlaybook } from './only.ts'
+import { comesFromPlaybook } from './only.ts'
 import type { Check, HostName, Plan, Quorum, Step, StepId } from './step.ts'
 
 export const withoutPages: readonly RulePage[] = [
@@ -22,7 +22,7 @@ export const withoutPages: readonly RulePage[] = [
 ]
 
 /** A quorum that has no majority without the excluded hosts, and a step that would still change it. */
-export interface Endangered {
+export interface EndangeredQuorum {
   readonly quorum: string
   /** The highest number of voters that can be up. */
   readonly up: number
@@ -31,11 +31,11 @@ export interface Endangered {
 }
 
 /** The part of a plan that can run while some hosts are excluded. */
-export interface Without {
+export interface ReducedPlan {
   /** The plan keeps all its hosts and quorums. Its `without` lists the skipped steps and the reasons. */
   readonly plan: Plan
   /** If this list is not empty, the plan must be refused. */
-  readonly endangered: readonly Endangered[]
+  readonly endangered: readonly EndangeredQuorum[]
 }
 
 /**
@@ -45,7 +45,7 @@ export interface Without {
  * their goal is already met or the same work continues on other hosts. Quorums keep all their voters, and excluded hosts count
  * as down.
  */
-export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Facts): Without {
+export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
   const { only } = plan
   if (excluded.length === 0 && only === undefined) return { plan, endangered: [] }
   // With `--only`, an unselected host such as a balancer may be reachable for playbook steps. For products it still counts as excluded.
@@ -53,21 +53,21 @@ export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Fact
     only === undefined
       ? excluded
       : Object.keys(plan.hosts).filter(host => excluded.includes(host) || !only.hosts.includes(host))
-  const [needsOut, needsBeyond] = [needing(plan, excluded), needing(plan, excludedForProducts)]
-  const needs = (step: Step): string | undefined => (isOfPlaybook(step) ? needsOut : needsBeyond)(step)
+  const [needsOut, needsBeyond] = [createHostDependencyTest(plan, excluded), createHostDependencyTest(plan, excludedForProducts)]
+  const needs = (step: Step): string | undefined => (comesFromPlaybook(step) ? needsOut : needsBeyond)(step)
   /** True if a step whose goal is met can be dropped, because checking it again would need an excluded host. */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
     (only !== undefined &&
-      !isOfPlaybook(step) &&
+      !comesFromPlaybook(step) &&
       (excludedForProducts.includes(step.host) || step.during.length > 0))
-  const isMet = (step: Step): boolean => step.goal.length > 0 && step.goal.every(check => holds(check, facts))
+  const isMet = (step: Step): boolean => step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts))
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : needs(step)]))
   /** Number of steps with each id prefix that need no excluded host. */
   const runnableCounts = new Map<string, number>()
   for (const step of plan.steps)
     if (reasons.get(step.id) === undefined)
-      runnableCounts.set(stem(step), (runnableCounts.get(stem(step)) ?? 0) + 1)
+      runnableCounts.set(stepIdPrefix(step), (runnableCounts.get(stepIdPrefix(step)) ?? 0) + 1)
   const left = new Map<StepId, string>()
   /** Steps that their dependents bypass, mapped to the dependencies that replace them. */
   const bypassed = new Map<StepId, readonly StepId[]>()
@@ -77,7 +77,7 @@ export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Fact
   for (const step of plan.steps) {
     const direct = step.needs.flatMap(need => bypassed.get(need) ?? [need])
     const transitive = direct.flatMap(need => ignored.get(need) ?? [need])
-    const dependencies = [...new Set(isOfPlaybook(step) ? transitive : direct)]
+    const dependencies = [...new Set(comesFromPlaybook(step) ? transitive : direct)]
     const blocker = dependencies.find(need => left.has(need))
     if (step.barrier) {
       steps.push({ ...step, needs: dependencies.filter(need => !left.has(need)) })
@@ -97,8 +97,8 @@ export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Fact
       continue
     }
     left.set(step.id, reason)
-    if (only !== undefined && !isOfPlaybook(step)) ignored.set(step.id, transitive)
-    const others = (runnableCounts.get(stem(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
+    if (only !== undefined && !comesFromPlaybook(step)) ignored.set(step.id, transitive)
+    const others = (runnableCounts.get(stepIdPrefix(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
     if (others > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
   const byId = new Map(plan.steps.map(step => [step.id, step]))
@@ -112,19 +112,19 @@ export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Fact
     left: [...before.left, ...undone],
   }
   return {
-    plan: { ...plan, without, steps: counted(plan, steps, excluded) },
+    plan: { ...plan, without, steps: reduceFailureLimits(plan, steps, excluded) },
     endangered: plan.quorums.flatMap(quorum => {
       const changing = steps.filter(step => !isMet(step))
-      if (only === undefined) return danger(quorum, changing, excluded)
-      const byPlaybookSteps = danger(quorum, changing.filter(isOfPlaybook), excluded)
-      const others = changing.filter(step => !isOfPlaybook(step))
-      return byPlaybookSteps.length > 0 ? byPlaybookSteps : danger(quorum, others, excludedForProducts)
+      if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
+      const byPlaybookSteps = findEndangeredQuorum(quorum, changing.filter(comesFromPlaybook), excluded)
+      const others = changing.filter(step => !comesFromPlaybook(step))
+      return byPlaybookSteps.length > 0 ? byPlaybookSteps : findEndangeredQuorum(quorum, others, excludedForProducts)
     }),
   }
 }
 
 /** Counts excluded hosts against each group's `mayFail` limit. */
-function counted(plan: Plan, steps: readonly Step[], excluded: readonly HostName[]): readonly Step[] {
+function reduceFailureLimits(plan: Plan, steps: readonly Step[], excluded: readonly HostName[]): readonly Step[] {
   const excludedByGroup = new Map<string, Set<HostName>>()
   for (const { host, mayFail } of plan.steps)
     if (mayFail !== undefined && excluded.includes(host))
@@ -139,26 +139,26 @@ function counted(plan: Plan, steps: readonly Step[], excluded: readonly HostName
 }
 
 /** Returns a function that explains why a step needs an excluded host, or returns undefined if it does not. */
-export function needing(plan: Plan, excluded: readonly HostName[]): (step: Step) => string | undefined {
-  const names = new Set([...excluded, ...plan.quorums.flatMap(quorum => aliases(quorum, excluded))])
+export function createHostDependencyTest(plan: Plan, excluded: readonly HostName[]): (step: Step) => string | undefined {
+  const names = new Set([...excluded, ...plan.quorums.flatMap(quorum => listVoterAliases(quorum, excluded))])
   return step => {
-    const host = [step.host, ...hostsOfOps(step)].find(name => excluded.includes(name))
+    const host = [step.host, ...listOpHosts(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
-    const check = [...step.requires, ...step.goal, ...awaited(step)].find(candidate =>
-      speaksOf(candidate, names),
+    const check = [...step.requires, ...step.goal, ...listAwaitedChecks(step)].find(candidate =>
+      mentionsAnyName(candidate, names),
     )
-    if (check !== undefined) return `asks about ${nameIn(check, names) ?? ''} (${check.fact})`
+    if (check !== undefined) return `asks about ${findMentionedName(check, names) ?? ''} (${check.fact})`
     return undefined
   }
 }
 
 /** Returns 'web.join' for 'web.join@web-2'. Unlike the kind, this prefix does not depend on the host's state. */
-function stem({ id }: Step): string {
+function stepIdPrefix({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
 /** Returns the names by which a quorum's checks refer to excluded voters: keys that no other voter has. */
-function aliases({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
+function listVoterAliases({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
   const keysOf = ({ is }: Check): readonly string[] =>
     typeof is === 'object' && is !== null && !Array.isArray(is) ? Object.keys(is) : []
@@ -171,11 +171,11 @@ function aliases({ voters }: Quorum, excluded: readonly HostName[]): readonly st
     )
 }
 
-function danger(
+function findEndangeredQuorum(
   quorum: Quorum,
   steps: readonly Step[],
   excluded: readonly HostName[],
-): readonly Endangered[] {
+): readonly EndangeredQuorum[] {
   const voters = quorum.voters.length
   const up = quorum.voters.filter(
     ({ member, up: check }) => !excluded.includes(member.host) && !excluded.includes(check.host),
@@ -188,12 +188,12 @@ function danger(
   return step === undefined ? [] : [{ quorum: quorum.name, up, voters, step: step.id }]
 }
 
-function awaited(step: Step): readonly Check[] {
+function listAwaitedChecks(step: Step): readonly Check[] {
   return step.run.flatMap(op => ('await' in op ? op.await : []))
 }
 
 /** Returns the hosts that a step's operations run on or read late values from. */
-function hostsOfOps(step: Step): readonly HostName[] {
+function listOpHosts(step: Step): readonly HostName[] {
   const hosts: HostName[] = []
   const visit = (value: unknown): void => {
     if (Array.isArray(value)) value.forEach(visit)
@@ -210,11 +210,11 @@ function hostsOfOps(step: Step): readonly HostName[] {
   return hosts
 }
 
-function speaksOf(check: Check, names: ReadonlySet<string>): boolean {
-  return nameIn(check, names) !== undefined
+function mentionsAnyName(check: Check, names: ReadonlySet<string>): boolean {
+  return findMentionedName(check, names) !== undefined
 }
 
-function nameIn({ host, args, is }: Check, names: ReadonlySet<string>): string | undefined {
+function findMentionedName({ host, args, is }: Check, names: ReadonlySet<string>): string | undefined {
   const find = (value: unknown): string | undefined => {
     if (typeof value === 'string') return names.has(value) ? value : undefined
     if (typeof value !== 'object' || value === null) return undefined

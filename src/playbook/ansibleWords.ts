@@ -1,5 +1,5 @@
 /** Help text for each Ansible play or task keyword, naming the runbook equivalent. */
-const words: { readonly [key: string]: string } = {
+const ANSIBLE_KEY_HELP: { readonly [key: string]: string } = {
   apt: "write 'package'",
   args: "write them under 'command'",
   authorized_key: "write 'authorizedKeys' under 'user'",
@@ -41,7 +41,7 @@ const words: { readonly [key: string]: string } = {
 }
 
 /** Candidate runbook equivalents of Ansible's `state` values. The right one depends on the step kind. */
-const states: { readonly [word: string]: readonly string[] } = {
+const ANSIBLE_STATES: { readonly [word: string]: readonly string[] } = {
   installed: ['present'],
   latest: ['present'],
   present: ['file', 'mounted'],
@@ -51,14 +51,14 @@ const states: { readonly [word: string]: readonly string[] } = {
   unmounted: ['absent'],
 }
 
-export function stateInOurWords(word: string, choices: readonly string[]): string | undefined {
-  const equivalent = Object.hasOwn(states, word)
-    ? states[word]?.find(state => choices.includes(state))
+export function helpForAnsibleState(word: string, choices: readonly string[]): string | undefined {
+  const equivalent = Object.hasOwn(ANSIBLE_STATES, word)
+    ? ANSIBLE_STATES[word]?.find(state => choices.includes(state))
     : undefined
   return equivalent === undefined ? undefined : `that is Ansible's word; write '${equivalent}'`
 }
 
-export function inOurWords(key: string): string | undefined {
-  const help = Object.hasOwn(words, key) ? words[key] : undefined
+export function helpForAnsibleKey(key: string): string | undefined {
+  const help = Object.hasOwn(ANSIBLE_KEY_HELP, key) ? ANSIBLE_KEY_HELP[key] : undefined
   return help === undefined ? undefined : `that is Ansible's word; ${help}`
 }

@@ -1,6 +1,6 @@
 import type { Finding } from '../plan/finding.ts'
-import { visible } from '../plan/visible.ts'
-import { type Lines, lineText, positionOf } from './lines.ts'
+import { escapeForDisplay } from '../plan/visible.ts'
+import { type Lines, getLineText, offsetToPosition } from './lines.ts'
 import type { Range } from './placed.ts'
 
 /** A problem and its position in a file, for display in a terminal or an editor. */
@@ -24,25 +24,25 @@ export interface Diagnostic {
   readonly excerptColumn: number
 }
 
-export const shownMax = 20
+export const MAX_DIAGNOSTICS_SHOWN = 20
 
 /** Finding code for a secret that is written in plain text instead of as a reference. */
-export const WRITTEN_OUT = 'RB0131'
+export const PLAINTEXT_SECRET_CODE = 'RB0131'
 
-export function diagnosticAt(
+export function createDiagnostic(
   origin: { readonly file: string; readonly source: string; readonly lines: Lines },
   range: Range,
   problem: Pick<Diagnostic, 'code' | 'severity' | 'message' | 'help'>,
 ): Diagnostic {
-  const { line, column } = positionOf(origin.lines, range.start)
-  const text = lineText(origin.source, origin.lines, line)
+  const { line, column } = offsetToPosition(origin.lines, range.start)
+  const text = getLineText(origin.source, origin.lines, line)
   const endColumn = Math.min(
     Math.max(column + range.end - range.start, column + 1),
     Math.max(text.length + 1, column + 1),
   )
   const { code, severity, message, help } = problem
   const shown =
-    code === WRITTEN_OUT
+    code === PLAINTEXT_SECRET_CODE
       ? text.slice(0, column - 1) + '*'.repeat(endColumn - column) + text.slice(endColumn - 1)
       : text
   return {
@@ -52,14 +52,14 @@ export function diagnosticAt(
     line,
     column,
     endColumn,
-    message: plain(message),
-    ...(help !== undefined && { help: plain(help) }),
-    ...excerptOf(shown, column),
+    message: sanitizeMessage(message),
+    ...(help !== undefined && { help: sanitizeMessage(help) }),
+    ...extractExcerpt(shown, column),
   }
 }
 
 /** Creates a diagnostic without a line number, for example for a missing or oversized file. */
-export function diagnosticOfFile(
+export function createFileDiagnostic(
   file: string,
   problem: Pick<Diagnostic, 'code' | 'severity' | 'message' | 'help'>,
 ): Diagnostic {
@@ -67,7 +67,7 @@ export function diagnosticOfFile(
 }
 
 /** Removes duplicates, then sorts by file, position and severity. */
-export function sorted(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+export function sortDiagnostics(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   const rank = { error: 0, warning: 1, note: 2 }
   const seen = new Set<string>()
   const files = [...new Set(diagnostics.map(({ file }) => file))]
@@ -91,7 +91,7 @@ export function hasErrors(diagnostics: readonly Diagnostic[]): boolean {
 }
 
 /** Returns the document that `--json` prints. Unlike terminal output, the list is never truncated. */
-export function diagnosticsJson(diagnostics: readonly Diagnostic[]): object {
+export function diagnosticsToJson(diagnostics: readonly Diagnostic[]): object {
   const count = (severity: Diagnostic['severity']) =>
     diagnostics.filter(diagnostic => diagnostic.severity === severity).length
   return {
@@ -109,16 +109,16 @@ const excerptMax = 120
  * Cuts a long line to the part around the column. Masking starts 500 characters earlier, because the key of a secret
  * may precede the cut.
  */
-function excerptOf(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
+function extractExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
   const start = line.length <= excerptMax ? 0 : Math.max(0, Math.min(column - 41, line.length - excerptMax))
   const before = Math.max(0, start - 500)
-  const excerpt = masked(line.slice(before, start + excerptMax)).slice(start - before)
+  const excerpt = maskSecrets(line.slice(before, start + excerptMax)).slice(start - before)
   return { excerpt, excerptColumn: start + 1 }
 }
 
 /** Masks passwords and keys, so that an error message does not leak them into a log. */
-function masked(line: string): string {
-  return line.replace(secretLine, hide).replace(secretMember, hide).replace(secretFlag, hide)
+function maskSecrets(line: string): string {
+  return line.replace(secretLine, replaceWithAsterisks).replace(secretMember, replaceWithAsterisks).replace(secretFlag, replaceWithAsterisks)
 }
 
 const secretName =
@@ -133,12 +133,12 @@ const secretMember = new RegExp(
 )
 const secretFlag = /(--[a-z-]{0,40}(?:password|passphrase|key)=)([^'"\s,\]]+)/g
 
-function hide(_: string, name: string, value: string): string {
+function replaceWithAsterisks(_: string, name: string, value: string): string {
   return name + '*'.repeat(value.trimEnd().length) + ' '.repeat(value.length - value.trimEnd().length)
 }
 
 /** Truncates text and escapes control characters, so that a playbook cannot manipulate or flood the terminal. */
-function plain(text: string): string {
+function sanitizeMessage(text: string): string {
   const short = text.length > 500 ? `${text.slice(0, 500)}…` : text
-  return visible(short.replace(/\s+/g, ' '))
+  return escapeForDisplay(short.replace(/\s+/g, ' '))
 }

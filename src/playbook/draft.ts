@@ -46,7 +46,7 @@ const sections = [
  * Renders a generated playbook as YAML, with sections in the usual order and remarks as comments.
  * @param schema path of the JSON schema, for editors
  */
-export function draftText({ playbook, remarks, head }: Draft, schema: string): string {
+export function renderDraft({ playbook, remarks, head }: Draft, schema: string): string {
   const ordered = Object.fromEntries(
     sections.flatMap(name => {
       const value = (playbook as unknown as { readonly [name: string]: unknown })[name]
@@ -54,28 +54,28 @@ export function draftText({ playbook, remarks, head }: Draft, schema: string): s
     }),
   )
   const document = new Document(ordered)
-  for (const path of [['hosts'], ['dtr', 'replicas']]) flowItems(document.getIn(path))
-  flowActions(document.getIn(['steps']))
+  for (const path of [['hosts'], ['dtr', 'replicas']]) useFlowStyleForItems(document.getIn(path))
+  useFlowStyleForActions(document.getIn(['steps']))
   visit(document, {
     Seq: (_, node) => {
       if (node.items.every(item => isScalar(item))) node.flow = true
     },
   })
   const unplaced: Remark[] = []
-  for (const remark of remarks) if (!place(document, remark)) unplaced.push(remark)
+  for (const remark of remarks) if (!insertRemark(document, remark)) unplaced.push(remark)
   // Add a blank line before every section except `runbook` and `name`.
   for (const section of sections.slice(sections.indexOf('ssh'))) {
-    const key = pairAt(document, [section])?.key
+    const key = findYamlPair(document, [section])?.key
     if (isScalar(key)) key.spaceBefore = true
   }
   const top = [`yaml-language-server: $schema=${schema}`, ...head].map(line => `# ${line}\n`).join('')
-  const end = unplaced.map(remark => `${wrapped(remark)}\n`).join('#\n')
+  const end = unplaced.map(remark => `${formatRemark(remark)}\n`).join('#\n')
   const body = document.toString({ lineWidth: 0, flowCollectionPadding: true, nullStr: '' })
   return `${top}${body.replaceAll(/: \[ (.*) \]$/gm, ': [$1]')}${end === '' ? '' : `\n${end}`}`
 }
 
 /** Formats each item of a collection on one line, as in `{ address: … }`. */
-function flowItems(node: unknown): void {
+function useFlowStyleForItems(node: unknown): void {
   if (!isMap(node) && !isSeq(node)) return
   for (const item of node.items) {
     const value: unknown = isPair(item) ? item.value : item
@@ -83,24 +83,24 @@ function flowItems(node: unknown): void {
   }
 }
 
-const SHORT = 90
+const MAX_FLOW_LENGTH = 90
 
 /** Formats the action of each step on one line if it is short enough. */
-function flowActions(steps: unknown): void {
+function useFlowStyleForActions(steps: unknown): void {
   if (!isSeq(steps)) return
   for (const step of steps.items) {
     if (!isMap(step)) continue
     for (const { key, value } of step.items) {
-      if (isScalar(key) && key.value === 'steps') flowActions(value)
+      if (isScalar(key) && key.value === 'steps') useFlowStyleForActions(value)
       else if (isMap(value)) {
         const text = JSON.stringify(value)
-        value.flow = text.length <= SHORT && !text.includes('\\n')
+        value.flow = text.length <= MAX_FLOW_LENGTH && !text.includes('\\n')
       }
     }
   }
 }
 
-function pairAt(document: Document, path: readonly (string | number)[]): Pair<Node, Node> | undefined {
+function findYamlPair(document: Document, path: readonly (string | number)[]): Pair<Node, Node> | undefined {
   const parent = path.length === 1 ? document.contents : document.getIn(path.slice(0, -1))
   if (!isMap(parent)) return undefined
   return parent.items.find(pair => isScalar(pair.key) && pair.key.value === path.at(-1)) as
@@ -109,19 +109,19 @@ function pairAt(document: Document, path: readonly (string | number)[]): Pair<No
 }
 
 /** Inserts the remark as a comment above its YAML node. Returns false if the node does not exist. */
-function place(document: Document, remark: Remark): boolean {
+function insertRemark(document: Document, remark: Remark): boolean {
   for (let { length } = remark.path; length > 0; length--) {
     const path = remark.path.slice(0, length)
     const parent: unknown = length === 1 ? document.contents : document.getIn(path.slice(0, -1))
     const isInline = (isMap(parent) || isSeq(parent)) && parent.flow === true
-    const key = pairAt(document, path)?.key ?? (isSeq(parent) ? document.getIn(path, true) : undefined)
+    const key = findYamlPair(document, path)?.key ?? (isSeq(parent) ? document.getIn(path, true) : undefined)
     if (isInline || key === undefined) {
       if (length === remark.path.length && !isInline) return false
       continue
     }
     const node = key as Node
     const before = node.commentBefore
-    const text = wrapped(remark).replaceAll(/^#/gm, '')
+    const text = formatRemark(remark).replaceAll(/^#/gm, '')
     node.commentBefore = before === undefined || before === null ? text : `${before}\n${text}`
     return true
   }
@@ -130,7 +130,7 @@ function place(document: Document, remark: Remark): boolean {
 
 const WIDTH = 100
 
-function wrapped({ text, todo, original }: Remark): string {
+function formatRemark({ text, todo, original }: Remark): string {
   const lines: string[] = []
   let line = todo ? '# TODO' : '#'
   for (const word of text.split(/\s+/)) {

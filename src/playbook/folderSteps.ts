@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
-import { type Actions, actionsOf, type FilesBeside } from './resolveActions.ts'
+import { type Actions, actionsOf, type LocalFileAccess } from './resolveActions.ts'
 import type { StepSpec } from './steps.ts'
 
 type FileKeys = NonNullable<Actions['file']>
 
 /** Maximum number of files in a copied folder. More would make the plan unreadable. */
-const MOST_FILES = 1000
+const MAX_FILES = 1000
 
-interface Around {
-  readonly files: FilesBeside
-  readonly find: ReturnType<typeof finder>
+interface FolderContext {
+  readonly files: LocalFileAccess
+  readonly find: ReturnType<typeof createFindingFactory>
   readonly findings: Finding[]
 }
 
@@ -21,12 +21,12 @@ interface Around {
  * Expands a folder copy into one step per file, subfolder and link, so that the plan shows which entries change.
  * @param step the step that copies the folder, without its action
  */
-export function folderSteps(
+export function expandFolderCopy(
   step: StepSpec,
   keys: FileKeys,
   tree: readonly TreeEntry[],
   path: Path,
-  { files, find, findings }: Around,
+  { files, find, findings }: FolderContext,
 ): StepSpec {
   const { name, hosts, before, after, when, forEach, risk, retries } = step
   const { source = '', path: to, mode, prune, ...more } = keys
@@ -38,18 +38,18 @@ export function folderSteps(
     const message = `'${source}' is a folder, which does not go with '${conflictingKey}'`
     findings.push(find('RB0228', [...path, 'file', conflictingKey], message, `delete '${conflictingKey}'`))
   }
-  if (tree.length === 0 || tree.length > MOST_FILES) {
+  if (tree.length === 0 || tree.length > MAX_FILES) {
     const message =
       tree.length === 0
         ? `folder '${source}' is empty`
-        : `folder '${source}' has more than ${MOST_FILES} files`
+        : `folder '${source}' has more than ${MAX_FILES} files`
     findings.push(find('RB0228', here, message, "pack it, and name the archive with 'extract'"))
   }
   const owners = {
     ...(more.owner !== undefined && { owner: more.owner }),
     ...(more.group !== undefined && { group: more.group }),
   }
-  const names = labelsOf(tree.map(entry => entry.name))
+  const names = createUniqueLabels(tree.map(entry => entry.name))
   const inherited = {
     hosts,
     ...(before !== undefined && { before }),
@@ -57,13 +57,13 @@ export function folderSteps(
     ...(risk !== undefined && { risk }),
     ...(retries !== undefined && { retries }),
   }
-  const steps = tree.slice(0, MOST_FILES).map((one, i): StepSpec => {
+  const steps = tree.slice(0, MAX_FILES).map((one, i): StepSpec => {
     const place = { path: `${to.replace(/\/+$/, '')}/${one.name}` }
     const file: FileKeys =
       one.kind === 'link'
         ? { ...place, state: 'link', target: one.target ?? '' }
         : one.kind === 'folder'
-          ? { ...place, ...owners, state: 'directory', ...(mode !== undefined && { mode: entered(mode) }) }
+          ? { ...place, ...owners, state: 'directory', ...(mode !== undefined && { mode: toDirectoryMode(mode) }) }
           : {
               ...place,
               ...owners,
@@ -90,12 +90,12 @@ export function folderSteps(
 }
 
 /** Adds the execute bit wherever the read bit is set, because folders need both. */
-function entered(mode: string): string {
+function toDirectoryMode(mode: string): string {
   return mode.replace(/[0-7]{3}$/, bits => bits.replaceAll(/[4-7]/g, bit => String(Number(bit) | 1)))
 }
 
 /** Returns a label for each file name. Names that differ only in case or punctuation get a hash suffix. */
-function labelsOf(names: readonly string[]): readonly string[] {
+function createUniqueLabels(names: readonly string[]): readonly string[] {
   const slugify = (name: string): string =>
     name
       .toLowerCase()

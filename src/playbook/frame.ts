@@ -1,6 +1,6 @@
 import { createColors } from 'picocolors'
-import { visible } from '../plan/visible.ts'
-import { type Diagnostic, shownMax } from './diagnostic.ts'
+import { escapeForDisplay } from '../plan/visible.ts'
+import { type Diagnostic, MAX_DIAGNOSTICS_SHOWN } from './diagnostic.ts'
 
 /**
  * One diagnostic with its line of the source and a caret:
@@ -23,7 +23,7 @@ export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): s
     `${gutter}${cyan('┌─')} ${place}`,
   ]
   if (excerpt !== '') {
-    const { text, from, length } = windowOf(diagnostic)
+    const { text, from, length } = layOutExcerpt(diagnostic)
     out.push(`${cyan(`${String(line).padStart(gutter.length)}│`)} ${text}`)
     out.push(`${gutter}${cyan('│')} ${' '.repeat(from)}${paint('^'.repeat(length))}`)
   }
@@ -34,13 +34,13 @@ export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): s
 
 /** Renders up to twenty diagnostics, followed by a line with the totals. */
 export function renderDiagnostics(diagnostics: readonly Diagnostic[], isColoured: boolean): string {
-  const shown = worstFirst(diagnostics).map(diagnostic => renderDiagnostic(diagnostic, isColoured))
+  const shown = selectMostSevere(diagnostics).map(diagnostic => renderDiagnostic(diagnostic, isColoured))
   const more = diagnostics.length - shown.length
-  return [...shown, `${countLine(diagnostics)}${more > 0 ? `; ${more} more not shown` : ''}`].join('\n\n')
+  return [...shown, `${formatDiagnosticCounts(diagnostics)}${more > 0 ? `; ${more} more not shown` : ''}`].join('\n\n')
 }
 
 /** Returns a summary such as '2 errors, 1 warning' or 'no problems'. */
-export function countLine(diagnostics: readonly Diagnostic[]): string {
+export function formatDiagnosticCounts(diagnostics: readonly Diagnostic[]): string {
   const counts = (['error', 'warning', 'note'] as const).flatMap(severity => {
     const count = diagnostics.filter(diagnostic => diagnostic.severity === severity).length
     return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`]
@@ -49,23 +49,23 @@ export function countLine(diagnostics: readonly Diagnostic[]): string {
 }
 
 /** Selects the diagnostics to show, preferring errors when there are too many. Keeps the original order. */
-function worstFirst(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
-  if (diagnostics.length <= shownMax) return diagnostics
+function selectMostSevere(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+  if (diagnostics.length <= MAX_DIAGNOSTICS_SHOWN) return diagnostics
   const kept = new Set(
     (['error', 'warning', 'note'] as const)
       .flatMap(severity => diagnostics.filter(one => one.severity === severity))
-      .slice(0, shownMax),
+      .slice(0, MAX_DIAGNOSTICS_SHOWN),
   )
   return diagnostics.filter(one => kept.has(one))
 }
 
 /** Returns the excerpt with invisible characters escaped, and the position and length of the caret. */
-function windowOf({ excerpt, excerptColumn, column, endColumn }: Diagnostic): {
+function layOutExcerpt({ excerpt, excerptColumn, column, endColumn }: Diagnostic): {
   text: string
   from: number
   length: number
 } {
-  const escapeText = (part: string): string => visible(part.replaceAll('\t', ' '))
+  const escapeText = (part: string): string => escapeForDisplay(part.replaceAll('\t', ' '))
   const [from, to] = [column - excerptColumn, endColumn - excerptColumn]
   return {
     text: escapeText(excerpt),

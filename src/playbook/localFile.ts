@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { toUtf8 } from '../plan/encoding.ts'
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Path } from './placed.ts'
 import type { LocalFile } from './topology.ts'
@@ -29,15 +29,15 @@ export interface TreeEntry {
   readonly target?: string
 }
 
-export type Kind = 'certificate' | 'license' | 'public key' | 'text'
+export type LocalFileKind = 'certificate' | 'license' | 'public key' | 'text'
 
 /** Reads a file, records its SHA-256 hash and validates its content. An unreadable file gets an empty hash. */
 export function pinFile(
   file: string,
-  kind: Kind,
+  kind: LocalFileKind,
   path: Path,
   read: ReadLocal,
-  find: ReturnType<typeof finder>,
+  find: ReturnType<typeof createFindingFactory>,
 ): { readonly pinned: LocalFile; readonly findings: readonly Finding[] } {
   const content = read(file)
   if (typeof content === 'string') {
@@ -62,29 +62,29 @@ export function pinFile(
   // A step copies a UTF-8 file byte for byte, with its byte order mark.
   const bytes = kind === 'text' && isUtf8(content) ? Buffer.from(content) : toUtf8(content)
   const text = bytes.toString('latin1')
-  const signed = kind === 'license' ? signedPart(text) : undefined
+  const signed = kind === 'license' ? extractSignedLicense(text) : undefined
   const pinned = {
     file,
     sha256: createHash('sha256').update(bytes).digest('hex'),
     ...(signed !== undefined && { signed }),
   }
-  return { pinned, findings: misfit(text, file, kind, path, find) }
+  return { pinned, findings: validateFileContent(text, file, kind, path, find) }
 }
 
 /**
  * Extracts the signed part of a licence: the `authorization` member of an older JSON licence, or the whole token of a
  * newer one.
  */
-function signedPart(text: string): string | undefined {
+function extractSignedLicense(text: string): string | undefined {
   return /"authorization"\s*:\s*"(e[wy][^"]+)"/.exec(text)?.[1] ?? /^\s*(eyJ\S+)\s*$/.exec(text)?.[1]
 }
 
-function misfit(
+function validateFileContent(
   text: string,
   file: string,
-  kind: Kind,
+  kind: LocalFileKind,
   path: Path,
-  find: ReturnType<typeof finder>,
+  find: ReturnType<typeof createFindingFactory>,
 ): readonly Finding[] {
   if (kind === 'text') {
     if (!/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)) return []

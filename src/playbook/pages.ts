@@ -2,7 +2,7 @@ import type { RulePage } from '../plan/finding.ts'
 import { textPages } from './textPages.ts'
 
 /** Pages for `runbook explain`: syntax and schema errors (RB01xx), broken references (RB02xx) and related findings. */
-export const pages: readonly RulePage[] = [
+export const playbookPages: readonly RulePage[] = [
   ...textPages,
   {
     code: 'RB0201',
@@ -215,8 +215,8 @@ export const pages: readonly RulePage[] = [
 ]
 
 /** Returns the severity of a finding code. Throws if the code has no page, which is a programming error. */
-export function severityOf(code: string): RulePage['severity'] {
-  const page = pages.find(candidate => candidate.code === code)
+export function getSeverity(code: string): RulePage['severity'] {
+  const page = playbookPages.find(candidate => candidate.code === code)
   if (page === undefined) throw new Error(`problem ${code} has no page`)
   return page.severity
 }

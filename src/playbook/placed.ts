@@ -5,20 +5,20 @@ export interface Range {
 }
 
 /** A parsed YAML value with its source range. Values copied by an alias or merge key keep their original range. */
-export interface Placed {
+export interface LocatedNode {
   readonly value: unknown
   readonly range: Range
   /** Source range of the alias or merge key that copied the value here. */
   readonly by?: Range
-  readonly members?: ReadonlyMap<string, { readonly key: Range; readonly node: Placed }>
-  readonly items?: readonly Placed[]
+  readonly members?: ReadonlyMap<string, { readonly key: Range; readonly node: LocatedNode }>
+  readonly items?: readonly LocatedNode[]
 }
 
 export type Path = readonly (string | number)[]
 
 /** Returns the node at a path, or undefined if the file does not contain the path. */
-export function nodeAt(root: Placed, path: Path): Placed | undefined {
-  let node: Placed | undefined = root
+export function getNodeAt(root: LocatedNode, path: Path): LocatedNode | undefined {
+  let node: LocatedNode | undefined = root
   for (const step of path) {
     node = typeof step === 'number' ? node?.items?.[step] : node?.members?.get(step)?.node
   }
@@ -29,26 +29,26 @@ export function nodeAt(root: Placed, path: Path): Placed | undefined {
  * Returns the source range to highlight for a path: the value of a scalar, or the key of a collection. Falls back to
  * the nearest ancestor if the path is not in the file.
  */
-export function placeOf(root: Placed, path: Path): Range {
+export function findSourceRange(root: LocatedNode, path: Path): Range {
   let node = root
-  let range = firstOf(root)
+  let range = getFirstKeyRange(root)
   for (const step of path) {
     const member = typeof step === 'string' ? node.members?.get(step) : undefined
     const next = typeof step === 'number' ? node.items?.[step] : member?.node
     if (next === undefined) return range
     node = next
     const isScalar = node.members === undefined && node.items === undefined
-    range = isScalar ? node.range : (member?.key ?? firstOf(node))
+    range = isScalar ? node.range : (member?.key ?? getFirstKeyRange(node))
   }
   return range
 }
 
 /** Returns the source range of a key rather than of its value. */
-export function keyPlaceOf(root: Placed, path: Path, key: string): Range {
-  return nodeAt(root, path)?.members?.get(key)?.key ?? placeOf(root, path)
+export function findKeyRange(root: LocatedNode, path: Path, key: string): Range {
+  return getNodeAt(root, path)?.members?.get(key)?.key ?? findSourceRange(root, path)
 }
 
-function firstOf(node: Placed): Range {
+function getFirstKeyRange(node: LocatedNode): Range {
   const first = node.members?.values().next().value
   return first?.key ?? node.range
 }

@@ -14,16 +14,16 @@ import {
 } from 'node:fs'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { digest } from '../plan/canonical.ts'
-import { toUtf8, utf16OrderOf } from '../plan/encoding.ts'
+import { toUtf8, detectUtf16Order } from '../plan/encoding.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Digest } from '../plan/step.ts'
-import { type Diagnostic, diagnosticAt, diagnosticOfFile, hasErrors, sorted } from './diagnostic.ts'
-import { linesOf } from './lines.ts'
+import { type Diagnostic, createDiagnostic, createFileDiagnostic, hasErrors, sortDiagnostics } from './diagnostic.ts'
+import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
-import { severityOf } from './pages.ts'
-import { type Placed, placeOf } from './placed.ts'
+import { getSeverity } from './pages.ts'
+import { type LocatedNode, findSourceRange } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { find, resolve } from './resolve.ts'
+import { find, resolvePlaybook } from './resolve.ts'
 import { checkShape } from './shape.ts'
 import { type Source, Sources } from './sources.ts'
 import type { Topology } from './topology.ts'
@@ -33,7 +33,7 @@ import { parseYaml } from './yaml.ts'
 export const playbookBytesMax = 2 * 1024 * 1024
 const localBytesMax = 1024 * 1024
 
-export interface Loaded {
+export interface LoadedPlaybook {
   /** File path as the user typed it. */
   readonly file: string
   readonly source: string
@@ -48,7 +48,7 @@ export interface Loaded {
   /** Converts findings made after loading into diagnostics with line numbers in this file. */
   readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
   /** Checks the same playbook against different rules without parsing it again. */
-  readonly under: (rules: Rules) => Loaded
+  readonly under: (rules: Rules) => LoadedPlaybook
 }
 
 type Rules = (topology: Topology) => readonly Finding[]
@@ -58,19 +58,19 @@ type Rules = (topology: Topology) => readonly Finding[]
  * @param rules product checks, which run even after errors so that all problems are reported together
  * @param given `--set` overrides in the form 'NAME=VALUE'
  */
-export function loadPlaybook(path: string, rules: Rules = () => [], given: readonly string[] = []): Loaded {
+export function loadPlaybook(path: string, rules: Rules = () => [], given: readonly string[] = []): LoadedPlaybook {
   const text = readText(path)
   if (typeof text !== 'string') {
-    const loaded: Loaded = {
+    const loaded: LoadedPlaybook = {
       file: path,
       source: '',
-      diagnostics: [diagnosticOfFile(path, { severity: 'error', ...text })],
-      place: findings => findings.map(finding => diagnosticOfFile(path, finding)),
+      diagnostics: [createFileDiagnostic(path, { severity: 'error', ...text })],
+      place: findings => findings.map(finding => createFileDiagnostic(path, finding)),
       under: () => loaded,
     }
     return loaded
   }
-  return readPlaybook(text, path, localReader(dirname(path)), rules, given)
+  return readPlaybook(text, path, createLocalReader(dirname(path)), rules, given)
 }
 
 /** Like `loadPlaybook`, but takes the playbook text instead of reading a file. */
@@ -80,8 +80,8 @@ export function readPlaybook(
   read: ReadLocal,
   rules: Rules = () => [],
   given: readonly string[] = [],
-): Loaded {
-  const at = { file, source, lines: linesOf(source) }
+): LoadedPlaybook {
+  const at = { file, source, lines: findLineStarts(source) }
   const { root, problems } = parseYaml(source)
   const shape = root === undefined ? { problems: [] } : checkShape(root, source)
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
@@ -91,30 +91,30 @@ export function readPlaybook(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
   const placed = [...fromText, ...shape.problems].map(problem =>
-    diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) }),
+    createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
   )
-  const mainSource = { ...at, root: root ?? nowhere }
+  const mainSource = { ...at, root: root ?? EMPTY_NODE }
   if (shape.playbook === undefined) {
     const place = (findings: readonly Finding[]) =>
-      sorted(findings.map(finding => inSource(finding, mainSource)))
-    const loaded: Loaded = { file, source, diagnostics: sorted(placed), place, under: () => loaded }
+      sortDiagnostics(findings.map(finding => locateFinding(finding, mainSource)))
+    const loaded: LoadedPlaybook = { file, source, diagnostics: sortDiagnostics(placed), place, under: () => loaded }
     return loaded
   }
   const sources = new Sources(file, read, find)
-  const { topology, findings, placeOf: elsewhere } = resolve(shape.playbook, { read, sources, given })
+  const { topology, findings, placeOf: elsewhere } = resolvePlaybook(shape.playbook, { read, sources, given })
   const place = (laterFindings: readonly Finding[]) =>
-    sorted(
+    sortDiagnostics(
       laterFindings.map(finding => {
         const { path, source: other = mainSource } = elsewhere(finding.path) ??
           sources.placeOf(finding.path) ?? { path: finding.path }
-        return inSource({ ...finding, path }, other)
+        return locateFinding({ ...finding, path }, other)
       }),
     )
   let cachedDigest: Digest | undefined
-  const under = (activeRules: Rules): Loaded => {
+  const under = (activeRules: Rules): LoadedPlaybook => {
     const ofText = [...placed, ...sources.diagnostics]
     const ofRules = [...findings, ...activeRules(topology)]
-    const diagnostics = sorted([...ofText, ...place(ofRules)])
+    const diagnostics = sortDiagnostics([...ofText, ...place(ofRules)])
     const good = hasErrors(diagnostics)
       ? {}
       : {
@@ -138,34 +138,34 @@ function toFinding({ code, severity, message, help, file, line }: Diagnostic): F
   }
 }
 
-function inSource(finding: Finding, source: Source): Diagnostic {
-  return diagnosticAt(source, placeOf(source.root, finding.path), finding)
+function locateFinding(finding: Finding, source: Source): Diagnostic {
+  return createDiagnostic(source, findSourceRange(source.root, finding.path), finding)
 }
 
-const nowhere: Placed = { value: null, range: { start: 0, end: 0 } }
+const EMPTY_NODE: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 
 /** Creates a reader that resolves file names relative to the given directory. */
-export function localReader(directory: string): ReadLocal {
+export function createLocalReader(directory: string): ReadLocal {
   const resolvePath = (name: string): string => (isAbsolute(name) ? name : join(directory, name))
   const read = (name: string): ReturnType<ReadLocal> => {
-    if (isOfGit(resolvePath(name))) return 'of git'
-    const content = bytesOf(resolvePath(name), localBytesMax)
+    if (isInsideGitFolder(resolvePath(name))) return 'of git'
+    const content = readFileBytes(resolvePath(name), localBytesMax)
     return content instanceof Uint8Array ? content : content.why
   }
   return Object.assign(read, {
-    sum: (name: string) => sumOf(resolvePath(name)),
-    size: (name: string) => sizeOf(resolvePath(name)),
-    list: (folder: string) => namesIn(resolvePath(folder)),
-    tree: (folder: string) => treeOf(resolvePath(folder)),
+    sum: (name: string) => hashFile(resolvePath(name)),
+    size: (name: string) => getFileSize(resolvePath(name)),
+    list: (folder: string) => listFolder(resolvePath(folder)),
+    tree: (folder: string) => listFolderTree(resolvePath(folder)),
   })
 }
 
-function sizeOf(path: string): number | undefined {
+function getFileSize(path: string): number | undefined {
   const stat = statSync(path, { throwIfNoEntry: false })
   return stat?.isFile() === true ? stat.size : undefined
 }
 
-function namesIn(folder: string): readonly string[] {
+function listFolder(folder: string): readonly string[] {
   try {
     return readdirSync(folder).sort()
   } catch {
@@ -174,18 +174,18 @@ function namesIn(folder: string): readonly string[] {
 }
 
 /** Folder listing stops here, one entry above the limit of 1000, so that an oversized folder can be detected. */
-const MOST_ENTRIES = 1001
+const MAX_ENTRIES = 1001
 
 /**
  * Lists a folder recursively, skipping `.git`. Returns undefined if any subfolder is unreadable, because a partial list
  * would make files look deleted.
  */
-function treeOf(folder: string): readonly TreeEntry[] | undefined {
+function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
   const found: TreeEntry[] = []
   const visit = (below: string): void => {
     const entries = readdirSync(join(folder, below), { withFileTypes: true })
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      if (entry.name === '.git' || found.length >= MOST_ENTRIES) continue
+      if (entry.name === '.git' || found.length >= MAX_ENTRIES) continue
       const name = below === '' ? entry.name : `${below}/${entry.name}`
       const path = join(folder, name)
       if (entry.isDirectory()) {
@@ -204,7 +204,7 @@ function treeOf(folder: string): readonly TreeEntry[] | undefined {
 }
 
 /** True if the path resolves into a `.git` folder. An untrusted playbook could otherwise print CI tokens in its plan. */
-function isOfGit(path: string): boolean {
+function isInsideGitFolder(path: string): boolean {
   try {
     return realpathSync(path).toLowerCase().split(sep).includes('.git')
   } catch {
@@ -216,7 +216,7 @@ function isOfGit(path: string): boolean {
 const sentBytesMax = 2 * 1024 * 1024 * 1024
 const PIECE_BYTES = 1024 * 1024
 
-function sumOf(path: string): { readonly sha256: string; readonly bytes: number } | undefined {
+function hashFile(path: string): { readonly sha256: string; readonly bytes: number } | undefined {
   let handle: number | undefined
   try {
     handle = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
@@ -242,7 +242,7 @@ export function readText(
   path: string,
   example = 'name a playbook; `playbooks/minimal.yml` is an example',
 ): string | Omit<Problem, 'range'> {
-  const content = bytesOf(path, playbookBytesMax)
+  const content = readFileBytes(path, playbookBytesMax)
   if (!(content instanceof Uint8Array)) {
     const { why, detail } = content
     if (why === 'missing')
@@ -269,13 +269,13 @@ export function readText(
 }
 
 function describeEncodingError(bytes: Buffer): string {
-  if (utf16OrderOf(bytes) !== undefined) return 'begins as UTF-16, but is cut off or damaged'
+  if (detectUtf16Order(bytes) !== undefined) return 'begins as UTF-16, but is cut off or damaged'
   if (bytes.includes(0))
     return 'is no text in UTF-8: it holds bytes of value 0, as UTF-16 does without a byte order mark'
   return `is not UTF-8: the first wrong byte is on line ${bytes.toString().split('\uFFFD')[0]?.split('\n').length ?? 1}`
 }
 
-function bytesOf(
+function readFileBytes(
   path: string,
   bytesMax: number,
 ): Uint8Array | { readonly why: 'missing' | 'unreadable' | 'too big'; readonly detail: string } {

@@ -1,17 +1,17 @@
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { HostName } from '../plan/step.ts'
-import { suggestion } from '../plan/nearest.ts'
+import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
 import type { Playbook } from './schema.gen.ts'
 
-type Find = ReturnType<typeof finder>
+type Find = ReturnType<typeof createFindingFactory>
 
 /** Roles that runbook assigns automatically. Custom roles cannot use these names. */
 export const builtInRoles = ['manager', 'worker', 'dtr', 'loadBalancer'] as const
 
 /** Lists every reference to a host in the playbook, with the path of the reference. */
-function namings(playbook: Playbook): readonly { readonly path: Path; readonly host: HostName }[] {
+function listHostReferences(playbook: Playbook): readonly { readonly path: Path; readonly host: HostName }[] {
   const { ucp, swarm, dtr, registry, loadBalancer: balancer, backup, facts = {} } = playbook
   const single = (host: string | undefined, ...path: Path) => (host === undefined ? [] : [{ path, host }])
   const list = (hosts: readonly string[] | undefined, ...path: Path) =>
@@ -36,27 +36,27 @@ function namings(playbook: Playbook): readonly { readonly path: Path; readonly h
 
 /** Checks host references for unknown names, duplicates, conflicts, jump host cycles and unused hosts. */
 export function checkReferences(playbook: Playbook, find: Find): readonly Finding[] {
-  const references = namings(playbook)
+  const references = listHostReferences(playbook)
   const names = Object.keys(playbook.hosts)
   const known = new Set(names)
   const unknown = references
     .filter(({ host }) => !known.has(host))
     .map(({ host, path }) =>
-      find('RB0201', path, `no host '${host}' under 'hosts'`, suggestion(host, names, 'hosts')),
+      find('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, names, 'hosts')),
     )
   return [
     ...unknown,
-    ...twice(playbook, find),
-    ...doubleDuty(playbook, find),
-    ...swarmAlone(playbook, find),
-    ...goneAndWanted(playbook, references, find),
-    ...jumps(playbook, find),
-    ...ownRoles(playbook, find),
-    ...unused(playbook, references, find),
+    ...findDuplicateHosts(playbook, find),
+    ...findWorkerRoleConflicts(playbook, find),
+    ...checkSwarmSection(playbook, find),
+    ...findAbsentMembers(playbook, references, find),
+    ...checkJumpHosts(playbook, find),
+    ...findReservedRoles(playbook, find),
+    ...findUnusedHosts(playbook, references, find),
   ]
 }
 
-function twice(playbook: Playbook, find: Find): readonly Finding[] {
+function findDuplicateHosts(playbook: Playbook, find: Find): readonly Finding[] {
   const { ucp, swarm, registry, loadBalancer: balancer } = playbook
   const lists: [Path, readonly string[]][] = [
     [['ucp', 'managers'], ucp?.managers ?? []],
@@ -75,7 +75,7 @@ function twice(playbook: Playbook, find: Find): readonly Finding[] {
   )
 }
 
-function doubleDuty({ ucp, swarm, dtr }: Playbook, find: Find): readonly Finding[] {
+function findWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, find: Find): readonly Finding[] {
   const replicas = (dtr?.replicas ?? []).map(({ host }) => host)
   const { managers = [], workers = [] } = ucp ?? swarm ?? {}
   return workers.flatMap((host, i) => {
@@ -103,7 +103,7 @@ function doubleDuty({ ucp, swarm, dtr }: Playbook, find: Find): readonly Finding
 }
 
 /** Reports a `swarm` section that conflicts with `ucp`, and `swarm.nodes` entries that are not swarm members. */
-function swarmAlone({ ucp, swarm }: Playbook, find: Find): readonly Finding[] {
+function checkSwarmSection({ ucp, swarm }: Playbook, find: Find): readonly Finding[] {
   if (swarm === undefined) return []
   const members = [...swarm.managers, ...(swarm.workers ?? [])]
   return [
@@ -124,16 +124,16 @@ function swarmAlone({ ucp, swarm }: Playbook, find: Find): readonly Finding[] {
           'RB0217',
           ['swarm', 'nodes', host],
           `'${host}' is no manager and no worker of this swarm`,
-          suggestion(host, members, 'swarm'),
+          suggestName(host, members, 'swarm'),
         ),
       ),
   ]
 }
 
 /** Reports nodes that are listed under `absent.nodes` and also as cluster members. */
-function goneAndWanted(
+function findAbsentMembers(
   playbook: Playbook,
-  named: ReturnType<typeof namings>,
+  named: ReturnType<typeof listHostReferences>,
   find: Find,
 ): readonly Finding[] {
   return (playbook.absent?.nodes ?? []).flatMap((node, i) => {
@@ -158,7 +158,7 @@ function goneAndWanted(
   })
 }
 
-function jumps(playbook: Playbook, find: Find): readonly Finding[] {
+function checkJumpHosts(playbook: Playbook, find: Find): readonly Finding[] {
   const { hosts } = playbook
   return Object.entries(hosts).flatMap(([name, { jump }]) => {
     if (jump === undefined) return []
@@ -169,7 +169,7 @@ function jumps(playbook: Playbook, find: Find): readonly Finding[] {
           'RB0202',
           path,
           `no host '${jump}' to connect through`,
-          suggestion(
+          suggestName(
             jump,
             Object.keys(hosts).filter(other => other !== name),
             'hosts',
@@ -200,7 +200,7 @@ function jumps(playbook: Playbook, find: Find): readonly Finding[] {
   })
 }
 
-function ownRoles(playbook: Playbook, find: Find): readonly Finding[] {
+function findReservedRoles(playbook: Playbook, find: Find): readonly Finding[] {
   // `registry` is reserved only if that section exists, because older playbooks may use it as a custom role.
   const builtIn: readonly string[] = [...builtInRoles, ...(playbook.registry ? ['registry'] : [])]
   return Object.entries(playbook.hosts).flatMap(([name, { roles }]) =>
@@ -211,7 +211,7 @@ function ownRoles(playbook: Playbook, find: Find): readonly Finding[] {
               'RB0213',
               ['hosts', name, 'roles', i],
               `'${role}' is given by the engine and cannot be a group of your own`,
-              roleHelp(role, name, playbook),
+              suggestSectionForRole(role, name, playbook),
             ),
           ]
         : [],
@@ -219,7 +219,7 @@ function ownRoles(playbook: Playbook, find: Find): readonly Finding[] {
   )
 }
 
-function roleHelp(role: string, host: string, { swarm }: Playbook): string {
+function suggestSectionForRole(role: string, host: string, { swarm }: Playbook): string {
   const section = swarm === undefined ? 'ucp' : 'swarm'
   const sectionByRole: { [role: string]: string } = {
     manager: `${section}.managers`,
@@ -231,7 +231,7 @@ function roleHelp(role: string, host: string, { swarm }: Playbook): string {
   return `name '${host}' under '${sectionByRole[role] ?? ''}' instead`
 }
 
-function unused(
+function findUnusedHosts(
   playbook: Playbook,
   named: readonly { readonly host: HostName }[],
   find: Find,

@@ -5,7 +5,7 @@ import type { HostName } from '../plan/step.ts'
  * Returns each replica's id: the one in the playbook, or 12 hex digits hashed from the playbook and host names. Derived
  * ids are unique and deterministic.
  */
-export function replicaIds(
+export function assignReplicaIds(
   playbook: string,
   replicas: readonly { readonly host: HostName; readonly id?: string }[],
 ): ReadonlyMap<HostName, string> {

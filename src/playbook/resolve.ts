@@ -1,12 +1,12 @@
-import { finder } from '../plan/finder.ts'
+import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
-import { type Kind, pinFile, type ReadLocal } from './localFile.ts'
+import { type LocalFileKind, pinFile, type ReadLocal } from './localFile.ts'
 import { withFreshLookups } from './nfsOptions.ts'
-import { pages } from './pages.ts'
+import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
 import { checkReferences } from './references.ts'
-import { bucketAddress, resolveBackup } from './resolveBackup.ts'
+import { toBucketAddress, resolveBackup } from './resolveBackup.ts'
 import { resolveBundle } from './resolveBundle.ts'
 import { resolveBalancer, resolveStorage } from './resolveOutside.ts'
 import { resolveDocker, resolveDtr, resolveSwarm, resolveUcp, type Roles, unique } from './resolveProducts.ts'
@@ -19,10 +19,10 @@ import type { FactSpec } from './steps.ts'
 import type { LocalFile, SshSpec, Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
 
-export const find = finder(pages)
+export const find = createFindingFactory(playbookPages)
 
 /** Inputs other than the playbook itself that are needed to resolve it. */
-export interface Beside {
+export interface ResolveContext {
   readonly read: ReadLocal
   readonly sources: Sources
   /** `--set` overrides in the form 'NAME=VALUE'. */
@@ -30,7 +30,7 @@ export interface Beside {
 }
 
 /** Empty context for an in-memory playbook that refers to no files. */
-export const withNothing: Beside = {
+export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {
   read: () => 'missing',
   sources: new Sources('', () => 'missing', find),
   given: [],
@@ -40,16 +40,16 @@ export const withNothing: Beside = {
  * Turns a playbook into a topology by applying defaults, resolving roles and hashing local files. If the findings
  * contain errors, the topology is only good for further validation.
  */
-export function resolve(
+export function resolvePlaybook(
   playbook: Playbook,
-  { read, sources, given }: Beside,
+  { read, sources, given }: ResolveContext,
 ): {
   readonly topology: Topology
   readonly findings: readonly Finding[]
   readonly placeOf: Values['placeOf']
 } {
   const findings: Finding[] = [...checkReferences(playbook, find)]
-  const pin = (file: string, kind: Kind, path: Path): LocalFile => {
+  const pin = (file: string, kind: LocalFileKind, path: Path): LocalFile => {
     const { pinned, findings: found } = pinFile(file, kind, path, read, find)
     findings.push(...found)
     return pinned
@@ -57,7 +57,7 @@ export function resolve(
   const ssh = playbook.ssh ?? {}
   const loadBalancer =
     playbook.loadBalancer === undefined ? undefined : resolveBalancer(playbook.loadBalancer, playbook.hosts)
-  const roles = rolesOf(playbook)
+  const roles = resolveRoles(playbook)
   const ucp = resolveUcp(playbook, roles, loadBalancer, pin, findings)
   const swarm = resolveSwarm(playbook, roles)
   const dtr = resolveDtr(playbook, loadBalancer, pin, findings)
@@ -84,7 +84,7 @@ export function resolve(
     storage: registry === undefined ? storage : withFreshLookups(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
-      bundle: resolveBundle(playbook.bundle, read, bundleStore && bucketAddress(bundleStore)),
+      bundle: resolveBundle(playbook.bundle, read, bundleStore && toBucketAddress(bundleStore)),
     }),
     ...(playbook.backup !== undefined && { backup: resolveBackup(playbook.backup) }),
     ...(absent !== undefined && {
@@ -113,7 +113,7 @@ function resolveFact({ format = 'text', secret, default: fallback, ...command }:
   }
 }
 
-function rolesOf({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbook): Roles {
+function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbook): Roles {
   const cluster = ucp ?? swarm
   const replicas = unique((dtr?.replicas ?? []).map(({ host }) => host))
   const managers = unique(cluster?.managers ?? [])

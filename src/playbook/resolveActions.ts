@@ -6,7 +6,7 @@ import type { ActionSpec, FileSpec } from './steps.ts'
 import type { LocalFile } from './topology.ts'
 
 /** Gives step actions access to local files next to the playbook. */
-export interface FilesBeside {
+export interface LocalFileAccess {
   /** Hashes a local file and returns its text. An unreadable file yields a finding and empty text. */
   readonly text: (file: string, path: Path) => { readonly pinned: LocalFile; readonly text: string }
   /** Hashes a local file of any size, text or binary. */
@@ -26,7 +26,7 @@ type ActionResolvers = {
   readonly [Kind in ActionKind]: (
     keys: NonNullable<Actions[Kind]>,
     path: Path,
-    files: FilesBeside,
+    files: LocalFileAccess,
   ) => Omit<Extract<ActionSpec, { kind: Kind }>, 'kind'>
 }
 
@@ -73,7 +73,7 @@ const RESOLVERS: ActionResolvers = {
 }
 
 /** Returns the actions that a step has, with their defaults applied. */
-export function actionsOf(step: Partial<Actions>, path: Path, files: FilesBeside): readonly ActionSpec[] {
+export function actionsOf(step: Partial<Actions>, path: Path, files: LocalFileAccess): readonly ActionSpec[] {
   return ACTION_KINDS.flatMap(kind => {
     const keys = step[kind]
     // The compiler cannot see that the keys and the resolver belong to the same kind.

@@ -6,7 +6,7 @@ export function resolveBackup(section: BackupSection): BackupSpec {
   const { encrypt, images } = section
   const age = encrypt && { recipients: encrypt.recipients, identity: { secret: encrypt.identity } }
   return {
-    store: { ...place(section.to), ...(age !== undefined && { age }) },
+    store: { ...resolveStoreAddress(section.to), ...(age !== undefined && { age }) },
     maxAgeSeconds: (section.maxAgeHours ?? 24) * 3600,
     ...(section.keep !== undefined && { keep: section.keep }),
     ...(section.swarmHost !== undefined && { swarmHost: section.swarmHost }),
@@ -19,13 +19,13 @@ export function resolveBackup(section: BackupSection): BackupSpec {
   }
 }
 
-function place({ directory, host, s3 }: BackupTarget): StoreAddress {
+function resolveStoreAddress({ directory, host, s3 }: BackupTarget): StoreAddress {
   if (directory !== undefined) return { directory }
   if (host !== undefined) return { host: host.name, path: host.path }
-  return s3 === undefined ? { directory: 'backups' } : bucketAddress(s3)
+  return s3 === undefined ? { directory: 'backups' } : toBucketAddress(s3)
 }
 
-export function bucketAddress(section: Bucket): StoreAddress {
+export function toBucketAddress(section: Bucket): StoreAddress {
   const { endpoint, region, bucket, accessKey, secretKey } = section
   const prefix = (section.prefix ?? '').replace(/^\/+|\/+$/g, '')
   return {

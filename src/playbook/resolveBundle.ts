@@ -27,7 +27,7 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
       ...emptyBundle,
       unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}`,
     }
-  const list = listIn(decodeText(content))
+  const list = parseBundleList(decodeText(content))
   if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
   const checkSize = <One extends BundledFile>(entry: One): One => {
     const file = `${folder.replace(/\/+$/, '')}/${entry.file}`
@@ -46,7 +46,7 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
 }
 
 /** Parses a bundle manifest. Returns undefined if the text is not a valid manifest. */
-export function listIn(text: string): BundleList | undefined {
+export function parseBundleList(text: string): BundleList | undefined {
   let list: unknown
   try {
     list = JSON.parse(text)
@@ -68,7 +68,7 @@ function isRecord(value: unknown): value is { readonly [key: string]: unknown } 
 }
 
 /** True for a valid manifest entry whose path stays inside the bundle folder. */
-function isFile(entry: unknown): entry is BundledFile {
+function isBundledFile(entry: unknown): entry is BundledFile {
   if (!isRecord(entry)) return false
   const { file, sha256, bytes } = entry
   return (
@@ -81,7 +81,7 @@ function isFile(entry: unknown): entry is BundledFile {
 }
 
 function isArchive(entry: unknown): entry is BundledArchive {
-  if (!isRecord(entry) || !isFile(entry)) return false
+  if (!isRecord(entry) || !isBundledFile(entry)) return false
   const { product, version, image, unpackedBytes } = entry as { readonly [key: string]: unknown }
   return (
     (product === 'ucp' || product === 'dtr') &&
@@ -94,7 +94,7 @@ function isArchive(entry: unknown): entry is BundledArchive {
 function isPackage(entry: unknown): entry is BundledPackage {
   return (
     isRecord(entry) &&
-    isFile(entry) &&
+    isBundledFile(entry) &&
     typeof (entry as { readonly [key: string]: unknown })['engine'] === 'string'
   )
 }

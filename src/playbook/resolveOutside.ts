@@ -1,13 +1,13 @@
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { DtrFrontendSpec, LoadBalancerSection, Playbook, StorageSection } from './schema.gen.ts'
 import type { Frontend, LoadBalancerSpec, StorageSpec } from './topology.ts'
-import { resolveAddress } from './virtualAddress.ts'
+import { resolveVirtualAddress } from './virtualAddress.ts'
 
 /** Applies defaults to the storage section. Reports S3 credentials of which only one key is given. */
 export function resolveStorage(
   section: StorageSection,
-  find: ReturnType<typeof finder>,
+  find: ReturnType<typeof createFindingFactory>,
   findings: Finding[],
 ): StorageSpec {
   switch (section.kind) {
@@ -58,7 +58,7 @@ export function resolveBalancer(section: LoadBalancerSection, hosts: Playbook['h
   const address =
     section.kind === 'external' || section.address === undefined
       ? undefined
-      : resolveAddress(section.address, section.hosts, hosts)
+      : resolveVirtualAddress(section.address, section.hosts, hosts)
   // '*' binds IPv4 only, so an IPv6 address needs '::'.
   const wildcardBind = address?.ip.includes(':') ? '::' : '*'
   const frontends = {

@@ -1,12 +1,12 @@
-import { finder } from '../plan/finder.ts'
+import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
-import { isPublicRepository, publicRepository } from './images.ts'
-import type { Kind } from './localFile.ts'
-import { pages } from './pages.ts'
+import { isPublicRepository, getPublicRepository } from './images.ts'
+import type { LocalFileKind } from './localFile.ts'
+import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
-import { replicaIds } from './replicaIds.ts'
+import { assignReplicaIds } from './replicaIds.ts'
 import type { Certificates, Playbook } from './schema.gen.ts'
 import type {
   CertificateSpec,
@@ -18,12 +18,12 @@ import type {
   UcpSpec,
 } from './topology.ts'
 
-const find = finder(pages)
+const find = createFindingFactory(playbookPages)
 
 /** Host names by role: 'manager', 'worker', 'dtr', 'loadBalancer' and custom roles. */
 export type Roles = { readonly [role: string]: readonly HostName[] }
 /** Hashes a local file. An unreadable file is reported as a finding. */
-export type Pin = (file: string, kind: Kind, path: Path) => LocalFile
+export type Pin = (file: string, kind: LocalFileKind, path: Path) => LocalFile
 
 /** Resolves the Docker Engine version and its hosts: the cluster members, or all hosts if there is no cluster. */
 export function resolveDocker(
@@ -68,7 +68,7 @@ export function resolveUcp(
   findings: Finding[],
 ): UcpSpec | undefined {
   if (ucp === undefined) return undefined
-  const repository = repositoryFor('ucp', ucp, findings)
+  const repository = resolveRepository('ucp', ucp, findings)
   const managers = roles['manager'] ?? []
   return {
     version: ucp.version,
@@ -116,8 +116,8 @@ export function resolveDtr(
   findings: Finding[],
 ): DtrSpec | undefined {
   if (dtr === undefined) return undefined
-  const repository = repositoryFor('dtr', dtr, findings)
-  const ids = replicaIds(name, dtr.replicas)
+  const repository = resolveRepository('dtr', dtr, findings)
+  const ids = assignReplicaIds(name, dtr.replicas)
   dtr.replicas.forEach(({ id, host }, i) => {
     const before = dtr.replicas.findIndex(other => other.id === id)
     if (id !== undefined && before < i)
@@ -169,13 +169,13 @@ export function resolveDtr(
   }
 }
 
-function repositoryFor(
+function resolveRepository(
   product: 'ucp' | 'dtr',
   section: { readonly version: string; readonly repository?: string },
   findings: Finding[],
 ): string {
   const { version, repository } = section
-  const expected = publicRepository(product, version)
+  const expected = getPublicRepository(product, version)
   if (repository === undefined) return expected
   if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
     findings.push(

@@ -1,10 +1,10 @@
-import { suggestion } from '../plan/nearest.ts'
-import type { finder } from '../plan/finder.ts'
+import { suggestName } from '../plan/nearest.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
-import type { OwnSupport, Supported } from './topology.ts'
+import type { SupportOverride, SupportedProduct } from './topology.ts'
 
 /** Maps both the Docker and the Mirantis name of each product to its playbook section. */
-const products: { readonly [name: string]: Supported } = {
+const products: { readonly [name: string]: SupportedProduct } = {
   ucp: 'ucp',
   mke: 'ucp',
   dtr: 'dtr',
@@ -16,9 +16,9 @@ const products: { readonly [name: string]: Supported } = {
 /** Parses end-of-support entries such as 'MSR 2.9: 2027-03-24'. Names are case-insensitive and '2.9.x' means 2.9. */
 export function resolveSupport(
   dates: { readonly [line: string]: string },
-  find: ReturnType<typeof finder>,
+  find: ReturnType<typeof createFindingFactory>,
   findings: Finding[],
-): readonly OwnSupport[] {
+): readonly SupportOverride[] {
   return Object.entries(dates).flatMap(([key, ends]) => {
     const path = ['support', key]
     const [, name = '', line] = /^([a-z]+) +(\d+(?:\.\d+)?)(?:\.x)?$/i.exec(key.trim()) ?? []
@@ -27,7 +27,7 @@ export function resolveSupport(
       const help =
         line === undefined
           ? "write product and line, as in 'MSR 2.9'"
-          : suggestion(
+          : suggestName(
               name.toUpperCase(),
               Object.keys(products).map(one => one.toUpperCase()),
               'products',

@@ -25,7 +25,7 @@ export const playbookSchema = schema as unknown as Schema
 /** A root schema, including the definitions that `$ref` points to. */
 export type Schema = SchemaNode & { readonly $defs: { readonly [name: string]: SchemaNode } }
 
-export function deref(
+export function resolveSchemaRef(
   node: SchemaNode | undefined,
   rootSchema: Schema = playbookSchema,
 ): SchemaNode | undefined {
@@ -37,7 +37,7 @@ export function deref(
  * Returns the sub-schema for a path in the data, choosing `oneOf` variants by `kind`. Ajv's `schemaPath` cannot be used
  * because it is wrong after a discriminator.
  */
-export function schemaAt(
+export function findSchemaAt(
   path: Path,
   data: unknown,
   rootSchema: Schema = playbookSchema,
@@ -45,40 +45,40 @@ export function schemaAt(
   let node: SchemaNode | undefined = rootSchema
   let value = data
   for (const step of path) {
-    if (typeof step === 'number') node = deref(node?.items, rootSchema)
+    if (typeof step === 'number') node = resolveSchemaRef(node?.items, rootSchema)
     else {
       const additional: boolean | SchemaNode | undefined = node?.additionalProperties
-      node = deref(
+      node = resolveSchemaRef(
         node?.properties?.[step] ?? (typeof additional === 'object' ? additional : undefined),
         rootSchema,
       )
     }
-    value = childOf(value, step)
-    node = variantOf(node, value)
+    value = getChild(value, step)
+    node = selectVariant(node, value)
   }
   return node
 }
 
 /** Lists the allowed values of `kind` for a section with several variants. */
-export function kindsOf(section: SchemaNode | undefined): readonly string[] {
-  return (section?.oneOf ?? []).flatMap(variant => wordsOf(deref(variant)?.properties?.['kind']))
+export function listSectionKinds(section: SchemaNode | undefined): readonly string[] {
+  return (section?.oneOf ?? []).flatMap(variant => listAllowedValues(resolveSchemaRef(variant)?.properties?.['kind']))
 }
 
-function variantOf(node: SchemaNode | undefined, value: unknown): SchemaNode | undefined {
+function selectVariant(node: SchemaNode | undefined, value: unknown): SchemaNode | undefined {
   if (node?.oneOf === undefined) return node
-  const kind = childOf(value, 'kind')
+  const kind = getChild(value, 'kind')
   return (
     node.oneOf
-      .map(option => deref(option))
-      .find(variant => wordsOf(variant?.properties?.['kind']).includes(String(kind))) ?? node
+      .map(option => resolveSchemaRef(option))
+      .find(variant => listAllowedValues(variant?.properties?.['kind']).includes(String(kind))) ?? node
   )
 }
 
-function wordsOf(node: SchemaNode | undefined): readonly string[] {
+function listAllowedValues(node: SchemaNode | undefined): readonly string[] {
   return (node?.enum ?? (node?.const === undefined ? [] : [node.const])).map(String)
 }
 
-function childOf(value: unknown, step: string | number): unknown {
+function getChild(value: unknown, step: string | number): unknown {
   return typeof value === 'object' && value !== null
     ? (value as { [key: string | number]: unknown })[step]
     : undefined

@@ -1,12 +1,12 @@
-import { inOurWords, stateInOurWords } from './ansibleWords.ts'
-import { WRITTEN_OUT } from './diagnostic.ts'
-import { keyNames } from './keyNames.ts'
-import { nearest, suggestion } from '../plan/nearest.ts'
-import { keyPlaceOf, nodeAt, type Path, type Placed, placeOf, type Range } from './placed.ts'
+import { helpForAnsibleKey, helpForAnsibleState } from './ansibleWords.ts'
+import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
+import { findKeyNamingRule } from './keyNames.ts'
+import { findClosestMatch, suggestName } from '../plan/nearest.ts'
+import { findKeyRange, getNodeAt, type Path, type LocatedNode, findSourceRange, type Range } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { kindsOf, playbookSchema, type Schema, schemaAt } from './schemaAt.ts'
+import { listSectionKinds, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
 import type { Playbook } from './schema.gen.ts'
-import { kindOf, typeHelp, typeName } from './typeWords.ts'
+import { describeValueType, helpForWrongType, describeSchemaType } from './typeWords.ts'
 import { findInvalidUrls } from './urls.ts'
 import validate, { type SchemaProblem } from './validate.gen.js'
 
@@ -17,7 +17,7 @@ export interface Shape {
 }
 
 /** Schema keywords whose violation still leaves the value with the expected type. */
-const mild = new Set([
+const TYPE_PRESERVING_KEYWORDS = new Set([
   'additionalProperties',
   'pattern',
   'minLength',
@@ -34,13 +34,13 @@ const secretPattern = '^(env:'
 const problemsMax = 1000
 
 /** Validates a playbook against its JSON schema and converts the errors into readable problems. */
-export function checkShape(root: Placed, source: string): Shape {
-  const other = otherFile(root)
+export function checkShape(root: LocatedNode, source: string): Shape {
+  const other = detectOtherFileType(root)
   if (other !== undefined) return { problems: [other] }
-  const emptyErrors = hasNothingToDo(root.value) ? [withoutEngine] : []
+  const emptyErrors = hasNothingToDo(root.value) ? [MISSING_DOCKER_ERROR] : []
   const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
   const errors = [...emptyErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
-  const { problems, isTyped } = shapeProblems(errors, root, source, playbookKind)
+  const { problems, isTyped } = describeSchemaErrors(errors, root, source, playbookKind)
   return { problems, ...(isTyped && errors.every(isHarmless) && { playbook: root.value as Playbook }) }
 }
 
@@ -68,30 +68,30 @@ const otherFiles = [
   },
 ]
 
-function otherFile(root: Placed): Problem | undefined {
-  const has = (key: string): boolean => nodeAt(root, [key]) !== undefined
+function detectOtherFileType(root: LocatedNode): Problem | undefined {
+  const has = (key: string): boolean => getNodeAt(root, [key]) !== undefined
   const other = has('runbook') ? undefined : otherFiles.find(({ key }) => has(key))
   if (other === undefined) return undefined
   return {
     code: 'RB0122',
     message: `'${other.key}' makes this ${other.is}, and no playbook`,
     help: other.help,
-    range: keyPlaceOf(root, [], other.key),
+    range: findKeyRange(root, [], other.key),
   }
 }
 
 /** Converts schema validation errors into readable problems, for playbooks and other file types. */
-export function shapeProblems(
+export function describeSchemaErrors(
   errors: readonly SchemaProblem[],
-  root: Placed,
+  root: LocatedNode,
   source: string,
   fileKind: FileKind,
 ): { readonly problems: readonly Problem[]; readonly isTyped: boolean } {
   return {
-    problems: withoutEchoes(errors)
+    problems: dropRedundantErrors(errors)
       .slice(0, problemsMax)
-      .map(error => problemOf(error, root, source, fileKind)),
-    isTyped: errors.every(error => mild.has(error.keyword)),
+      .map(error => describeSchemaError(error, root, source, fileKind)),
+    isTyped: errors.every(error => TYPE_PRESERVING_KEYWORDS.has(error.keyword)),
   }
 }
 
@@ -102,7 +102,7 @@ export interface FileKind {
 }
 const playbookKind: FileKind = { schema: playbookSchema, name: 'playbook' }
 
-const withoutEngine: SchemaProblem = {
+const MISSING_DOCKER_ERROR: SchemaProblem = {
   instancePath: '',
   schemaPath: '#/required',
   keyword: 'required',
@@ -123,7 +123,7 @@ function hasNothingToDo(value: unknown): boolean {
  * Drops redundant Ajv errors, so that one mistake yields one message. For example, a misspelt key is not also reported
  * as missing.
  */
-function withoutEchoes(errors: readonly SchemaProblem[]): readonly SchemaProblem[] {
+function dropRedundantErrors(errors: readonly SchemaProblem[]): readonly SchemaProblem[] {
   const unknownBy = new Map<string, string[]>()
   const tagless = new Set<string>()
   const mistyped = new Set<string>()
@@ -146,16 +146,16 @@ function withoutEchoes(errors: readonly SchemaProblem[]): readonly SchemaProblem
       if (dependent !== error) return false
     } else if (error.keyword !== 'required') return true
     const missing = String(error.params['missingProperty'])
-    return !(unknownBy.get(error.instancePath) ?? []).some(key => nearest(key, [missing]) !== undefined)
+    return !(unknownBy.get(error.instancePath) ?? []).some(key => findClosestMatch(key, [missing]) !== undefined)
   })
 }
 
-function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind: FileKind): Problem {
-  const path = pathOf(error.instancePath, root)
-  const schema = schemaAt(path, root.value, fileKind.schema)
-  const subject = path.length === 0 ? `the ${fileKind.name}` : `'${shownPath(path)}'`
-  const value = nodeAt(root, path)?.value
-  const range = placeOf(root, path)
+function describeSchemaError(error: SchemaProblem, root: LocatedNode, source: string, fileKind: FileKind): Problem {
+  const path = parseJsonPointer(error.instancePath, root)
+  const schema = findSchemaAt(path, root.value, fileKind.schema)
+  const subject = path.length === 0 ? `the ${fileKind.name}` : `'${formatKeyPath(path)}'`
+  const value = getNodeAt(root, path)?.value
+  const range = findSourceRange(root, path)
   const written = source.slice(range.start, range.end)
   const example = schema?.examples?.[0]
   const exampleHint =
@@ -168,8 +168,8 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
       return {
         code: 'RB0122',
         message: `unknown key '${key}' in ${subject}`,
-        help: unknownKeyHelp(key, schema?.properties ?? {}, path, fileKind.schema),
-        range: keyPlaceOf(root, path, key),
+        help: helpForUnknownKey(key, schema?.properties ?? {}, path, fileKind.schema),
+        range: findKeyRange(root, path, key),
       }
     }
     case 'dependentRequired':
@@ -177,7 +177,7 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
       const key = String(error.params['missingProperty'])
       const wanted =
         schema?.properties?.[key]?.description ??
-        schemaAt([...path, key], root.value, fileKind.schema)?.description
+        findSchemaAt([...path, key], root.value, fileKind.schema)?.description
       return {
         code: 'RB0123',
         message: `${subject} has no '${key}'`,
@@ -187,28 +187,28 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
     }
     case 'type': {
       if (typeof value === 'number' && schema?.pattern?.startsWith(secretPattern) === true)
-        return writtenOut(subject, exampleHint, range)
+        return plaintextSecretProblem(subject, exampleHint, range)
       const wanted = String(error.params['type'])
       return {
         code: 'RB0121',
-        message: `${subject} should be ${typeName(wanted)}, and is ${kindOf(value)}`,
-        help: typeHelp(wanted, value, written, exampleHint),
-        range: wholeLine(range, value),
+        message: `${subject} should be ${describeSchemaType(wanted)}, and is ${describeValueType(value)}`,
+        help: helpForWrongType(wanted, value, written, exampleHint),
+        range: shortenCollectionRange(range, value),
       }
     }
     case 'discriminator':
     case 'enum': {
       const isTag = error.keyword === 'discriminator'
       const choices = isTag
-        ? kindsOf(schema)
+        ? listSectionKinds(schema)
         : (error.params['allowedValues'] as readonly unknown[]).map(String)
       const tagPath = isTag ? [...path, 'kind'] : path
-      const actual = String(nodeAt(root, tagPath)?.value)
+      const actual = String(getNodeAt(root, tagPath)?.value)
       return {
         code: 'RB0124',
-        message: `'${shownPath(tagPath)}' cannot be '${actual}'`,
-        help: stateInOurWords(actual, choices) ?? suggestion(actual, choices, 'it may be'),
-        range: placeOf(root, tagPath),
+        message: `'${formatKeyPath(tagPath)}' cannot be '${actual}'`,
+        help: helpForAnsibleState(actual, choices) ?? suggestName(actual, choices, 'it may be'),
+        range: findSourceRange(root, tagPath),
       }
     }
     case 'const':
@@ -234,9 +234,9 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
 
 /** The value that a schema error refers to, with the text fragments that messages need. */
 interface InvalidValue {
-  readonly root: Placed
+  readonly root: LocatedNode
   readonly path: Path
-  readonly schema: ReturnType<typeof schemaAt>
+  readonly schema: ReturnType<typeof findSchemaAt>
   readonly subject: string
   readonly value: unknown
   readonly range: Range
@@ -252,7 +252,7 @@ function describeConstraintError(
   switch (error.keyword) {
     case 'pattern':
       if (error.propertyName !== undefined) {
-        const names = keyNames(path) ?? {
+        const names = findKeyNamingRule(path) ?? {
           of: `an entry of ${subject}`,
           form: `it must match ${String(error.params['pattern'])}`,
         }
@@ -260,11 +260,11 @@ function describeConstraintError(
           code: 'RB0129',
           message: `'${error.propertyName}' cannot be the name of ${names.of}`,
           help: names.form,
-          range: keyPlaceOf(root, path, error.propertyName),
+          range: findKeyRange(root, path, error.propertyName),
         }
       }
       if (String(error.params['pattern']).startsWith(secretPattern))
-        return writtenOut(subject, exampleHint, range)
+        return plaintextSecretProblem(subject, exampleHint, range)
       return {
         code: 'RB0125',
         message: `${subject} has an invalid format: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
@@ -292,7 +292,7 @@ function describeConstraintError(
         code: 'RB0127',
         message: `${subject} says the same twice`,
         help: 'delete one of the two',
-        range: placeOf(root, [...path, again]),
+        range: findSourceRange(root, [...path, again]),
       }
     }
     case 'maxProperties':
@@ -312,34 +312,34 @@ function describeConstraintError(
   }
 }
 
-function writtenOut(subject: string, exampleHint: string, range: Range): Problem {
+function plaintextSecretProblem(subject: string, exampleHint: string, range: Range): Problem {
   return {
-    code: WRITTEN_OUT,
+    code: PLAINTEXT_SECRET_CODE,
     message: `${subject} must be a reference, not the secret itself`,
     help: `write env:NAME or file:PATH${exampleHint}; when this was the real secret, change it`,
     range,
   }
 }
 
-function unknownKeyHelp(
+function helpForUnknownKey(
   key: string,
   properties: { readonly [key: string]: unknown },
   path: Path,
   rootSchema: Schema,
 ): string {
-  const ansible = path.length === 0 || path[0] === 'steps' ? inOurWords(key) : undefined
+  const ansible = path.length === 0 || path[0] === 'steps' ? helpForAnsibleKey(key) : undefined
   if (ansible !== undefined) return ansible
-  const near = nearest(key, Object.keys(properties))
+  const near = findClosestMatch(key, Object.keys(properties))
   if (near !== undefined) return `did you mean '${near}'?`
   const owningSection = Object.keys(rootSchema.properties ?? {}).find(
     section =>
-      section !== path[0] && Object.hasOwn(schemaAt([section], {}, rootSchema)?.properties ?? {}, key),
+      section !== path[0] && Object.hasOwn(findSchemaAt([section], {}, rootSchema)?.properties ?? {}, key),
   )
   if (owningSection !== undefined) return `'${key}' is a key of '${owningSection}'`
-  return suggestion(key, Object.keys(properties), 'keys here')
+  return suggestName(key, Object.keys(properties), 'keys here')
 }
 
-function wholeLine(range: Range, value: unknown): Range {
+function shortenCollectionRange(range: Range, value: unknown): Range {
   return typeof value === 'object' && value !== null && range.end - range.start > 80
     ? { start: range.start, end: range.start + 1 }
     : range
@@ -350,8 +350,8 @@ function firstSentence(text: string): string {
 }
 
 /** Converts a JSON pointer into a path, using the data to distinguish array indexes from keys. */
-function pathOf(pointer: string, root: Placed): Path {
-  let node: Placed | undefined = root
+function parseJsonPointer(pointer: string, root: LocatedNode): Path {
+  let node: LocatedNode | undefined = root
   return pointer
     .split('/')
     .slice(1)
@@ -364,7 +364,7 @@ function pathOf(pointer: string, root: Placed): Path {
 }
 
 /** Formats a path such as 'dtr.replicas[1].host'. */
-export function shownPath(path: Path): string {
+export function formatKeyPath(path: Path): string {
   return path
     .map((step, i) => (typeof step === 'number' ? `[${step}]` : `${i === 0 ? '' : '.'}${step}`))
     .join('')

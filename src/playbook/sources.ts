@@ -1,12 +1,12 @@
 import { dirname, join } from 'node:path'
 import { decodeText } from '../plan/encoding.ts'
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
-import { type Diagnostic, diagnosticAt } from './diagnostic.ts'
-import { type Lines, linesOf } from './lines.ts'
+import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
+import { type Lines, findLineStarts } from './lines.ts'
 import { pinFile, type ReadLocal } from './localFile.ts'
-import { severityOf } from './pages.ts'
-import type { Path, Placed } from './placed.ts'
+import { getSeverity } from './pages.ts'
+import type { Path, LocatedNode } from './placed.ts'
 import { parseYaml } from './yaml.ts'
 
 /** A parsed YAML or JSON file with the source positions of its values. */
@@ -14,7 +14,7 @@ export interface Source {
   readonly file: string
   readonly source: string
   readonly lines: Lines
-  readonly root: Placed
+  readonly root: LocatedNode
 }
 
 /** Loads and caches the variable files and step files that a playbook includes, and collects their syntax errors. */
@@ -22,11 +22,11 @@ export class Sources {
   readonly diagnostics: Diagnostic[] = []
   readonly #read: ReadLocal
   readonly #playbook: string
-  readonly #find: ReturnType<typeof finder>
+  readonly #find: ReturnType<typeof createFindingFactory>
   readonly #mounts: { readonly at: Path; readonly source: Source }[] = []
   readonly #known = new Map<string, Source | undefined>()
 
-  constructor(playbook: string, read: ReadLocal, find: ReturnType<typeof finder>) {
+  constructor(playbook: string, read: ReadLocal, find: ReturnType<typeof createFindingFactory>) {
     this.#playbook = playbook
     this.#read = read
     this.#find = find
@@ -67,13 +67,13 @@ export class Sources {
     const content = this.#read(name)
     if (typeof content === 'string') return undefined
     const source = decodeText(content)
-    const at = { file: join(dirname(this.#playbook), name), source, lines: linesOf(source) }
+    const at = { file: join(dirname(this.#playbook), name), source, lines: findLineStarts(source) }
     const { root, problems } = parseYaml(source)
     // Ignore the "empty file" error (RB0105), since included files may be empty.
     const wrong = problems.filter(({ code }) => code !== 'RB0105')
     for (const problem of wrong)
       this.diagnostics.push(
-        diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
       )
     return root && { ...at, root }
   }

@@ -2,10 +2,10 @@ import type { HostName, Json, Risk } from '../plan/step.ts'
 import type { LocalFile } from './topology.ts'
 
 /** A string that may still contain `${{ … }}` expressions. */
-export type Words = string
+export type Interpolated = string
 
 /** A scalar or a list of scalars, as passed to a template. */
-export type Plain = string | number | boolean | readonly (string | number | boolean)[]
+export type PlainValue = string | number | boolean | readonly (string | number | boolean)[]
 
 /** A user-defined step with its hosts and files resolved. Expressions and `when` are not yet evaluated. */
 export interface StepSpec {
@@ -57,7 +57,7 @@ export interface DrainSpec {
 
 export interface WholeAction {
   readonly kind: ActionSpec['kind']
-  readonly keys: Words
+  readonly keys: Interpolated
 }
 
 export type ActionSpec =
@@ -82,8 +82,8 @@ export type ActionSpec =
 
 /** A command given either as an argument list or as a shell script. */
 export interface CommandLine {
-  readonly argv?: readonly Words[]
-  readonly shell?: Words
+  readonly argv?: readonly Interpolated[]
+  readonly shell?: Interpolated
 }
 
 /** A read-only command whose output is available to expressions. */
@@ -101,136 +101,136 @@ export interface FactSpec extends CommandLine {
 
 /** A read-only check and its expected output. Without `output`, exit code 0 means success. */
 export interface LookSpec extends CommandLine {
-  readonly output?: Words
+  readonly output?: Interpolated
 }
 
 export interface CommandSpec extends CommandLine {
   readonly kind: 'command'
-  readonly env?: { readonly [name: string]: Words }
-  readonly stdin?: Words
+  readonly env?: { readonly [name: string]: Interpolated }
+  readonly stdin?: Interpolated
   readonly goal?: LookSpec
-  readonly creates?: Words
+  readonly creates?: Interpolated
   readonly unless?: CommandLine
   readonly undo?: CommandLine
   readonly timeoutSeconds: number
   /** User to run the commands as. Defaults to the login user, or root with sudo. */
-  readonly user?: Words
+  readonly user?: Interpolated
   /** Exit codes that count as success. Defaults to 0 only. */
   readonly exits?: readonly number[]
 }
 
-interface Tested {
+interface Validated {
   /** Command that validates the new content, available at `${{ file }}`. */
   readonly validate?: CommandLine
 }
 
-interface Place {
-  readonly path: Words
-  readonly mode?: Words
-  readonly owner?: Words
-  readonly group?: Words
+interface FileAttributes {
+  readonly path: Interpolated
+  readonly mode?: Interpolated
+  readonly owner?: Interpolated
+  readonly group?: Interpolated
 }
 
-export interface FileSpec extends Place, Tested {
+export interface FileSpec extends FileAttributes, Validated {
   readonly kind: 'file'
   readonly state: 'file' | 'directory' | 'link' | 'absent'
   /** Target of the symbolic link. */
-  readonly target?: Words
-  readonly content?: Words
+  readonly target?: Interpolated
+  readonly content?: Interpolated
   readonly source?: LocalFile
   /** File or folder to extract from the archive. '.' extracts everything. */
-  readonly extract?: Words
+  readonly extract?: Interpolated
   /** Entries to keep in the folder. All others are deleted. */
   readonly keep?: readonly string[]
   /** A source name containing expressions, and the local files it could refer to. */
-  readonly sourceOf?: { readonly name: Words; readonly files: readonly LocalFile[] }
+  readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }
 
-export interface TemplateSpec extends Place, Tested {
+export interface TemplateSpec extends FileAttributes, Validated {
   readonly kind: 'template'
   readonly source: LocalFile
   /** Template text. Empty if the file could not be read. */
   readonly text: string
-  readonly variables: { readonly [name: string]: Plain }
+  readonly variables: { readonly [name: string]: PlainValue }
 }
 
-export interface LineSpec extends Tested {
+export interface LineSpec extends Validated {
   readonly kind: 'line'
-  readonly path: Words
+  readonly path: Interpolated
   /** One or more lines of text. */
-  readonly line: Words
+  readonly line: Interpolated
   /** Pattern for existing lines that the new line replaces. */
-  readonly match?: Words
-  readonly section?: Words
+  readonly match?: Interpolated
+  readonly section?: Interpolated
   /** Pattern for positioning: a new line is inserted after the last match. */
-  readonly insertAfter?: Words
+  readonly insertAfter?: Interpolated
   readonly state: 'present' | 'absent'
   /** Whether to create the file if it is missing. */
   readonly create: boolean
 }
 
-export interface DownloadSpec extends Place {
+export interface DownloadSpec extends FileAttributes {
   readonly kind: 'download'
-  readonly url: Words
-  readonly sha256?: Words
+  readonly url: Interpolated
+  readonly sha256?: Interpolated
   /** File or folder to extract from the downloaded archive. '.' extracts everything. */
-  readonly extract?: Words
+  readonly extract?: Interpolated
 }
 
 /** System settings that are applied immediately and persist across reboots. */
 export interface SystemSpec {
   readonly kind: 'system'
-  readonly hostname?: Words
-  readonly timezone?: Words
-  readonly locale?: Words
-  readonly modules?: readonly Words[]
+  readonly hostname?: Interpolated
+  readonly timezone?: Interpolated
+  readonly locale?: Interpolated
+  readonly modules?: readonly Interpolated[]
 }
 
 export interface CronSpec {
   readonly kind: 'cron'
   /** Name of the cron file. */
-  readonly name: Words
+  readonly name: Interpolated
   readonly state: 'present' | 'absent'
-  readonly schedule?: Words
-  readonly command?: Words
-  readonly user: Words
+  readonly schedule?: Interpolated
+  readonly command?: Interpolated
+  readonly user: Interpolated
 }
 
 export interface GitSpec {
   readonly kind: 'git'
-  readonly url: Words
-  readonly path: Words
+  readonly url: Interpolated
+  readonly path: Interpolated
   /** Commit or tag to check out. If absent, the checkout follows a branch. */
-  readonly version?: Words
-  readonly branch?: Words
-  readonly owner?: Words
+  readonly version?: Interpolated
+  readonly branch?: Interpolated
+  readonly owner?: Interpolated
 }
 
 export interface PackageSourceSpec {
   readonly kind: 'packageSource'
-  readonly name: Words
+  readonly name: Interpolated
   readonly state: 'present' | 'absent'
-  readonly url?: Words
+  readonly url?: Interpolated
   /** Distribution suites, used by apt only. */
-  readonly suites?: readonly Words[]
-  readonly components?: readonly Words[]
+  readonly suites?: readonly Interpolated[]
+  readonly components?: readonly Interpolated[]
   readonly key?: LocalFile
 }
 
 export interface PackageSpec {
   readonly kind: 'package'
   /** Package names such as 'chrony', or 'chrony=4.3-2' to pin a version. */
-  readonly names: readonly Words[]
+  readonly names: readonly Interpolated[]
   readonly state: 'present' | 'latest' | 'absent'
   /** Packages to remove when the new ones are installed. */
-  readonly replaces?: readonly Words[]
+  readonly replaces?: readonly Interpolated[]
   /** Upgrades all packages, or only those with security fixes. Used instead of `names`. */
   readonly upgrade?: 'all' | 'security'
 }
 
 export interface ServiceSpec {
   readonly kind: 'service'
-  readonly name: Words
+  readonly name: Interpolated
   /** Desired state. 'restarted' and 'reloaded' imply that the service is running. */
   readonly state: 'running' | 'stopped' | 'restarted' | 'reloaded'
   /** Whether the service starts at boot. */
@@ -239,44 +239,44 @@ export interface ServiceSpec {
 
 export interface UserSpec {
   readonly kind: 'user'
-  readonly name: Words
+  readonly name: Interpolated
   readonly state: 'present' | 'absent'
-  readonly uid?: number | Words
+  readonly uid?: number | Interpolated
   /** Supplementary groups to add. Existing memberships are kept. */
-  readonly groups?: readonly Words[]
-  readonly shell?: Words
-  readonly home?: Words
+  readonly groups?: readonly Interpolated[]
+  readonly shell?: Interpolated
+  readonly home?: Interpolated
   readonly system: boolean
   /** Primary group. */
-  readonly group?: Words
-  readonly comment?: Words
+  readonly group?: Interpolated
+  readonly comment?: Interpolated
   /** Lines to add to authorized_keys. Existing lines are kept. */
-  readonly authorizedKeys?: readonly Words[]
+  readonly authorizedKeys?: readonly Interpolated[]
   /** Password hash, given as a secret or a secret reference. */
-  readonly password?: Words
+  readonly password?: Interpolated
 }
 
 export interface GroupSpec {
   readonly kind: 'group'
-  readonly name: Words
+  readonly name: Interpolated
   readonly state: 'present' | 'absent'
-  readonly gid?: number | Words
+  readonly gid?: number | Interpolated
   readonly system: boolean
 }
 
 export interface MountSpec {
   readonly kind: 'mount'
-  readonly path: Words
+  readonly path: Interpolated
   readonly state: 'mounted' | 'absent'
-  readonly source?: Words
-  readonly type?: Words
-  readonly options: Words
+  readonly source?: Interpolated
+  readonly type?: Interpolated
+  readonly options: Interpolated
 }
 
 export interface SysctlSpec {
   readonly kind: 'sysctl'
-  readonly name: Words
-  readonly value: number | Words
+  readonly name: Interpolated
+  readonly value: number | Interpolated
 }
 
 export interface RebootSpec {
@@ -288,17 +288,17 @@ export interface RebootSpec {
 /** Waits for a port, an HTTP response or a command. Exactly one of the three is set. */
 export interface WaitForSpec {
   readonly kind: 'waitFor'
-  readonly port?: number | Words
+  readonly port?: number | Interpolated
   /** Address to probe the port on. Defaults to the host itself. */
-  readonly address?: Words
-  readonly http?: { readonly url: Words; readonly status: number; readonly insecure: boolean }
+  readonly address?: Interpolated
+  readonly http?: { readonly url: Interpolated; readonly status: number; readonly insecure: boolean }
   readonly command?: LookSpec
   readonly withinSeconds: number
 }
 
 export interface PauseSpec {
   readonly kind: 'pause'
-  readonly message: Words
+  readonly message: Interpolated
   /** True to prompt in every run. Otherwise the answer is stored on the first host until the message changes. */
   readonly always: boolean
 }

@@ -1,5 +1,5 @@
 import { type Document, isAlias, isCollection, isPair, visit, type YAMLError } from 'yaml'
-import { type Lines, positionOf } from './lines.ts'
+import { type Lines, offsetToPosition } from './lines.ts'
 import type { Range } from './placed.ts'
 import type { Problem } from './problem.ts'
 
@@ -8,7 +8,7 @@ export const depthMax = 64
 const shownMax = 100
 
 /** Converts YAML parser errors into problems. Returns an empty list for a single well-formed document. */
-export function syntaxProblems(document: Document, text: string, lines: Lines): readonly Problem[] {
+export function findSyntaxProblems(document: Document, text: string, lines: Lines): readonly Problem[] {
   const { errors } = document
   const [first] = errors
   if (first === undefined) return []
@@ -24,30 +24,30 @@ export function syntaxProblems(document: Document, text: string, lines: Lines): 
       },
     ]
   }
-  const deep = tooDeepIn(document)
+  const deep = findTooDeepNode(document)
   if (deep !== undefined || errors.some(error => error.code === 'RESOURCE_EXHAUSTION')) {
-    return [tooDeep(deep ?? rangeOf(first))]
+    return [tooDeepProblem(deep ?? getErrorRange(first))]
   }
   // One mistake often causes follow-up errors, so report only the first error of each line.
-  const openings = errors.some(isUnclosed) ? openingsIn(document, text) : []
+  const openings = errors.some(isUnclosed) ? findOpeningDelimiters(document, text) : []
   const seen = new Set<number>()
   return errors.slice(0, shownMax).flatMap(error => {
-    const range = whereItBegan(error, openings, text)
-    const { line } = positionOf(lines, range.start)
+    const range = locateYamlError(error, openings, text)
+    const { line } = offsetToPosition(lines, range.start)
     if (seen.has(line)) return []
     seen.add(line)
-    if (error.code === 'NON_STRING_KEY') return [bareBraces(text, range) ?? notAWord(range)]
-    const bare = bareExpression(text, range)
+    if (error.code === 'NON_STRING_KEY') return [findUnquotedBraces(text, range) ?? invalidKeyProblem(range)]
+    const bare = findUnquotedExpression(text, range)
     if (bare !== undefined) {
       const message = `not YAML: '${bare}' needs quotes, as it stands in brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
     }
-    const help = hasHiddenSpace(text, range) ? hiddenSpace : helpFor(error)
+    const help = hasHiddenSpace(text, range) ? HIDDEN_SPACE_HELP : helpForYamlError(error)
     return [{ code: 'RB0106', message: `not YAML: ${lowerFirst(error.message)}`, help, range }]
   })
 }
 
-export function tooDeep(range: Range): Problem {
+export function tooDeepProblem(range: Range): Problem {
   return {
     code: 'RB0118',
     message: `nested more than ${depthMax} deep`,
@@ -56,7 +56,7 @@ export function tooDeep(range: Range): Problem {
   }
 }
 
-export function notAWord(range: Range): Problem {
+export function invalidKeyProblem(range: Range): Problem {
   return {
     code: 'RB0117',
     message: 'a key must be a plain word, not a list or a map',
@@ -66,7 +66,7 @@ export function notAWord(range: Range): Problem {
 }
 
 /** Finds an unquoted `${…}` inside a YAML flow collection, where the parser mistakes its brace for a map. */
-function bareExpression(text: string, { start }: Range): string | undefined {
+function findUnquotedExpression(text: string, { start }: Range): string | undefined {
   const from = text.lastIndexOf('\n', start - 1) + 1
   const before = /[^\s,[{]*\$$/.exec(text.slice(from, start))?.[0]
   const after = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/.exec(text.slice(start, start + 200))?.[0]
@@ -74,7 +74,7 @@ function bareExpression(text: string, { start }: Range): string | undefined {
 }
 
 /** Reports an unquoted Ansible-style `{{ … }}`, which YAML parses as a map used as a key. */
-function bareBraces(text: string, range: Range): Problem | undefined {
+function findUnquotedBraces(text: string, range: Range): Problem | undefined {
   const start = range.start - 1
   const before = text.slice(Math.max(text.lastIndexOf('\n', start) + 1, start - 100), start)
   const isInBrackets = /[[{,]\s*(?:[\w.-]+: +)?$/.test(before)
@@ -93,7 +93,7 @@ function bareBraces(text: string, range: Range): Problem | undefined {
   }
 }
 
-function helpFor(error: YAMLError): string {
+function helpForYamlError(error: YAMLError): string {
   if (isUnclosed(error)) return 'close the quote or bracket'
   const helps: { [code: string]: string } = {
     TAB_AS_INDENT: 'indent with spaces',
@@ -104,7 +104,7 @@ function helpFor(error: YAMLError): string {
   return helps[error.code] ?? 'look at this line and the one above it'
 }
 
-const hiddenSpace =
+const HIDDEN_SPACE_HELP =
   'a no-break or invisible space stands in this line, as in text copied from a web page: type it anew'
 
 function hasHiddenSpace(text: string, { start }: Range): boolean {
@@ -117,8 +117,8 @@ function isUnclosed(error: YAMLError): boolean {
 }
 
 /** Returns the range to highlight. For an unclosed quote or bracket, points at the opening character. */
-function whereItBegan(error: YAMLError, openings: readonly number[], text: string): Range {
-  const range = rangeOf(error)
+function locateYamlError(error: YAMLError, openings: readonly number[], text: string): Range {
+  const range = getErrorRange(error)
   if (!isUnclosed(error)) return range
   const bracket = /end with a ([\]}])/.exec(error.message)?.[1]
   const wanted = bracket === undefined ? '"\'' : bracket === ']' ? '[' : '{'
@@ -127,7 +127,7 @@ function whereItBegan(error: YAMLError, openings: readonly number[], text: strin
 }
 
 /** Returns the sorted offsets of opening quotes and brackets, ignoring those inside strings. */
-function openingsIn(document: Document, text: string): readonly number[] {
+function findOpeningDelimiters(document: Document, text: string): readonly number[] {
   const found: number[] = []
   visit(document, {
     Node: (_, node) => {
@@ -139,7 +139,7 @@ function openingsIn(document: Document, text: string): readonly number[] {
 }
 
 /** Finds a node nested beyond the depth limit. Iterates instead of recursing, to avoid a stack overflow. */
-function tooDeepIn(document: Document): Range | undefined {
+function findTooDeepNode(document: Document): Range | undefined {
   const stack: { node: unknown; depth: number }[] = [{ node: document.contents, depth: 0 }]
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { node, depth } = next
@@ -153,7 +153,7 @@ function tooDeepIn(document: Document): Range | undefined {
   return undefined
 }
 
-function rangeOf(error: YAMLError): Range {
+function getErrorRange(error: YAMLError): Range {
   return { start: error.pos[0], end: error.pos[1] }
 }
 

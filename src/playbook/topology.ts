@@ -28,11 +28,11 @@ export interface Topology {
   /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
   /** Hosts and steps selected with `--only`. */
-  readonly only?: Choice
+  readonly only?: SelectedScope
   /** Findings that the playbook explicitly accepts, each with a reason. */
   readonly accepts?: readonly Acceptance[]
   /** End-of-support dates that override the built-in ones. */
-  readonly support?: readonly OwnSupport[]
+  readonly support?: readonly SupportOverride[]
   /** User-defined steps in playbook order. */
   readonly steps?: readonly StepSpec[]
   /** Variables for conditions, expressions and templates. Strings may contain `${{ … }}` expressions. */
@@ -44,7 +44,7 @@ export interface Topology {
 }
 
 /** Hosts and user-defined steps selected with `--only`. */
-export interface Choice {
+export interface SelectedScope {
   /** The `--only` arguments as typed, sorted. */
   readonly chosen: readonly string[]
   readonly hosts: readonly HostName[]
@@ -128,10 +128,10 @@ export interface Acceptance {
 }
 
 /** Products with published end-of-support dates, named by their playbook section. */
-export type Supported = 'docker' | 'ucp' | 'dtr'
+export type SupportedProduct = 'docker' | 'ucp' | 'dtr'
 
-export interface OwnSupport {
-  readonly product: Supported
+export interface SupportOverride {
+  readonly product: SupportedProduct
   /** Release line, such as '2.9', or '25' for all of 25.x. */
   readonly line: string
   /** End of support as 'YYYY-MM-DD'. */
@@ -180,11 +180,11 @@ export interface DockerSpec {
     readonly key?: LocalFile
   }
   /** Intermediate engine versions, oldest first, for upgrades in which no single engine supports every UCP version. */
-  readonly through?: readonly EngineStop[]
+  readonly through?: readonly IntermediateEngine[]
 }
 
 /** An intermediate engine version in an upgrade. Its packages come from the same repository as the final version. */
-export interface EngineStop {
+export interface IntermediateEngine {
   readonly version: string
   readonly packages: readonly string[]
 }

@@ -1,5 +1,5 @@
 /** Returns the help text for a value of the wrong type. */
-export function typeHelp(wanted: string, value: unknown, written: string, exampleHint: string): string {
+export function helpForWrongType(wanted: string, value: unknown, written: string, exampleHint: string): string {
   if (value === null) return `give it a value${exampleHint}, or delete the key`
   if (wanted === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
     return `quote it: '${written}'`
@@ -8,11 +8,11 @@ export function typeHelp(wanted: string, value: unknown, written: string, exampl
   if (wanted === 'integer' && typeof value === 'string' && /^\d+$/.test(value))
     return `write it without quotes: ${value}`
   if (wanted === 'array' && typeof value === 'string') return `make it a list: [${value}]`
-  return `write ${typeName(wanted)}${exampleHint}`
+  return `write ${describeSchemaType(wanted)}${exampleHint}`
 }
 
 /** Translates a JSON Schema type for messages, for example 'array' to 'a list'. */
-export function typeName(type: string): string {
+export function describeSchemaType(type: string): string {
   const names: { [type: string]: string } = {
     string: 'a text',
     integer: 'a whole number',
@@ -29,7 +29,7 @@ export function typeName(type: string): string {
 }
 
 /** Describes the type of a value for an error message. */
-export function kindOf(value: unknown): string {
+export function describeValueType(value: unknown): string {
   if (value === null || value === undefined) return 'empty'
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'

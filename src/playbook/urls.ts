@@ -1,4 +1,4 @@
-import { nodeAt, type Placed } from './placed.ts'
+import { getNodeAt, type LocatedNode } from './placed.ts'
 import type { SchemaProblem } from './validate.gen.js'
 
 const URL_KEYS = [
@@ -13,9 +13,9 @@ const URL_KEYS = [
 const NAME_KEYS = ['loadBalancer/ucp/name', 'loadBalancer/dtr/name', 'loadBalancer/registry/name']
 
 /** Finds URLs and host names that pass the schema's pattern but cannot be parsed, such as port 99999 or IP 300.1.1.1. */
-export function findInvalidUrls(root: Placed, known: readonly SchemaProblem[]): readonly SchemaProblem[] {
+export function findInvalidUrls(root: LocatedNode, known: readonly SchemaProblem[]): readonly SchemaProblem[] {
   return [...URL_KEYS, ...NAME_KEYS].flatMap(key => {
-    const value = nodeAt(root, key.split('/'))?.value
+    const value = getNodeAt(root, key.split('/'))?.value
     const instancePath = `/${key}`
     if (typeof value !== 'string' || known.some(error => error.instancePath === instancePath)) return []
     const url = URL_KEYS.includes(key) ? value : `https://${value.includes(':') ? `[${value}]` : value}`

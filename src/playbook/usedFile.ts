@@ -1,37 +1,37 @@
 import { basename, dirname, join } from 'node:path'
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
-import { suggestion } from '../plan/nearest.ts'
+import { suggestName } from '../plan/nearest.ts'
 import type { Json } from '../plan/step.ts'
-import { diagnosticAt } from './diagnostic.ts'
-import { severityOf } from './pages.ts'
-import { keyPlaceOf, type Path } from './placed.ts'
-import type { FilesBeside } from './resolveActions.ts'
+import { createDiagnostic } from './diagnostic.ts'
+import { getSeverity } from './pages.ts'
+import { findKeyRange, type Path } from './placed.ts'
+import type { LocalFileAccess } from './resolveActions.ts'
 import { playbookSchema } from './schemaAt.ts'
 import type { OwnStep } from './schema.gen.ts'
-import { shapeProblems } from './shape.ts'
+import { describeSchemaErrors } from './shape.ts'
 import type { Source, Sources } from './sources.ts'
 import validate from './validate.gen.js'
 
-export type Named = { readonly [name: string]: Json }
+export type NamedValues = { readonly [name: string]: Json }
 
 /** A step file that a playbook includes with `uses`. */
 export interface UsedFile {
   /** File path relative to the playbook. */
   readonly file: string
   /** Parameters with their defaults. Null marks a required parameter. */
-  readonly vars: Named
+  readonly vars: NamedValues
   readonly steps: readonly OwnStep[]
 }
 
-interface Around {
+interface IncludeContext {
   readonly sources: Sources
-  readonly find: ReturnType<typeof finder>
+  readonly find: ReturnType<typeof createFindingFactory>
   readonly findings: Finding[]
 }
 
 /** Derives a step name from a file path: 'lib/node-exporter.steps.yml' becomes 'node-exporter'. */
-export function nameOfFile(file: string): string {
+export function stepNameFromFile(file: string): string {
   return basename(file).replace(/(\.steps)?\.(ya?ml|json)$/, '')
 }
 
@@ -39,11 +39,11 @@ export function nameOfFile(file: string): string {
  * Loads the step file named by `uses`. Reports the problem and returns undefined if the file is unusable.
  * @param within chain of files that include this step, outermost first
  */
-export function usedFile(
+export function loadStepFile(
   { uses = '', with: given = {} }: OwnStep,
   path: Path,
   within: readonly string[],
-  { sources, find, findings }: Around,
+  { sources, find, findings }: IncludeContext,
 ): UsedFile | undefined {
   const here = [...path, 'uses']
   const file = join(dirname(within.at(-1) ?? ''), uses)
@@ -58,12 +58,12 @@ export function usedFile(
   const source = sources.open(file, here, findings)
   if (source === undefined) return undefined
   sources.mount(path, source)
-  const content = contentOf(file, source, sources)
+  const content = validateStepFile(file, source, sources)
   if (content === undefined) return undefined
   const { vars, steps } = content
   for (const name of Object.keys(given))
     if (!Object.hasOwn(vars, name)) {
-      const help = suggestion(name, Object.keys(vars), 'its vars')
+      const help = suggestName(name, Object.keys(vars), 'its vars')
       findings.push(find('RB0226', [...path, 'with', name], `${file} has no '${name}'`, help))
     }
   const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(given, name))
@@ -73,45 +73,45 @@ export function usedFile(
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
 }
 
-const parts = ['vars', 'steps']
+const STEP_FILE_KEYS = ['vars', 'steps']
 
 /** Validates a step file by wrapping its `vars` and `steps` in a minimal playbook. */
-function contentOf(
+function validateStepFile(
   file: string,
   source: Source,
   sources: Sources,
 ): Pick<UsedFile, 'vars' | 'steps'> | undefined {
   const { root } = source
-  const value = root.value as { readonly vars?: Named; readonly steps?: readonly OwnStep[] }
+  const value = root.value as { readonly vars?: NamedValues; readonly steps?: readonly OwnStep[] }
   const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
-    sources.diagnostics.push(diagnosticAt(source, range, { code, severity: severityOf(code), message, help }))
+    sources.diagnostics.push(createDiagnostic(source, range, { code, severity: getSeverity(code), message, help }))
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {
     report('RB0123', "a file that is used has 'steps', and maybe 'vars'", "write its steps under 'steps:'")
     return undefined
   }
   for (const [key] of root.members)
-    if (!parts.includes(key))
+    if (!STEP_FILE_KEYS.includes(key))
       report(
         'RB0122',
         `unknown key '${key}' in ${file}`,
-        suggestion(key, parts, 'keys here'),
-        keyPlaceOf(root, [], key),
+        suggestName(key, STEP_FILE_KEYS, 'keys here'),
+        findKeyRange(root, [], key),
       )
   const { vars = {}, steps } = value
   const wrapper = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } }, vars, steps }
   if (validate(wrapper)) return { vars, steps }
   const fileKind = { schema: playbookSchema, name: 'playbook' }
-  const { problems, isTyped } = shapeProblems(validate.errors ?? [], root, source.source, fileKind)
+  const { problems, isTyped } = describeSchemaErrors(validate.errors ?? [], root, source.source, fileKind)
   for (const { code, message, help, range } of problems) report(code, message, help ?? '', range)
   return isTyped ? { vars, steps } : undefined
 }
 
 /** Returns file accessors that resolve names relative to the including step file. */
-export function besideFile(
+export function resolveFilesRelativeTo(
   within: string | undefined,
-  { text, copy, like, lineEnds, tree }: FilesBeside,
-): FilesBeside {
+  { text, copy, like, lineEnds, tree }: LocalFileAccess,
+): LocalFileAccess {
   const folder = dirname(within ?? '')
   if (folder === '.') return { text, copy, like, lineEnds, tree }
   return {

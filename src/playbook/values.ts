@@ -1,13 +1,13 @@
-import type { finder } from '../plan/finder.ts'
+import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { HostName, Json } from '../plan/step.ts'
-import { suggestion } from '../plan/nearest.ts'
+import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
 import type { Playbook } from './schema.gen.ts'
 import type { Source, Sources } from './sources.ts'
 import { parseYaml } from './yaml.ts'
 
-type Find = ReturnType<typeof finder>
+type Find = ReturnType<typeof createFindingFactory>
 type Named = { readonly [name: string]: Json }
 
 /** Variables defined in one place: a `vars` section or a variable file. */
@@ -34,7 +34,7 @@ export interface Values {
   readonly placeOf: (path: Path) => Pick<Layer, 'path' | 'source'> | undefined
 }
 
-interface Around {
+interface VariableContext {
   readonly roles: { readonly [role: string]: readonly HostName[] }
   readonly sources: Sources
   /** `--set` overrides in the form 'NAME=VALUE'. */
@@ -47,40 +47,40 @@ interface Around {
  * Resolves variables in order of precedence: `--set`, host, role, playbook. At each level, `vars` overrides
  * `varsFiles`.
  */
-export function resolveValues(playbook: Playbook, context: Around): Values {
+export function resolveValues(playbook: Playbook, context: VariableContext): Values {
   const { roles } = context
-  const layersOf = (section: Section, path: Path): readonly Layer[] => sectionLayers(section, path, context)
+  const layersOf = (section: Section, path: Path): readonly Layer[] => loadSectionLayers(section, path, context)
   const layers: Layers = {
     common: layersOf(playbook, []),
-    roles: mapped(playbook.roles ?? {}, (role, name) => layersOf(role, ['roles', name])),
-    hosts: mapped(playbook.hosts, (host, name) => layersOf(host, ['hosts', name])),
+    roles: mapValuesDroppingEmpty(playbook.roles ?? {}, (role, name) => layersOf(role, ['roles', name])),
+    hosts: mapValuesDroppingEmpty(playbook.hosts, (host, name) => layersOf(host, ['hosts', name])),
   }
-  for (const name of Object.keys(playbook.roles ?? {})) requireRole(name, playbook, context)
-  const overrides = givenValues(layers, context)
-  const vars = merged([{ values: overrides, path: [] }, ...layers.common])
+  for (const name of Object.keys(playbook.roles ?? {})) checkRoleHasHosts(name, playbook, context)
+  const overrides = parseOverrides(layers, context)
+  const vars = mergeLayers([{ values: overrides, path: [] }, ...layers.common])
   const hostVars: { [host: HostName]: Named } = {}
   const ofRole = Object.keys(layers.roles).map(role => ({
     role,
     hosts: new Set(roles[role]),
-    values: merged(layers.roles[role] ?? []),
+    values: mergeLayers(layers.roles[role] ?? []),
   }))
   for (const host of Object.keys(playbook.hosts).sort()) {
     const hostLayers = layers.hosts[host] ?? []
     const ofRoles = ofRole.filter(({ hosts }) => hosts.has(host))
     if (hostLayers.length + ofRoles.length === 0) continue
-    const hostValues = merged(hostLayers)
-    requireAgreement(host, { ...overrides, ...hostValues }, ofRoles, context)
-    const all = { ...merged(ofRoles.map(({ values }) => ({ values, path: [] }))), ...hostValues }
+    const hostValues = mergeLayers(hostLayers)
+    checkRoleConflicts(host, { ...overrides, ...hostValues }, ofRoles, context)
+    const all = { ...mergeLayers(ofRoles.map(({ values }) => ({ values, path: [] }))), ...hostValues }
     const remaining = Object.entries(all).filter(([name]) => !Object.hasOwn(overrides, name))
     if (remaining.length > 0) hostVars[host] = Object.fromEntries(remaining)
   }
-  const missing = requireValues(vars, hostVars, playbook, context)
+  const missing = checkMissingValues(vars, hostVars, playbook, context)
   const hasNone = layers.common.length === 0 && Object.keys(overrides).length === 0
   return {
     // Fill missing variables with empty strings to avoid follow-up errors.
     ...(!hasNone && { vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) } }),
     ...(Object.keys(hostVars).length > 0 && { hostVars }),
-    placeOf: path => placeIn(layers, roles, path),
+    placeOf: path => locateVariable(layers, roles, path),
   }
 }
 
@@ -89,7 +89,7 @@ interface Section {
   readonly varsFiles?: readonly string[]
 }
 
-function sectionLayers({ vars, varsFiles = [] }: Section, path: Path, context: Around): readonly Layer[] {
+function loadSectionLayers({ vars, varsFiles = [] }: Section, path: Path, context: VariableContext): readonly Layer[] {
   const files = varsFiles.flatMap((file, i): readonly Layer[] => {
     const here = [...path, 'varsFiles', i]
     const source = context.sources.open(file, here, context.findings)
@@ -104,11 +104,11 @@ function sectionLayers({ vars, varsFiles = [] }: Section, path: Path, context: A
 }
 
 /** Merges layers so that earlier ones win. The merge is shallow: nested maps are replaced, not combined. */
-function merged(layers: readonly Layer[]): Named {
+function mergeLayers(layers: readonly Layer[]): Named {
   return Object.fromEntries([...layers].reverse().flatMap(({ values }) => Object.entries(values)))
 }
 
-function mapped<Value, Made>(
+function mapValuesDroppingEmpty<Value, Made>(
   record: { readonly [name: string]: Value },
   transform: (value: Value, name: string) => Made,
 ): { readonly [name: string]: Made } {
@@ -120,19 +120,19 @@ function mapped<Value, Made>(
   )
 }
 
-function requireRole(name: string, { hosts }: Playbook, { roles, find, findings }: Around): void {
+function checkRoleHasHosts(name: string, { hosts }: Playbook, { roles, find, findings }: VariableContext): void {
   if ((roles[name] ?? []).length > 0) return
   const known = Object.keys(roles).filter(role => (roles[role] ?? []).length > 0)
-  const help = suggestion(name, known, `roles of the ${Object.keys(hosts).length} hosts`)
+  const help = suggestName(name, known, `roles of the ${Object.keys(hosts).length} hosts`)
   findings.push(find('RB0220', ['roles', name], `no host has the role '${name}'`, help))
 }
 
 /** Reports variables that two roles of the same host set to different values. */
-function requireAgreement(
+function checkRoleConflicts(
   host: HostName,
   overriding: Named,
   ofRoles: readonly { readonly role: string; readonly values: Named }[],
-  { find, findings }: Around,
+  { find, findings }: VariableContext,
 ): void {
   const first = new Map<string, { readonly role: string; readonly value: Json }>()
   for (const { role, values } of ofRoles)
@@ -140,7 +140,7 @@ function requireAgreement(
       const before = first.get(name)
       if (before === undefined) first.set(name, { role, value })
       else if (!Object.hasOwn(overriding, name) && JSON.stringify(before.value) !== JSON.stringify(value)) {
-        const both = `${shown(before.value)} and ${shown(value)}`
+        const both = `${formatShortValue(before.value)} and ${formatShortValue(value)}`
         const message = `${host} is in ${before.role} and ${role}, and both set '${name}' (${both})`
         const help = `set it on ${host}: hosts: { ${host}: { vars: { ${name}: … } } }`
         findings.push(find('RB0221', ['roles', role, 'vars', name], message, help))
@@ -148,17 +148,17 @@ function requireAgreement(
     }
 }
 
-function shown(value: Json): string {
+function formatShortValue(value: Json): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value)
   return text.length > 40 ? `${text.slice(0, 39)}…` : text
 }
 
 /** Reports variables that are declared but never given a value, and returns their names. */
-function requireValues(
+function checkMissingValues(
   vars: Named,
   hostVars: NonNullable<Values['hostVars']>,
   { hosts }: Playbook,
-  { find, findings }: Around,
+  { find, findings }: VariableContext,
 ): readonly string[] {
   const names = Object.keys(hosts)
   const missing = Object.keys(vars).filter(
@@ -177,7 +177,7 @@ function requireValues(
   return missing
 }
 
-function givenValues(layers: Layers, { given, find, findings }: Around): Named {
+function parseOverrides(layers: Layers, { given, find, findings }: VariableContext): Named {
   const all = [layers.common, ...Object.values(layers.roles), ...Object.values(layers.hosts)].flat()
   const values: { [name: string]: Json } = {}
   for (const assignment of given) {
@@ -186,24 +186,24 @@ function givenValues(layers: Layers, { given, find, findings }: Around): Named {
     const existing = all.flatMap(layer => (Object.hasOwn(layer.values, name) ? [layer.values[name]] : []))
     if (existing.length === 0) {
       const known = [...new Set(all.flatMap(layer => Object.keys(layer.values)))]
-      const help = `${suggestion(name, known, 'vars')}${known.length === 0 ? ': write it under vars first' : ''}`
+      const help = `${suggestName(name, known, 'vars')}${known.length === 0 ? ': write it under vars first' : ''}`
       findings.push(find('RB0223', ['vars'], `--set ${name}: no value has that name`, help))
     }
     // If the variable is a string in the playbook, keep the override as a string, so that 1.10 does not become 1.1.
-    values[name] = existing.some(value => typeof value === 'string') ? text : valueOf(text)
+    values[name] = existing.some(value => typeof value === 'string') ? text : parseOverrideValue(text)
   }
   return values
 }
 
 /** Parses a `--set` value as YAML. Falls back to a string if it is invalid YAML or would lose digits. */
-function valueOf(text: string): Json {
+function parseOverrideValue(text: string): Json {
   const { root, problems } = parseYaml(text)
   return problems.length > 0 || root === undefined ? text : (root.value as Json)
 }
 
-function placeIn(
+function locateVariable(
   layers: Layers,
-  roles: Around['roles'],
+  roles: VariableContext['roles'],
   path: Path,
 ): Pick<Layer, 'path' | 'source'> | undefined {
   const at = path.indexOf('vars')

@@ -1,9 +1,9 @@
-import { plainIp, routerIdOf } from '../plan/ip.ts'
+import { normalizeIp, deriveRouterId } from '../plan/ip.ts'
 import type { VirtualAddress } from './schema.gen.ts'
 import type { AddressSpec } from './topology.ts'
 
 /** Resolves the virtual IP that the load balancers share, and lists the balancers that can hold it. */
-export function resolveAddress(
+export function resolveVirtualAddress(
   written: VirtualAddress,
   balancers: readonly string[],
   hosts: { readonly [name: string]: { readonly address: string } },
@@ -11,10 +11,10 @@ export function resolveAddress(
   const settings = typeof written === 'string' ? { ip: written } : written
   const [ip = '', bits] = settings.ip.split('/')
   return {
-    ip: plainIp(ip),
+    ip: normalizeIp(ip),
     ...(bits !== undefined && { bits: Number(bits) }),
     ...(settings.interface !== undefined && { interface: settings.interface }),
-    routerId: settings.routerId ?? routerIdOf(ip),
+    routerId: settings.routerId ?? deriveRouterId(ip),
     members: balancers.map(host => ({ host, address: hosts[host]?.address ?? host })),
   }
 }

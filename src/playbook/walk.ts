@@ -1,8 +1,8 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Pair } from 'yaml'
-import { type Lines, positionOf } from './lines.ts'
-import type { Placed, Range } from './placed.ts'
+import { type Lines, offsetToPosition } from './lines.ts'
+import type { LocatedNode, Range } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { depthMax, notAWord, tooDeep } from './syntax.ts'
+import { depthMax, invalidKeyProblem, tooDeepProblem } from './syntax.ts'
 
 /** Limit on nodes created by alias expansion, as protection against YAML bombs. Normal playbooks need a few hundred. */
 const aliasedNodesMax = 20_000
@@ -14,7 +14,7 @@ const plainTags = new Set(
 
 /** A converted node and the number of values it contains. */
 interface Converted {
-  readonly placed: Placed
+  readonly placed: LocatedNode
   readonly size: number
 }
 
@@ -22,7 +22,7 @@ type Report = (code: string, range: Range, message: string, help: string) => voi
 
 export interface Parsed {
   /** The parsed value. Absent if the text is empty or not valid YAML. */
-  readonly root?: Placed
+  readonly root?: LocatedNode
   readonly problems: readonly Problem[]
 }
 
@@ -30,7 +30,7 @@ export interface Parsed {
  * Converts a syntactically valid YAML document into values with source ranges, and reports constructs that playbooks
  * forbid.
  */
-export function walk(document: Document, text: string, lines: Lines): Parsed {
+export function convertYamlDocument(document: Document, text: string, lines: Lines): Parsed {
   const problems: Problem[] = []
   const anchors = new Map<string, Node>()
   const converted = new Map<Node, Converted>()
@@ -43,10 +43,10 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
 
   function visit(node: Node | null, fallback: Range, depth: number): Converted {
     if (node === null) return leafNode(null, fallback)
-    const range = nodeRange(node, fallback)
+    const range = getNodeRange(node, fallback)
     if (isAlias(node)) return expandAlias(node.source, range, depth)
     if (depth > depthMax) {
-      if (!budget.isSpent) problems.push(tooDeep(range))
+      if (!budget.isSpent) problems.push(tooDeepProblem(range))
       budget.isSpent = true
       return leafNode(null, range)
     }
@@ -120,14 +120,14 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
   }
 
   function convertMap(pairs: Pair<Node, Node | null>[], range: Range, depth: number): Converted {
-    const own = new Map<string, { key: Range; node: Placed }>()
-    const merged = new Map<string, { key: Range; node: Placed }>()
+    const own = new Map<string, { key: Range; node: LocatedNode }>()
+    const merged = new Map<string, { key: Range; node: LocatedNode }>()
     let size = 1
     for (const pair of pairs) {
-      const keyRange = nodeRange(pair.key, range)
-      const key = isScalar(pair.key) ? keyText(pair.key.value) : undefined
+      const keyRange = getNodeRange(pair.key, range)
+      const key = isScalar(pair.key) ? keyToString(pair.key.value) : undefined
       if (key === undefined) {
-        problems.push(notAWord(keyRange))
+        problems.push(invalidKeyProblem(keyRange))
         continue
       }
       const child = visit(pair.value, keyRange, depth + 1)
@@ -152,7 +152,7 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
         report(
           'RB0109',
           keyRange,
-          `key '${key}' stands here twice; first on line ${positionOf(lines, before.key.start).line}`,
+          `key '${key}' stands here twice; first on line ${offsetToPosition(lines, before.key.start).line}`,
           'keep one of the two',
         )
         continue
@@ -223,11 +223,11 @@ function leafNode(value: unknown, range: Range): Converted {
 }
 
 /** Returns a map key as a string. The parser yields null for an empty key. */
-function keyText(value: unknown): string {
+function keyToString(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }
 
-function nodeRange(node: Node | null | undefined, fallback: Range): Range {
+function getNodeRange(node: Node | null | undefined, fallback: Range): Range {
   const range = node?.range
   return range ? { start: range[0], end: Math.max(range[0], range[1]) } : fallback
 }

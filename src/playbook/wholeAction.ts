@@ -1,13 +1,13 @@
 import type { Json } from '../plan/step.ts'
-import type { Path, Placed } from './placed.ts'
-import { actionsOf, type FilesBeside } from './resolveActions.ts'
+import type { Path, LocatedNode } from './placed.ts'
+import { actionsOf, type LocalFileAccess } from './resolveActions.ts'
 import { playbookSchema } from './schemaAt.ts'
-import { shapeProblems } from './shape.ts'
+import { describeSchemaErrors } from './shape.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
 import validate from './validate.gen.js'
 
 /** A validation error in an action that was computed from an expression. */
-export interface WrongAction {
+export interface ActionError {
   readonly code: string
   /** Path of the error within the action's map. */
   readonly path: Path
@@ -18,7 +18,7 @@ export interface WrongAction {
 const nowhere = { start: 0, end: 0 }
 
 /** Validates an action computed from an expression against the playbook schema, and applies its defaults. */
-export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | WrongAction {
+export function parseComputedAction(kind: WholeAction['kind'], keys: Json): ActionSpec | ActionError {
   const value = {
     runbook: 1,
     name: 'x',
@@ -28,7 +28,7 @@ export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | 
   if (!validate(value)) {
     const [error] = validate.errors ?? []
     const fileKind = { schema: playbookSchema, name: 'playbook' }
-    const [problem] = error === undefined ? [] : shapeProblems([error], placed(value), '', fileKind).problems
+    const [problem] = error === undefined ? [] : describeSchemaErrors([error], toLocatedNode(value), '', fileKind).problems
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']
@@ -44,8 +44,8 @@ export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | 
       help: problem.help,
     }
   }
-  let failure: WrongAction | undefined
-  const noFiles: FilesBeside = new Proxy({} as FilesBeside, {
+  let failure: ActionError | undefined
+  const noFiles: LocalFileAccess = new Proxy({} as LocalFileAccess, {
     get: () => () => {
       const message = `a file beside the playbook is named in the step itself, not in a value`
       failure = { code: 'RB0903', path: ['source'], message, help: `write: ${kind}: { source: … }` }
@@ -58,11 +58,11 @@ export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | 
   return action
 }
 
-function placed(value: unknown): Placed {
-  if (Array.isArray(value)) return { value, range: nowhere, items: value.map(placed) }
+function toLocatedNode(value: unknown): LocatedNode {
+  if (Array.isArray(value)) return { value, range: nowhere, items: value.map(toLocatedNode) }
   if (typeof value !== 'object' || value === null) return { value, range: nowhere }
   const members = Object.entries(value).map(
-    ([name, member]) => [name, { key: nowhere, node: placed(member) }] as const,
+    ([name, member]) => [name, { key: nowhere, node: toLocatedNode(member) }] as const,
   )
   return { value, range: nowhere, members: new Map(members) }
 }

@@ -1,9 +1,9 @@
 import { parseDocument } from 'yaml'
-import { linesOf, positionOf } from './lines.ts'
-import type { Placed } from './placed.ts'
+import { findLineStarts, offsetToPosition } from './lines.ts'
+import type { LocatedNode } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { syntaxProblems, tooDeep } from './syntax.ts'
-import { type Parsed, walk } from './walk.ts'
+import { findSyntaxProblems, tooDeepProblem } from './syntax.ts'
+import { type Parsed, convertYamlDocument } from './walk.ts'
 
 /**
  * Parses one YAML 1.2 document into values with source ranges, in linear time and without throwing. Rejects duplicate
@@ -16,12 +16,12 @@ export function parseYaml(text: string): Parsed {
         { code: 'RB0105', message: 'the file is empty', range: { start: 0, end: 0 }, help: emptyHelp },
       ],
     }
-  const problem = directiveIn(text) ?? loneReturnIn(text)
+  const problem = findDirective(text) ?? findLoneCarriageReturn(text)
   if (problem !== undefined) return { problems: [problem] }
-  const document = documentOf(text)
-  if (document === undefined) return { problems: [tooDeep({ start: 0, end: 1 })] }
-  const lines = linesOf(text)
-  const syntax = syntaxProblems(document, text, lines)
+  const document = tryParseDocument(text)
+  if (document === undefined) return { problems: [tooDeepProblem({ start: 0, end: 1 })] }
+  const lines = findLineStarts(text)
+  const syntax = findSyntaxProblems(document, text, lines)
   if (syntax.length > 0) return { problems: syntax }
   if (document.contents === null)
     return {
@@ -34,28 +34,28 @@ export function parseYaml(text: string): Parsed {
         },
       ],
     }
-  return walk(document, text, lines)
+  return convertYamlDocument(document, text, lines)
 }
 
 /** Problem codes that only apply to playbooks: custom tags, lossy numbers and unquoted yes/no. */
-const strict = new Set(['RB0110', 'RB0114', 'RB0115'])
+const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
 
 /**
  * Parses YAML written for another tool. Applies the size and depth limits of a playbook, but not its stricter style
  * rules.
  */
-export function parseForeign(
+export function parseForeignYaml(
   text: string,
-): { readonly root?: Placed } | { readonly line: number; readonly message: string } {
+): { readonly root?: LocatedNode } | { readonly line: number; readonly message: string } {
   // Turn a leading directive into a comment of the same length, so that offsets stay valid.
   const { root, problems } = parseYaml(text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#'))
-  const problem = problems.find(({ code }) => !strict.has(code))
+  const problem = problems.find(({ code }) => !PLAYBOOK_ONLY_CODES.has(code))
   if (problem === undefined) return root === undefined ? {} : { root }
   if (problem.code === 'RB0105') return {}
-  return { line: positionOf(linesOf(text), problem.range.start).line, message: problem.message }
+  return { line: offsetToPosition(findLineStarts(text), problem.range.start).line, message: problem.message }
 }
 
-function documentOf(text: string): ReturnType<typeof parseDocument> | undefined {
+function tryParseDocument(text: string): ReturnType<typeof parseDocument> | undefined {
   try {
     return parseDocument(text, {
       prettyErrors: false,
@@ -72,7 +72,7 @@ function documentOf(text: string): ReturnType<typeof parseDocument> | undefined 
 
 const emptyHelp = "start with 'runbook: 1'; `playbooks/minimal.yml` is a whole example"
 
-function directiveIn(text: string): Problem | undefined {
+function findDirective(text: string): Problem | undefined {
   const found = /^(?:\uFEFF)?(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text)
   if (found?.[1] === undefined) return undefined
   const start = found[0].length - found[1].length
@@ -90,7 +90,7 @@ function directiveIn(text: string): Problem | undefined {
  * Reports a carriage return without a line feed. Other tools treat it as a line break but this parser does not, so the
  * text after it could be hidden in a comment.
  */
-function loneReturnIn(text: string): Problem | undefined {
+function findLoneCarriageReturn(text: string): Problem | undefined {
   const start = text.search(/\r(?!\n)/)
   if (start < 0) return undefined
   return {

@@ -3,17 +3,17 @@ import { Fenced } from '../hosts/agent/lease.ts'
 import { type Session, Unreachable } from '../hosts/session.ts'
 import type { Check, Step, StepId } from '../plan/step.ts'
 import { BatchTracker } from './batchTracker.ts'
-import { bind, bindValue } from './bind.ts'
-import { noLate, questionOf } from './observe.ts'
+import { bindCommand, bindValue } from './bind.ts'
+import { rejectLateFact, buildFactQuery } from './observe.ts'
 import { jobName } from './runOp.ts'
 import { finishStep } from './runStep.ts'
-import { failureOf, type StepContext } from './stepContext.ts'
+import { toFailure, type StepContext } from './stepContext.ts'
 
 /** Maximum total size of the file contents and stdin in one batch. */
-const MOST_BYTES = 256 * 1024
+const MAX_BATCH_BYTES = 256 * 1024
 
 /** A step together with its wire form, in which all references are resolved. */
-interface Bound {
+interface BoundStep {
   readonly step: Step
   readonly sent: BatchStep
 }
@@ -55,7 +55,7 @@ export async function runBatch(
     throw error
   }
   if (session.batch === undefined) return steps.map(step => step.id)
-  const bound = await bindAll(steps, attempts, context)
+  const bound = await bindLeadingSteps(steps, attempts, context)
   if (bound.length === 0) return [first.id]
   record({
     kind: 'sent-ahead',
@@ -97,7 +97,7 @@ export async function runBatch(
   record({ kind: 'came-back', host, steps: notStarted.map(({ step }) => step.id) })
   if (stuck === undefined) return []
   if (error !== undefined) {
-    record({ kind: 'step-failed', step: stuck.id, failure: failureOf(error, stuck) })
+    record({ kind: 'step-failed', step: stuck.id, failure: toFailure(error, stuck) })
     return []
   }
   if (!hasStarted) return halt?.at === 'unable' ? steps.map(step => step.id) : [stuck.id]
@@ -113,19 +113,19 @@ export async function runBatch(
 }
 
 /** Binds the leading steps that fit into one message. Stops at a step that fails to bind, which runStep reports. */
-async function bindAll(
+async function bindLeadingSteps(
   steps: readonly Step[],
   attempts: (step: StepId) => number,
   context: StepContext,
-): Promise<readonly Bound[]> {
-  const bound: Bound[] = []
+): Promise<readonly BoundStep[]> {
+  const bound: BoundStep[] = []
   let bytes = 0
   for (const step of steps) {
     try {
-      const sent = await batchStepOf(step, attempts(step.id) + 1, context)
+      const sent = await bindBatchStep(step, attempts(step.id) + 1, context)
       for (const effect of sent.effects)
         bytes += 'write' in effect ? effect.content.length : (effect.exec.stdin?.length ?? 0)
-      if (bytes > MOST_BYTES) return bound
+      if (bytes > MAX_BATCH_BYTES) return bound
       bound.push({ step, sent })
     } catch {
       return bound
@@ -134,12 +134,12 @@ async function bindAll(
   return bound
 }
 
-async function batchStepOf(step: Step, attempt: number, context: StepContext): Promise<BatchStep> {
+async function bindBatchStep(step: Step, attempt: number, context: StepContext): Promise<BatchStep> {
   const { world } = context
   const bindChecks = (checks: readonly Check[]): Promise<readonly BatchCheck[]> =>
     Promise.all(
       checks.map(async check => {
-        const { line, fact } = await questionOf(check, world)
+        const { line, fact } = await buildFactQuery(check, world)
         const shellCheck = fact.shellCheck?.(check.args, check.is)
         if (shellCheck === undefined) throw new Error(`a host cannot judge ${check.fact}`)
         return { line, check: shellCheck }
@@ -149,11 +149,11 @@ async function batchStepOf(step: Step, attempt: number, context: StepContext): P
   for (const [index, op] of step.run.entries()) {
     if ('exec' in op) {
       const job = jobName(context.runId, step, attempt, index)
-      effects.push({ exec: await bind(op.exec, world, noLate), job, timeoutSeconds: op.timeoutSeconds })
+      effects.push({ exec: await bindCommand(op.exec, world, rejectLateFact), job, timeoutSeconds: op.timeoutSeconds })
     } else if ('write' in op)
       effects.push({
         write: op.write,
-        content: Buffer.from(await bindValue(op.content, world, noLate)),
+        content: Buffer.from(await bindValue(op.content, world, rejectLateFact)),
         mode: op.mode,
       })
     else throw new Error('neither a command nor a file')

@@ -1,10 +1,10 @@
 import type { BatchListener } from '../hosts/protocol/batch.ts'
-import { holds } from '../plan/check.ts'
+import { checkHolds } from '../plan/check.ts'
 import { type Exit, factKey } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
 import type { Step, StepId } from '../plan/step.ts'
 import type { Failure } from './event.ts'
-import { LAST_LINES, shownLines } from './shown.ts'
+import { LAST_LINES, maskAndSplitLine } from './shown.ts'
 import type { StepContext } from './stepContext.ts'
 
 interface TrackedStep {
@@ -98,7 +98,7 @@ export class BatchTracker {
   }
 
   private recordOutput({ step, lastLines }: TrackedStep, stream: 'out' | 'err', text: string): void {
-    for (const line of shownLines(text, this.context.world.redact)) {
+    for (const line of maskAndSplitLine(text, this.context.world.redact)) {
       keepLastLine(lastLines, line)
       this.context.record({ kind: 'output', step: step.id, host: step.host, stream, line })
     }
@@ -132,7 +132,7 @@ export class BatchTracker {
   /** Verifies the host's verdict on a goal with the fact's own parser. */
   private verifyGoal(step: Step, exits: readonly Exit[]): void {
     const facts = this.context.cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
-    const unmet = step.goal.find(check => !holds(check, facts))
+    const unmet = step.goal.find(check => !checkHolds(check, facts))
     if (unmet === undefined) return
     throw new Error(`${step.id}: its host took ${factKey(unmet)} for true, and its parser does not`)
   }

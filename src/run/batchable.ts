@@ -3,9 +3,9 @@ import type { Run } from './fold.ts'
 import type { World } from './world.ts'
 
 /** Longest timeout of a batched command. Longer commands run as separate jobs, which survive a lost connection. */
-export const SHORT_SECONDS = 30
+export const SHORT_COMMAND_SECONDS = 30
 /** Maximum steps per batch. Limits how many steps are in doubt after a crash, and how long a stop takes. */
-const MOST_STEPS = 100
+const MAX_BATCH_STEPS = 100
 
 /**
  * Returns `first` and the following steps of the same host that can be sent in one batch, in plan order. Returns an
@@ -14,7 +14,7 @@ const MOST_STEPS = 100
  * A step qualifies if its host can evaluate all its checks, its ops are short and local, and no quorum or lane
  * depends on its timing. A step without a goal qualifies too, because its job name keeps it from starting twice.
  */
-export function batchable(
+export function selectBatch(
   first: Step,
   waiting: Iterable<Step>,
   run: Run,
@@ -32,7 +32,7 @@ export function batchable(
       !mustRunAlone(step.id) &&
       step.needs.every(need => ids.has(need) || run.steps.get(need)?.state === 'done') &&
       isBatchable(step, world)
-    if (!fits || batch.length === MOST_STEPS) break
+    if (!fits || batch.length === MAX_BATCH_STEPS) break
     batch.push(step)
     ids.add(step.id)
   }
@@ -50,7 +50,7 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
       ? step.inDoubt === 'repeat'
       : step.opaque === true && step.run.every(op => 'exec' in op)) &&
     step.run.length > 0 &&
-    step.run.every(op => isShort(op, host)) &&
+    step.run.every(op => isShortLocalOp(op, host)) &&
     [...goal, ...requires].every(check => {
       const fact = facts.get(check.fact)
       return check.host === host && !fact?.secret && fact?.shellCheck?.(check.args, check.is) !== undefined
@@ -58,26 +58,26 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
   )
 }
 
-function isShort(op: Op, host: string): boolean {
+function isShortLocalOp(op: Op, host: string): boolean {
   if ('exec' in op) {
     return (
       (op.on ?? host) === host &&
-      op.timeoutSeconds <= SHORT_SECONDS &&
+      op.timeoutSeconds <= SHORT_COMMAND_SECONDS &&
       op.failsOn === undefined &&
-      valuesOf(op.exec).every(isAtHand)
+      listCommandValues(op.exec).every(isResolvableLocally)
     )
   }
-  return 'write' in op && (op.on ?? host) === host && isAtHand(op.content)
+  return 'write' in op && (op.on ?? host) === host && isResolvableLocally(op.content)
 }
 
-function valuesOf({ argv, stdin, env }: Command): readonly Value[] {
+function listCommandValues({ argv, stdin, env }: Command): readonly Value[] {
   return [...argv, ...(stdin === undefined ? [] : [stdin]), ...Object.values(env ?? {})]
 }
 
 /** True if the value can be resolved without querying a host. */
-function isAtHand(value: Value): boolean {
+function isResolvableLocally(value: Value): boolean {
   if (typeof value === 'string') return true
-  if ('join' in value) return value.join.every(isAtHand)
-  if ('json' in value) return isAtHand(value.json)
+  if ('join' in value) return value.join.every(isResolvableLocally)
+  if ('json' in value) return isResolvableLocally(value.json)
   return !('fact' in value)
 }

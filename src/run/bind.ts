@@ -1,9 +1,9 @@
-import type { Line } from '../hosts/session.ts'
+import type { CommandLine } from '../hosts/session.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import type { World } from './world.ts'
 
 /** A late value is unavailable: its fact could not be read, or lacks the requested field. */
-export class Unbound extends Error {
+export class UnboundValueError extends Error {
   override readonly name = 'Unbound'
   readonly ref: FactRef
   constructor(ref: FactRef, pick: string, why?: string) {
@@ -13,7 +13,7 @@ export class Unbound extends Error {
 }
 
 /** A secret or file could not be read on the controller. */
-export class Unresolved extends Error {
+export class UnresolvedReferenceError extends Error {
   override readonly name = 'Unresolved'
 }
 
@@ -21,14 +21,14 @@ export class Unresolved extends Error {
  * Reads a fact just before use. Returns undefined if the fact is unknown.
  * @throws UnboundValueError if the reason is known
  */
-export type Late = (ref: FactRef, pick: string) => Promise<Json | undefined>
+export type LateFactReader = (ref: FactRef, pick: string) => Promise<Json | undefined>
 
 /**
  * Resolves all references in a command and registers its secrets for masking.
  * @throws UnboundValueError, UnresolvedReferenceError, or Error if a secret appears in argv (a bug in the catalog)
  */
-export async function bind(command: Command, world: World, late: Late): Promise<Line> {
-  if (command.argv.some(argument => tainted(argument, world)))
+export async function bindCommand(command: Command, world: World, late: LateFactReader): Promise<CommandLine> {
+  if (command.argv.some(argument => containsSecret(argument, world)))
     throw new Error('a secret may not stand in argv, where every user of the host can read it')
   const resolve = async (value: Value): Promise<string> => bindValue(value, world, late)
   const [argv, env, stdin] = await Promise.all([
@@ -42,44 +42,44 @@ export async function bind(command: Command, world: World, late: Late): Promise<
 }
 
 /** Resolves one value to text. Throws the same errors as `bindCommand`. */
-export async function bindValue(value: Value, world: World, late: Late): Promise<string> {
+export async function bindValue(value: Value, world: World, late: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
-    const secret = resolved(() => world.secret(value.secret))
+    const secret = readOrThrowUnresolved(() => world.secret(value.secret))
     world.redact.add(secret)
     return secret
   }
-  if ('file' in value) return resolved(() => world.file(value.file, value.sha256))
+  if ('file' in value) return readOrThrowUnresolved(() => world.file(value.file, value.sha256))
   if ('json' in value) return JSON.stringify(await bindValue(value.json, world, late))
   if ('join' in value) {
     return (await Promise.all(value.join.map(part => bindValue(part, world, late)))).join('')
   }
   if ('run' in value) return world.run ?? ''
-  const found = pick(await late(value.fact, value.pick), value.pick)
-  if (typeof found !== 'string' && typeof found !== 'number') throw new Unbound(value.fact, value.pick)
+  const found = pickByPath(await late(value.fact, value.pick), value.pick)
+  if (typeof found !== 'string' && typeof found !== 'number') throw new UnboundValueError(value.fact, value.pick)
   const text = String(found)
   if (world.facts.get(value.fact.fact)?.secret) world.redact.add(text)
   return text
 }
 
-function resolved(read: () => string): string {
+function readOrThrowUnresolved(read: () => string): string {
   try {
     return read()
   } catch (error) {
-    throw new Unresolved(error instanceof Error ? error.message : String(error), { cause: error })
+    throw new UnresolvedReferenceError(error instanceof Error ? error.message : String(error), { cause: error })
   }
 }
 
-function tainted(value: Value, world: World): boolean {
+function containsSecret(value: Value, world: World): boolean {
   if (typeof value === 'string') return false
   if ('secret' in value) return true
-  if ('json' in value) return tainted(value.json, world)
+  if ('json' in value) return containsSecret(value.json, world)
   if ('run' in value) return false
-  if ('join' in value) return value.join.some(part => tainted(part, world))
+  if ('join' in value) return value.join.some(part => containsSecret(part, world))
   return 'fact' in value && world.facts.get(value.fact.fact)?.secret === true
 }
 
-function pick(answer: Json | undefined, path: string): Json | undefined {
+function pickByPath(answer: Json | undefined, path: string): Json | undefined {
   let current: Json | undefined = answer
   if (path === '') return current
   for (const key of path.split('.')) {

@@ -1,26 +1,26 @@
 import { showOp } from '../plan/show.ts'
 import type { ImageCopy, ImageRegistry, Step } from '../plan/step.ts'
-import { bindValue, type Late } from './bind.ts'
-import { type Copied, type CopyState, type OpenImageRegistry, RegistryError } from './images.ts'
-import { sizeText } from '../plan/size.ts'
+import { bindValue, type LateFactReader } from './bind.ts'
+import { type CopyResult, type CopyProgress, type OpenImageRegistry, RegistryError } from './images.ts'
+import { formatBytes } from '../plan/size.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
-import { stopped } from './waitFor.ts'
-import { passedMs, type World } from './world.ts'
+import { createStopFailure } from './waitFor.ts'
+import { monotonicMs, type World } from './world.ts'
 
 /** Interval between progress lines. */
-const EVERY_MS = 5_000
+const PROGRESS_INTERVAL_MS = 5_000
 /** Maximum number of images listed in a failure. The journal lists all. */
-const NAMED = 10
+const MAX_LISTED_IMAGES = 10
 
 /**
  * Copies images from one registry to another. Copying is idempotent, so a stop request aborts the copy immediately.
  * @throws StepFailed, even if only one image could not be copied
  */
-export async function copyOp(
+export async function runCopyOp(
   step: Step,
   op: ImageCopy,
   index: number,
-  late: Late,
+  late: LateFactReader,
   context: StepContext,
 ): Promise<void> {
   const { world, record, stop } = context
@@ -34,8 +34,8 @@ export async function copyOp(
       'run the command on a machine that reaches both registries',
     )
   const request = {
-    copy: await openedRegistry(op.copy, world, late),
-    into: await openedRegistry(op.into, world, late),
+    copy: await resolveRegistryAccess(op.copy, world, late),
+    into: await resolveRegistryAccess(op.into, world, late),
     also: op.also,
     except: op.except,
     ...(op.last && { last: true as const }),
@@ -45,16 +45,16 @@ export async function copyOp(
   const logLine = (line: string): void =>
     record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
   const timeout = new AbortController()
-  const startMs = passedMs(world.clock)
+  const startMs = monotonicMs(world.clock)
   let lastLoggedMs = startMs
-  const onState = (state: CopyState): void => {
-    const nowMs = passedMs(world.clock)
+  const onState = (state: CopyProgress): void => {
+    const nowMs = monotonicMs(world.clock)
     if (nowMs - startMs > op.timeoutSeconds * 1000) timeout.abort()
-    if (nowMs - lastLoggedMs < EVERY_MS) return
+    if (nowMs - lastLoggedMs < PROGRESS_INTERVAL_MS) return
     lastLoggedMs = nowMs
-    logLine(stateLine(state))
+    logLine(formatCopyProgress(state))
   }
-  let result: Copied
+  let result: CopyResult
   try {
     const signal = AbortSignal.any([stop, timeout.signal])
     result = await context.unlessBroken(copyImages(request, { signal, onState }))
@@ -64,15 +64,15 @@ export async function copyOp(
         ...{ why: 'timeout', host, op: index, shown },
         ...{ afterSeconds: op.timeoutSeconds, lastLines: [] },
       })
-    if (stop.aborted) throw new StepFailed(stopped(step, 'stopped while images were copied'))
+    if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped while images were copied'))
     if (!(error instanceof RegistryError)) throw error
     throw refuse(error.message, error.help)
   }
-  for (const line of outcomeLines(result)) logLine(line)
+  for (const line of formatCopyResult(result)) logLine(line)
   const { failed } = result
   if (failed.length > 0) {
-    const named = failed.slice(0, NAMED).map(({ image, why }) => `${image}: ${why}`)
-    const more = failed.length > NAMED ? `; and ${String(failed.length - NAMED)} more` : ''
+    const named = failed.slice(0, MAX_LISTED_IMAGES).map(({ image, why }) => `${image}: ${why}`)
+    const more = failed.length > MAX_LISTED_IMAGES ? `; and ${String(failed.length - MAX_LISTED_IMAGES)} more` : ''
     throw refuse(
       `${String(failed.length)} images could not be copied: ${named.join('; ')}${more}`,
       'fix the cause, or skip these images with --except, then run the same command again',
@@ -82,10 +82,10 @@ export async function copyOp(
 }
 
 /** Resolves a registry's CA and password references. */
-export async function openedRegistry(
+export async function resolveRegistryAccess(
   { ca, login, ...rest }: ImageRegistry,
   world: World,
-  late: Late,
+  late: LateFactReader,
 ): Promise<OpenImageRegistry> {
   return {
     ...rest,
@@ -97,11 +97,11 @@ export async function openedRegistry(
 }
 
 /** Formats progress, such as '3 of 12 repositories, 140 images, 20 copied, 1.2 GB'. */
-export function stateLine({ repositories, images, copied, bytes }: CopyState): string {
-  return `${repositories.done} of ${repositories.all} repositories, ${images} images, ${copied} copied, ${sizeText(bytes)}`
+export function formatCopyProgress({ repositories, images, copied, bytes }: CopyProgress): string {
+  return `${repositories.done} of ${repositories.all} repositories, ${images} images, ${copied} copied, ${formatBytes(bytes)}`
 }
 
-function outcomeLines({
+function formatCopyResult({
   images,
   copied,
   compared,
@@ -109,15 +109,15 @@ function outcomeLines({
   failed,
   broken,
   others,
-}: Copied): readonly string[] {
+}: CopyResult): readonly string[] {
   return [
-    `${compared} of ${images} digests compared and the same, ${copied} images copied now, ${sizeText(bytes)}`,
+    `${compared} of ${images} digests compared and the same, ${copied} images copied now, ${formatBytes(bytes)}`,
     ...failed.map(({ image, why }) => `not copied: ${image}: ${why}`),
     ...broken.map(({ image, why }) => `cannot be pulled from the first registry either: ${image}: ${why}`),
     ...(others.length === 0
       ? []
       : [
-          `only the other registry has ${others.slice(0, NAMED).join(', ')}${others.length > NAMED ? ` and ${others.length - NAMED} more` : ''}`,
+          `only the other registry has ${others.slice(0, MAX_LISTED_IMAGES).join(', ')}${others.length > MAX_LISTED_IMAGES ? ` and ${others.length - MAX_LISTED_IMAGES} more` : ''}`,
         ]),
   ]
 }

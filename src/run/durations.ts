@@ -1,4 +1,4 @@
-import type { Sample } from '../plan/pace.ts'
+import type { DurationSample } from '../plan/pace.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
@@ -6,10 +6,10 @@ import type { Event } from './event.ts'
  * Returns each step's duration as a ratio of its planned duration. Counts only steps that made a change on their
  * first attempt, without a resume in between.
  */
-export function durations(plan: Plan, events: readonly Event[]): readonly Sample[] {
+export function measureStepDurations(plan: Plan, events: readonly Event[]): readonly DurationSample[] {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   const startTimes = new Map<StepId, number>()
-  const samples: Sample[] = []
+  const samples: DurationSample[] = []
   for (const event of events) {
     if (event.kind === 'run-started') startTimes.clear()
     else if (event.kind === 'step-started') {

@@ -64,13 +64,13 @@ export type Failure =
 
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
 /** 'already': the goal was met and nothing ran. 'changed': this run met the goal. 'assumed': set with `--assume`. */
-export type How = 'already' | 'changed' | 'assumed'
+export type StepResult = 'already' | 'changed' | 'assumed'
 
 /**
  * A step that was not started because a quorum would have lost its majority, with the counts that would have
  * resulted.
  */
-export interface Held {
+export interface HeldStep {
   readonly step: StepId
   readonly quorum: string
   readonly up: number
@@ -142,13 +142,13 @@ export type Event = { readonly at: string } & (
     }
   /** An operator declared whether a step in doubt had completed. */
   | { readonly kind: 'assumed'; readonly step: StepId; readonly done: boolean; readonly by: string }
-  | { readonly kind: 'step-done'; readonly step: StepId; readonly how: How }
+  | { readonly kind: 'step-done'; readonly step: StepId; readonly how: StepResult }
   | { readonly kind: 'step-failed'; readonly step: StepId; readonly failure: Failure }
   | {
       readonly kind: 'run-ended'
       readonly outcome: Outcome
       /** Steps that were ready but would have cost a quorum its majority. */
-      readonly held?: readonly Held[]
+      readonly held?: readonly HeldStep[]
     }
   | DrillEvent
 )

@@ -1,12 +1,12 @@
 import { planDigest } from '../plan/canonical.ts'
 import type { Facts } from '../plan/fact.ts'
-import { missing } from '../plan/only.ts'
+import { listMissingHosts } from '../plan/only.ts'
 import type { FactRef, HostName, Plan, StepId } from '../plan/step.ts'
 import type { Event, Outcome } from './event.ts'
 import { createFactCache, type FactCache } from './factCache.ts'
-import { foldAll, fresh, type Run } from './fold.ts'
+import { applyEvents, createRunState, type Run } from './fold.ts'
 import { Recorder } from './recorder.ts'
-import { overridesOf } from './schedule.ts'
+import { listQuorumOverrides } from './schedule.ts'
 import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
 import { openSessions, type Sessions, type World } from './world.ts'
 
@@ -56,7 +56,7 @@ export async function execute(plan: Plan, outside: World, options: ExecuteOption
     recordAssumption(plan, recorder, options)
     const scheduler = new Scheduler(plan, recorder, { world, sessions, cache }, options)
     const { unstartedCount, held } = await scheduler.runSteps()
-    const outcome = outcomeOf(recorder.run, unstartedCount)
+    const outcome = determineOutcome(recorder.run, unstartedCount)
     recorder.record({ kind: 'run-ended', outcome, ...(held.length > 0 && { held }) })
     return recorder.run
   } finally {
@@ -65,7 +65,7 @@ export async function execute(plan: Plan, outside: World, options: ExecuteOption
 }
 
 function restoreRun(plan: Plan, { runId, before, past = [] }: ExecuteOptions): Run {
-  return foldAll(before ?? fresh(runId, plan, planDigest(plan)), past)
+  return applyEvents(before ?? createRunState(runId, plan, planDigest(plan)), past)
 }
 
 function recordRunStarted(
@@ -80,9 +80,9 @@ function recordRunStarted(
     name: plan.name,
     steps: plan.steps.length,
     resumed: past.length > 0 || before !== undefined,
-    ...(missing(plan).length > 0 && { without: missing(plan) }),
+    ...(listMissingHosts(plan).length > 0 && { without: listMissingHosts(plan) }),
     ...(plan.only && { only: plan.only.chosen }),
-    ...overridesOf(plan),
+    ...listQuorumOverrides(plan),
   })
 }
 
@@ -93,7 +93,7 @@ function recordAssumption(plan: Plan, recorder: Recorder, { assume }: ExecuteOpt
   if (step && !assume.done) recordUnstartedSteps(step, plan, recorder)
 }
 
-function outcomeOf(run: Run, unstartedCount: number): Outcome {
+function determineOutcome(run: Run, unstartedCount: number): Outcome {
   const steps = [...run.steps.values()]
   if (steps.some(step => step.state === 'in-doubt' && step.failure)) return 'in-doubt'
   if (steps.some(step => step.state === 'failed')) return 'failed'

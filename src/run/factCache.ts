@@ -1,7 +1,7 @@
 import { type Exit, factKey, type Facts } from '../plan/fact.ts'
-import { unique } from '../plan/refs.ts'
+import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
-import { observe, type Observed, parse } from './observe.ts'
+import { readFactsFromHosts, type Observed, parseFactOutput } from './observe.ts'
 import type { Sessions, World } from './world.ts'
 
 /** Caches facts during a run and tracks which of them are still valid. */
@@ -48,9 +48,9 @@ export function createFactCache(
     isFresh: refs => refs.every(ref => readInEpoch.get(factKey(ref)) === epochOf(ref)),
     async ask(refs) {
       const queryNumber = ++queryCount
-      const questions = unique(refs)
+      const questions = uniqueQueries(refs)
       const epochs = questions.map(epochOf)
-      const answer = await observe(questions, world, sessions)
+      const answer = await readFactsFromHosts(questions, world, sessions)
       for (const [i, ref] of questions.entries()) {
         const key = factKey(ref)
         if ((queryNumbers.get(key) ?? 0) > queryNumber) continue
@@ -71,7 +71,7 @@ export function createFactCache(
       for (const { ref, exit } of answers) {
         const key = factKey(ref)
         const fact = world.facts.get(ref.fact)
-        const value = fact && exit?.code !== undefined ? parse(fact, exit, ref.args, world) : undefined
+        const value = fact && exit?.code !== undefined ? parseFactOutput(fact, exit, ref.args, world) : undefined
         queryNumbers.set(key, ++queryCount)
         readInEpoch.delete(key)
         if (value === undefined) latest.delete(key)

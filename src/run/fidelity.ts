@@ -1,4 +1,4 @@
-import type { Outlook } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/preview.ts'
 import { showOp } from '../plan/show.ts'
 import type { HostName, Plan } from '../plan/step.ts'
 import type { Event } from './event.ts'
@@ -29,13 +29,13 @@ export interface Fidelity {
  * Compares the effects that a run started with its plan. A step whose forecast is 'depend', or that has no forecast,
  * counts as planned if the step was started.
  */
-export function fidelity(plan: Plan, events: readonly Event[], outlooks?: readonly Outlook[]): Fidelity {
+export function compareRunWithPlan(plan: Plan, events: readonly Event[], outlooks?: readonly StepForecast[]): Fidelity {
   const begun = new Map<string, Effect>()
   let repeated = 0
   for (const event of events) {
     if (event.kind !== 'op-started') continue
     const { step, op, host, shown } = event
-    const key = keyOf({ step, op, host, shown })
+    const key = effectKey({ step, op, host, shown })
     if (begun.has(key)) repeated += 1
     begun.set(key, { step, op, host, shown })
   }
@@ -58,8 +58,8 @@ export function fidelity(plan: Plan, events: readonly Event[], outlooks?: readon
           : [{ step: step.id, op: index, host: op.on ?? step.host, shown: showOp(op) }],
       ),
     )
-  const plannedKeys = new Set(planned.map(keyOf))
-  const missing = planned.filter(effect => !begun.has(keyOf(effect)))
+  const plannedKeys = new Set(planned.map(effectKey))
+  const missing = planned.filter(effect => !begun.has(effectKey(effect)))
   return {
     planned: planned.length,
     asPlanned: planned.length - missing.length,
@@ -70,6 +70,6 @@ export function fidelity(plan: Plan, events: readonly Event[], outlooks?: readon
   }
 }
 
-function keyOf({ step, op, host, shown }: Effect): string {
+function effectKey({ step, op, host, shown }: Effect): string {
   return JSON.stringify([step, op, host, shown])
 }

@@ -1,6 +1,6 @@
 import type { Digest, Plan, StepId } from '../plan/step.ts'
 import { isDrillEvent } from './drillEvent.ts'
-import type { Event, Failure, Held, How, Outcome } from './event.ts'
+import type { Event, Failure, HeldStep, StepResult, Outcome } from './event.ts'
 
 export type StepState = 'waiting' | 'running' | 'done' | 'failed' | 'in-doubt'
 
@@ -19,7 +19,7 @@ export interface StepRun {
   readonly sent?: true
   /** `attemptKey` of the preceding step in the batch. Kept until the host reports on this step. */
   readonly behind?: string
-  readonly how?: How
+  readonly how?: StepResult
   readonly startedAt?: string
   readonly endedAt?: string
   readonly failure?: Failure
@@ -32,42 +32,42 @@ export interface Run {
   readonly steps: ReadonlyMap<StepId, StepRun>
   readonly outcome?: Outcome
   /** Steps that were held back to protect a quorum when the run ended. */
-  readonly held?: readonly Held[]
+  readonly held?: readonly HeldStep[]
 }
 
-const waiting: StepRun = { state: 'waiting', attempt: 0, ended: [], touched: false }
+const NOT_STARTED: StepRun = { state: 'waiting', attempt: 0, ended: [], touched: false }
 
-export function sentAs(step: StepId, attempt: number): string {
+export function attemptKey(step: StepId, attempt: number): string {
   return `${step}.${attempt}`
 }
 
-export function fresh(id: string, plan: Plan, planDigest: Digest): Run {
-  return { id, plan: planDigest, steps: new Map(plan.steps.map(step => [step.id, waiting])) }
+export function createRunState(id: string, plan: Plan, planDigest: Digest): Run {
+  return { id, plan: planDigest, steps: new Map(plan.steps.map(step => [step.id, NOT_STARTED])) }
 }
 
 /**
  * Returns the run's state after one more event. Used both for live runs and for journals that are read back.
  * @throws if the event is invalid in the current state (an edited journal, or a bug)
  */
-export function fold(run: Run, event: Event): Run {
-  return advance(run, event, copied)
+export function applyEvent(run: Run, event: Event): Run {
+  return advanceRun(run, event, copySteps)
 }
 
 /** Like `applyEvent`, but mutates `run.steps` to avoid copying all steps for each event. */
-export function foldOn(run: Run, event: Event): Run {
-  return advance(run, event, steps => steps as Map<StepId, StepRun>)
+export function applyEventInPlace(run: Run, event: Event): Run {
+  return advanceRun(run, event, steps => steps as Map<StepId, StepRun>)
 }
 
-export function foldAll(run: Run, events: readonly Event[]): Run {
-  return events.reduce(foldOn, { ...run, steps: copied(run.steps) })
+export function applyEvents(run: Run, events: readonly Event[]): Run {
+  return events.reduce(applyEventInPlace, { ...run, steps: copySteps(run.steps) })
 }
 
 /** Returns a step map that may be mutated: either a copy or the original. */
-type Own = (steps: Run['steps']) => Map<StepId, StepRun>
+type ToWritable = (steps: Run['steps']) => Map<StepId, StepRun>
 
-const copied: Own = steps => new Map(steps)
+const copySteps: ToWritable = steps => new Map(steps)
 
-function advance(run: Run, event: Event, writable: Own): Run {
+function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
   if (isDrillEvent(event)) return run
   if (run.outcome !== undefined && event.kind !== 'run-started') {
     throw new Error(`${event.kind} cannot follow the end of a run`)
@@ -83,7 +83,7 @@ function advance(run: Run, event: Event, writable: Own): Run {
       return { ...run, steps: markBatchReturned(run, event, writable(run.steps)) }
     case 'output':
     case 'waiting':
-      from(run, event.step, event, ['running'])
+      requireStepState(run, event.step, event, ['running'])
       return run
     case 'run-ended':
       return { ...run, outcome: event.outcome, ...(event.held && { held: event.held }) }
@@ -102,11 +102,11 @@ function resetUnfinishedSteps(steps: StepMap): StepMap {
   for (const [id, step] of steps) {
     if (step.state === 'running' || step.state === 'in-doubt') {
       const { behind } = step
-      steps.set(id, { ...unfailed(step), state: 'in-doubt', ...(behind !== undefined && { behind }) })
+      steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...(behind !== undefined && { behind }) })
     } else if (step.sent) {
-      steps.set(id, arrived(step))
+      steps.set(id, markPossiblyStarted(step))
     } else if (step.state === 'failed') {
-      steps.set(id, { ...waiting, attempt: step.attempt, touched: step.touched })
+      steps.set(id, { ...NOT_STARTED, attempt: step.attempt, touched: step.touched })
     }
   }
   return steps
@@ -115,23 +115,23 @@ function resetUnfinishedSteps(steps: StepMap): StepMap {
 function markBatchSent(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
   let behind: string | undefined
   for (const { step: id, attempt } of event.steps) {
-    const step = from(run, id, event, ['waiting'])
+    const step = requireStepState(run, id, event, ['waiting'])
     if (step.sent || attempt !== step.attempt + 1)
       throw new Error(`attempt ${attempt} of ${id} cannot be sent ahead after attempt ${step.attempt}`)
     steps.set(id, { ...step, sent: true, ...(behind !== undefined && { behind }) })
-    behind = sentAs(id, attempt)
+    behind = attemptKey(id, attempt)
   }
   return steps
 }
 
 function markBatchReturned(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
   for (const id of event.steps) {
-    const { sent, behind, ...step } = from(run, id, event, ['waiting', 'in-doubt'])
+    const { sent, behind, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
     if (step.state === 'waiting' ? !sent : behind === undefined)
       throw new Error(`${id} cannot come back: it was not sent ahead`)
     // Reuse the attempt number, because the host already knows the jobs by that name.
     const attempt = step.attempt - 1
-    steps.set(id, step.state === 'waiting' ? step : { ...waiting, attempt, touched: attempt > 0 })
+    steps.set(id, step.state === 'waiting' ? step : { ...NOT_STARTED, attempt, touched: attempt > 0 })
   }
   return steps
 }
@@ -145,7 +145,7 @@ function advanceStep(
 ): StepRun {
   switch (event.kind) {
     case 'step-started': {
-      const step = from(run, event.step, event, ['waiting', 'in-doubt', 'running'])
+      const step = requireStepState(run, event.step, event, ['waiting', 'in-doubt', 'running'])
       const again = step.state === 'in-doubt' && event.attempt === step.attempt
       if (!again && event.attempt !== step.attempt + 1) {
         throw new Error(`attempt ${event.attempt} of ${event.step} cannot follow attempt ${step.attempt}`)
@@ -162,43 +162,43 @@ function advanceStep(
       }
     }
     case 'op-started': {
-      const step = from(run, event.step, event, ['running'])
+      const step = requireStepState(run, event.step, event, ['running'])
       if (step.open !== undefined && step.open !== event.op) {
         throw new Error(`op ${event.op} of ${event.step} cannot begin while op ${step.open} is open`)
       }
       return { ...step, open: event.op, touched: true }
     }
     case 'op-ended': {
-      const step = from(run, event.step, event, ['running'])
+      const step = requireStepState(run, event.step, event, ['running'])
       if (step.open !== event.op) throw new Error(`op ${event.op} of ${event.step} ended and had not begun`)
-      return closed(step, event.code === 0 ? [event.op] : [])
+      return closeOpenOp(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
-      const step = from(run, event.step, event, ['running'])
+      const step = requireStepState(run, event.step, event, ['running'])
       // The answer "no" leaves the op unfinished, so a resume asks again.
       return event.answer === false ? step : { ...step, ended: [...step.ended, event.op] }
     }
     case 'assumed': {
-      const step = from(run, event.step, event, ['in-doubt'])
+      const step = requireStepState(run, event.step, event, ['in-doubt'])
       return event.done
-        ? { ...closed(step), state: 'done', how: 'assumed', endedAt: event.at }
-        : { ...waiting, attempt: step.attempt, touched: step.touched }
+        ? { ...closeOpenOp(step), state: 'done', how: 'assumed', endedAt: event.at }
+        : { ...NOT_STARTED, attempt: step.attempt, touched: step.touched }
     }
     case 'step-done': {
-      const step = from(run, event.step, event, ['waiting', 'running', 'in-doubt'])
+      const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       // Report "changed" if an earlier attempt may have met the goal.
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
-      return { ...closed(step), state: 'done', how, endedAt: event.at }
+      return { ...closeOpenOp(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
-      const step = from(run, event.step, event, ['waiting', 'running', 'in-doubt'])
-      const state = unknownEnd(event.failure, step) ? 'in-doubt' : 'failed'
+      const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
+      const state = isOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
       // A host that is locked by another controller rejects the op, so no op is open.
       const before =
         event.failure.why === 'fenced'
-          ? closed(step)
+          ? closeOpenOp(step)
           : step.sent && state === 'in-doubt'
-            ? arrived(step)
+            ? markPossiblyStarted(step)
             : step
       return { ...before, state, failure: event.failure, endedAt: event.at }
     }
@@ -208,18 +208,18 @@ function advanceStep(
 }
 
 /** Returns the state of a batched step whose first op may have started on its host. */
-function arrived({ attempt, ended, behind }: StepRun): StepRun {
+function markPossiblyStarted({ attempt, ended, behind }: StepRun): StepRun {
   const inDoubt = { state: 'in-doubt', attempt: attempt + 1, ended, open: 0, touched: true } as const
   return behind === undefined ? inDoubt : { ...inDoubt, behind }
 }
 
-function unfailed(step: StepRun): StepRun {
+function clearFailure(step: StepRun): StepRun {
   const { open } = step
-  return { ...closed(step), ...(open !== undefined && { open }) }
+  return { ...closeOpenOp(step), ...(open !== undefined && { open }) }
 }
 
 /** Returns the step without its open op and without a failure. */
-function closed(step: StepRun, endedWell: readonly number[] = []): StepRun {
+function closeOpenOp(step: StepRun, endedWell: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {
     state,
@@ -232,7 +232,7 @@ function closed(step: StepRun, endedWell: readonly number[] = []): StepRun {
 }
 
 /** True if the step's effects may or may not have happened. That includes a command that was killed midway. */
-function unknownEnd(failure: Failure, step: StepRun): boolean {
+function isOutcomeUnknown(failure: Failure, step: StepRun): boolean {
   if (failure.why === 'fenced') return step.ended.length > 0
   if (failure.why === 'in-doubt' || failure.why === 'timeout') return true
   if (failure.why !== 'unreachable' && failure.why !== 'unobservable' && failure.why !== 'interrupted')
@@ -241,7 +241,7 @@ function unknownEnd(failure: Failure, step: StepRun): boolean {
   return step.open !== undefined || step.ended.length > 0 || step.sent === true
 }
 
-function from(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {
+function requireStepState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {
   const step = run.steps.get(id)
   if (!step) throw new Error(`${event.kind} names ${id}, which is no step of this plan`)
   if (!states.includes(step.state))

@@ -1,7 +1,7 @@
 import type { ImageCopy, ImageRegistry } from '../plan/step.ts'
 
 /** Progress of copying the images of a registry. */
-export interface CopyState {
+export interface CopyProgress {
   readonly repositories: { readonly done: number; readonly all: number }
   /** Number of tags and requested digests examined so far. */
   readonly images: number
@@ -10,13 +10,13 @@ export interface CopyState {
 }
 
 /** An image that was not copied, with the reason. */
-export interface ImageLeft {
+export interface SkippedImage {
   /** Image reference, such as 'team/app:1.0' or 'team/app@sha256:…'. */
   readonly image: string
   readonly why: string
 }
 
-export interface Copied {
+export interface CopyResult {
   readonly repositories: number
   /** Number of tags and requested digests in the source registry. */
   readonly images: number
@@ -28,9 +28,9 @@ export interface Copied {
   readonly compared: number
   /** Bytes of layers uploaded. Excludes layers that already existed or were mounted from another repository. */
   readonly bytes: number
-  readonly failed: readonly ImageLeft[]
+  readonly failed: readonly SkippedImage[]
   /** Images that are incomplete in the source registry and cannot be pulled from there either. */
-  readonly broken: readonly ImageLeft[]
+  readonly broken: readonly SkippedImage[]
   /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
 }
@@ -42,7 +42,7 @@ export interface CopyOptions {
   readonly parallel?: number
   readonly signal?: AbortSignal
   /** Progress callback, called after every change. */
-  readonly onState?: (state: CopyState) => void
+  readonly onState?: (state: CopyProgress) => void
 }
 
 /** A registry whose CA and password references are resolved. */
@@ -58,7 +58,7 @@ export interface OpenImageCopy extends Pick<ImageCopy, 'also' | 'except' | 'last
 }
 
 /** Copies all images once. @throws RegistryError if either registry is unusable */
-export type CopyImages = (what: OpenImageCopy, options?: CopyOptions) => Promise<Copied>
+export type CopyImages = (what: OpenImageCopy, options?: CopyOptions) => Promise<CopyResult>
 
 /** A registry request failed. The message contains the registry, the request and the response. */
 export class RegistryError extends Error {

@@ -9,15 +9,15 @@ const INCOMPLETE = /(?:^|\/)incomplete$/
 const BLOB = /(?:^|\/)blobs\/sha256\/[0-9a-f]{2}\/([0-9a-f]{64})\/data$/
 
 /** Registries reject manifests above this size. */
-const MOST_MANIFEST_BYTES = 4 * 1024 * 1024
+const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
 /** Maximum number of broken tags listed by name. */
-const MOST_NAMED = 5
+const MAX_LISTED_TAGS = 5
 
 /**
  * Reads a tar of a registry's storage and reports tags whose manifest or layers are missing from the archive. Link
  * files must precede the blobs, because only the links identify which blobs are manifests.
  */
-export async function imagesIn(
+export async function verifyRegistryArchive(
   bytes: Bytes,
 ): Promise<{ readonly files: number; readonly wrong: readonly string[] }> {
   const tags: {
@@ -54,8 +54,8 @@ export async function imagesIn(
     const [, blob] = BLOB.exec(path) ?? []
     if (blob === undefined) return undefined
     blobs.add(blob)
-    if (!manifests.has(blob) || size > MOST_MANIFEST_BYTES) return undefined
-    return text => parts.set(blob, partsOf(text))
+    if (!manifests.has(blob) || size > MAX_MANIFEST_BYTES) return undefined
+    return text => parts.set(blob, listReferencedDigests(text))
   })
   const findMissingBlob = (digest: string, visited: readonly string[] = []): string | undefined => {
     if (!blobs.has(digest)) return digest
@@ -71,19 +71,19 @@ export async function imagesIn(
     const missing = revisions.has(`${repository}@${digest}`) ? findMissingBlob(digest) : digest
     return missing === undefined ? [] : [`${name} lacks sha256:${missing}`]
   })
-  const more = broken.length > MOST_NAMED ? `, and ${String(broken.length - MOST_NAMED)} more` : ''
+  const more = broken.length > MAX_LISTED_TAGS ? `, and ${String(broken.length - MAX_LISTED_TAGS)} more` : ''
   return {
     files,
     wrong:
       broken.length === 0
         ? []
         : [
-            `nobody could pull ${broken.slice(0, MOST_NAMED).join(', ')}${more}: what they lack was lost on the way; make another set`,
+            `nobody could pull ${broken.slice(0, MAX_LISTED_TAGS).join(', ')}${more}: what they lack was lost on the way; make another set`,
           ],
   }
 }
 
-interface Part {
+interface Descriptor {
   readonly digest?: unknown
   readonly blobSum?: unknown
   /** Set for foreign layers, which are downloaded from these URLs and not stored in the registry. */
@@ -91,7 +91,7 @@ interface Part {
 }
 
 /** Returns the digests referenced by a manifest, a manifest list or a schema 1 manifest. */
-function partsOf(text: string): readonly string[] {
+function listReferencedDigests(text: string): readonly string[] {
   let manifest: { readonly [key: string]: unknown }
   try {
     manifest = JSON.parse(text) as typeof manifest
@@ -99,7 +99,7 @@ function partsOf(text: string): readonly string[] {
     return []
   }
   const descriptors = ['config', 'layers', 'manifests', 'fsLayers'].flatMap(
-    key => (manifest[key] ?? []) as Part | readonly Part[],
+    key => (manifest[key] ?? []) as Descriptor | readonly Descriptor[],
   )
   return descriptors.flatMap(({ digest, blobSum, urls }) => {
     const reference = digest ?? blobSum

@@ -7,7 +7,7 @@ import type { Sessions } from './world.ts'
  * Wraps sessions so that each effect waits until the journal is on disk. Effects on many hosts share one fsync.
  * @param settled the journal's `settled` method
  */
-export function intentFirst(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {
+export function syncBeforeEffects(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {
   return {
     async to(name) {
       return guardEffects(await sessions.to(name), { before: syncJournal })
@@ -17,7 +17,7 @@ export function intentFirst(sessions: Sessions, syncJournal: () => Promise<void>
 }
 
 /** Wraps a backup store so that each upload waits until the journal is on disk. */
-export function intentFirstStore(store: Store, syncJournal: () => Promise<void>): Store {
+export function syncBeforeUploads(store: Store, syncJournal: () => Promise<void>): Store {
   return {
     ...store,
     async put(name, bytes, expected) {
@@ -28,7 +28,7 @@ export function intentFirstStore(store: Store, syncJournal: () => Promise<void>)
 }
 
 /** Wraps image copying so that each copy waits until the journal is on disk. */
-export function intentFirstCopy(copyImages: CopyImages, syncJournal: () => Promise<void>): CopyImages {
+export function syncBeforeImageCopies(copyImages: CopyImages, syncJournal: () => Promise<void>): CopyImages {
   return async (request, options) => {
     await syncJournal()
     return copyImages(request, options)

@@ -16,7 +16,7 @@ import type { HostName, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
 /** The journal cannot be written, for example because the disk is full. */
-export class Unwritable extends Error {
+export class JournalWriteError extends Error {
   override readonly name = 'Unwritable'
 }
 
@@ -37,7 +37,7 @@ export interface Journal {
  * True if the event need not be synced, because a resume could recover the information from the hosts. The intent of
  * an effect is always synced in a separate record.
  */
-function tellsNoEffect(event: Event): boolean {
+function canSkipSync(event: Event): boolean {
   return (
     event.kind === 'output' ||
     event.kind === 'waiting' ||
@@ -48,7 +48,7 @@ function tellsNoEffect(event: Event): boolean {
 }
 
 /** Contents of a journal that was read from disk. */
-export interface Past {
+export interface JournalContents {
   readonly events: readonly Event[]
   /** Warning that an incomplete last line was ignored (the controller died while writing). */
   readonly note?: string
@@ -58,8 +58,8 @@ export interface Past {
 }
 
 /** Buffered records are written after this delay or at this size, whichever comes first. */
-const HELD_MS = 200
-const HELD_BYTES = 65_536
+const FLUSH_DELAY_MS = 200
+const FLUSH_BYTES = 65_536
 
 const GENESIS = '0'.repeat(64)
 const NEWLINE = 10
@@ -70,7 +70,7 @@ const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
  * still discover that another process is writing.
  * @param defersSync if true, `append` does not block, and the caller must await `settled` before each effect
  */
-export function openJournal(path: string, past?: Past, defersSync = false): Journal {
+export function openJournal(path: string, past?: JournalContents, defersSync = false): Journal {
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
   /** Steps of each host's current batch. Their intent is on disk, so their results need no fsync of their own. */
@@ -85,7 +85,7 @@ export function openJournal(path: string, past?: Past, defersSync = false): Jour
       if (event.kind === 'sent-ahead')
         batchedSteps.set(event.host, new Set(event.steps.map(({ step }) => step)))
       if (event.kind === 'came-back') batchedSteps.delete(event.host)
-      const needsSync = !tellsNoEffect(event) && (event.kind === 'step-failed' || !isBatched(event))
+      const needsSync = !canSkipSync(event) && (event.kind === 'step-failed' || !isBatched(event))
       file.append(line, !needsSync ? 'later' : defersSync ? 'background' : 'now')
       return line
     },
@@ -132,8 +132,8 @@ function openBufferedFile(path: string, validBytes: number | undefined) {
     append(line: Buffer, syncs: 'now' | 'background' | 'later'): void {
       const bufferedBytes = writer.buffer(line)
       if (syncs === 'background' && !writer.isBroken()) settled().catch(() => undefined)
-      else if (syncs !== 'later' || bufferedBytes > HELD_BYTES || writer.isBroken()) flush()
-      else timer ??= setTimeout(flushQuietly, HELD_MS).unref()
+      else if (syncs !== 'later' || bufferedBytes > FLUSH_BYTES || writer.isBroken()) flush()
+      else timer ??= setTimeout(flushQuietly, FLUSH_DELAY_MS).unref()
       if (syncs === 'now') writer.syncNow()
     },
     close: (): void => {
@@ -154,9 +154,9 @@ function openWriter(path: string, validBytes: number | undefined) {
   let hasUnsyncedData = false
   let buffered: Buffer[] = []
   let bufferedBytes = 0
-  let writeError: Unwritable | undefined
-  const fail = (error: unknown): Unwritable =>
-    (writeError = new Unwritable(`${path} cannot be written: ${(error as Error).message}`, { cause: error }))
+  let writeError: JournalWriteError | undefined
+  const fail = (error: unknown): JournalWriteError =>
+    (writeError = new JournalWriteError(`${path} cannot be written: ${(error as Error).message}`, { cause: error }))
   const flush = (): void => {
     if (writeError !== undefined) throw writeError
     if (buffered.length === 0) return
@@ -164,7 +164,7 @@ function openWriter(path: string, validBytes: number | undefined) {
     buffered = []
     bufferedBytes = 0
     try {
-      if (!isTruncated) cutTorn(file, offset)
+      if (!isTruncated) truncateIncompleteLine(file, offset)
       isTruncated = true
       const written = writeSync(file, bytes, 0, bytes.length, offset)
       if (written !== bytes.length)
@@ -211,7 +211,7 @@ function openWriter(path: string, validBytes: number | undefined) {
 }
 
 /** Truncates an incomplete last line. @throws Error if complete records were appended since the journal was read */
-function cutTorn(file: number, bytes: number): void {
+function truncateIncompleteLine(file: number, bytes: number): void {
   const rest = Buffer.alloc(Math.max(0, fstatSync(file).size - bytes))
   if (rest.length === 0) return
   readSync(file, rest, 0, rest.length, bytes)
@@ -223,13 +223,13 @@ function cutTorn(file: number, bytes: number): void {
  * Reads a journal and verifies its hash chain. An incomplete last line is ignored.
  * @throws Error with the line number if a record is malformed or was modified
  */
-export function readJournal(path: string): Past {
+export function readJournal(path: string): JournalContents {
   const file = readFileSync(path)
   const events: Event[] = []
   let last = GENESIS
   let bytes = 0
   for (let end = file.indexOf(NEWLINE); end !== -1; end = file.indexOf(NEWLINE, bytes)) {
-    const record = parse(file.subarray(bytes, end), `${path}:${events.length + 1}`)
+    const record = parseRecord(file.subarray(bytes, end), `${path}:${events.length + 1}`)
     if (record.prev !== last) {
       throw new Error(
         `${path}:${events.length + 1}: this record does not follow the one before it; the journal was changed after it was written`,
@@ -244,14 +244,14 @@ export function readJournal(path: string): Past {
   return { events, ...note, bytes, last }
 }
 
-interface Stored {
+interface JournalRecord {
   readonly event: Event
   readonly prev: string
   readonly sum: string
 }
 
 /** Parses one line: the event, the previous record's checksum, and the record's own checksum. */
-function parse(line: Buffer, where: string): Stored {
+function parseRecord(line: Buffer, where: string): JournalRecord {
   const sumAt = line.length - SUM_BYTES
   const body = Buffer.concat([line.subarray(0, Math.max(sumAt, 0)), Buffer.from('}')])
   const match = /^,"sum":"([0-9a-f]{64})"}$/.exec(line.subarray(Math.max(sumAt, 0)).toString('latin1'))

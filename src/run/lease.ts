@@ -1,17 +1,17 @@
-import type { Fence, LeaseSeen } from '../hosts/agent/lease.ts'
+import type { Fence, LeaseStatus } from '../hosts/agent/lease.ts'
 import { guardEffects } from '../hosts/guard.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { HostName } from '../plan/step.ts'
 import {
-  askLease,
-  auditFields,
-  type Ending,
+  sendLeaseRequest,
+  pickAuditFields,
+  type LeaseEnding,
   type Holder,
   type HostLease,
-  leaseState,
-  leaseStates,
+  interpretLease,
+  readLeases,
 } from './leaseState.ts'
-import { type Clock, passedMs, type Sessions } from './world.ts'
+import { type Clock, monotonicMs, type Sessions } from './world.ts'
 
 /** The leases that a run holds on all its hosts. */
 export interface Lease {
@@ -20,10 +20,10 @@ export interface Lease {
   readonly continued: ReadonlySet<HostName>
   /** Sends a heartbeat to every host. Returns a host whose lease was lost, if any. Unreachable hosts are ignored. */
   beat(): Promise<HostName | undefined>
-  end(how: Ending, audit: object): Promise<Ended>
+  end(how: LeaseEnding, audit: object): Promise<LeaseEndResult>
 }
 
-export interface Ended {
+export interface LeaseEndResult {
   /** Hosts on which the lease could not be ended. The lease expires there by itself. */
   readonly untold: readonly HostName[]
   /** Hosts that another controller had already taken over. */
@@ -31,13 +31,13 @@ export interface Ended {
 }
 
 /** Snapshot of the hosts' leases. */
-export interface LeasesBefore {
+export interface LeaseSnapshot {
   /** Time of the snapshot, by the run's clock. */
   readonly atMs: number
-  readonly leases: ReadonlyMap<HostName, LeaseSeen>
+  readonly leases: ReadonlyMap<HostName, LeaseStatus>
 }
 
-export interface TakeOptions {
+export interface TakeLeaseOptions {
   readonly nonce: string
   /** Ids of the runs being resumed or rolled back. Their interrupted leases may be taken over. */
   readonly continues: readonly string[]
@@ -53,12 +53,12 @@ export interface TakeOptions {
   readonly clock: Clock
   readonly signal?: AbortSignal
   /** An earlier snapshot of the leases, which saves one round trip. */
-  readonly before?: LeasesBefore
+  readonly before?: LeaseSnapshot
   /** Called after a failed attempt with the hosts that did not respond, and so may still be locked. */
   readonly onUnsure?: (hosts: readonly HostName[]) => void
 }
 
-export type Taken =
+export type TakeLeaseResult =
   | {
       readonly lease: Lease
       /** True if no other controller has held any of the hosts since the `before` snapshot. */
@@ -68,10 +68,10 @@ export type Taken =
 
 const RETRY_MS = 2_000
 /** Time within which a competing controller releases its leases after failing to get all of them. */
-const STEP_BACK_MS = 2_000
-const LOOK_MS = 100
+const WITHDRAW_WITHIN_MS = 2_000
+const POLL_MS = 100
 /** Maximum lease age at which a host certainly still has its job records. */
-const REMEMBERED_SECONDS = 30 * 86_400
+const JOB_RETENTION_SECONDS = 30 * 86_400
 
 /**
  * Acquires the lease on all hosts or on none.
@@ -85,72 +85,72 @@ export async function takeLease(
   hosts: readonly HostName[],
   sessions: Sessions,
   holder: Holder,
-  options: TakeOptions,
-): Promise<Taken> {
+  options: TakeLeaseOptions,
+): Promise<TakeLeaseResult> {
   const { clock, waitSeconds, onWait, signal } = options
-  const untilMs = passedMs(clock) + waitSeconds * 1000
+  const untilMs = monotonicMs(clock) + waitSeconds * 1000
   const sorted = [...hosts].sort()
-  let snapshot = freeBefore(sorted, options)
+  let snapshot = findAvailableInSnapshot(sorted, options)
   let hasCollided = false
   for (;;) {
-    const leases = snapshot ?? (await standingsOf(sorted, sessions))
-    let blocked = leases.find(state => !mayTake(state, options))
+    const leases = snapshot ?? (await readLeasesOrThrow(sorted, sessions))
+    let blocked = leases.find(state => !canTakeLease(state, options))
     if (blocked === undefined) {
-      const taken = await reach(leases, hasCollided, sessions, holder, options)
+      const taken = await tryTakeAll(leases, hasCollided, sessions, holder, options)
       if ('lease' in taken) return { ...taken, untouched: taken.untouched && snapshot !== undefined }
       blocked = taken.blocked
       hasCollided = true
     }
     snapshot = undefined
-    if (hasCollided && (await stepsBack(blocked, sessions, clock))) continue
-    if (blocked.state === 'interrupted' || passedMs(clock) >= untilMs || signal?.aborted === true)
+    if (hasCollided && (await waitForWithdrawal(blocked, sessions, clock))) continue
+    if (blocked.state === 'interrupted' || monotonicMs(clock) >= untilMs || signal?.aborted === true)
       return { blocked }
     onWait(blocked)
-    await clock.sleep(Math.max(0, Math.min(RETRY_MS, untilMs - passedMs(clock))))
+    await clock.sleep(Math.max(0, Math.min(RETRY_MS, untilMs - monotonicMs(clock))))
   }
 }
 
-async function standingsOf(hosts: readonly HostName[], sessions: Sessions): Promise<readonly HostLease[]> {
-  const { seen: states, unreachable } = await leaseStates(hosts, sessions)
+async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions): Promise<readonly HostLease[]> {
+  const { seen: states, unreachable } = await readLeases(hosts, sessions)
   const [firstError] = unreachable
   if (firstError) throw firstError
   return states
 }
 
 /** Returns the leases from the earlier snapshot, if the snapshot covers all hosts and all of them can be acquired. */
-function freeBefore(hosts: readonly HostName[], options: TakeOptions): readonly HostLease[] | undefined {
+function findAvailableInSnapshot(hosts: readonly HostName[], options: TakeLeaseOptions): readonly HostLease[] | undefined {
   const states = hosts.flatMap(host => {
     const lease = options.before?.leases.get(host)
-    return lease === undefined ? [] : [leaseState(host, lease)]
+    return lease === undefined ? [] : [interpretLease(host, lease)]
   })
-  return states.length === hosts.length && states.every(state => mayTake(state, options)) ? states : undefined
+  return states.length === hosts.length && states.every(state => canTakeLease(state, options)) ? states : undefined
 }
 
 /** True if the competing holder is gone or withdraws shortly. False if the holder keeps the lease or finishes a run. */
-async function stepsBack(
+async function waitForWithdrawal(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
   clock: Clock,
 ): Promise<boolean> {
-  const untilMs = passedMs(clock) + STEP_BACK_MS
+  const untilMs = monotonicMs(clock) + WITHDRAW_WITHIN_MS
   if (state === 'free') return true
-  if (state !== 'held' || ageSeconds * 1000 > STEP_BACK_MS) return false
+  if (state !== 'held' || ageSeconds * 1000 > WITHDRAW_WITHIN_MS) return false
   for (;;) {
-    const seen = await askLease(host, sessions, { verb: 'look' })
+    const seen = await sendLeaseRequest(host, sessions, { verb: 'look' })
     if (seen.epoch !== epoch) return true
-    if (seen.ended !== undefined) return (JSON.parse(seen.ended) as Ending).how === 'withdrawn'
-    if (passedMs(clock) >= untilMs) return false
-    await clock.sleep(LOOK_MS)
+    if (seen.ended !== undefined) return (JSON.parse(seen.ended) as LeaseEnding).how === 'withdrawn'
+    if (monotonicMs(clock) >= untilMs) return false
+    await clock.sleep(POLL_MS)
   }
 }
 
-async function reach(
+async function tryTakeAll(
   leases: readonly HostLease[],
   isInOrder: boolean,
   sessions: Sessions,
   holder: Holder,
-  options: TakeOptions,
-): Promise<Taken> {
+  options: TakeLeaseOptions,
+): Promise<TakeLeaseResult> {
   const { nonce } = options
   const fences = new Map<HostName, Fence>()
   const continued = new Set<HostName>()
@@ -158,21 +158,21 @@ async function reach(
   const unfinishedRuns = new Map<HostName, Holder>()
   const unsure = new Set<HostName>()
   /** Freezes to restore when this run releases its hosts. */
-  const freezes = new Map<HostName, Frozen>()
+  const freezes = new Map<HostName, SuspendedFreeze>()
   const audit = JSON.stringify({
     at: holder.since,
-    ...auditFields(holder),
+    ...pickAuditFields(holder),
     did: holder.state === 'frozen' ? 'froze' : 'began',
   })
   let untouched = true
   /** Tries to take one host's lease. Returns the blocking lease on failure. */
   const take = async (current: HostLease): Promise<HostLease | undefined> => {
     const { host, epoch, state, holder: before, ageSeconds, since } = current
-    const freeze = options.thaws ? undefined : freezeOf(current)
-    if (freeze !== undefined) freezes.set(host, { freeze, fromMs: passedMs(options.clock) })
+    const freeze = options.thaws ? undefined : findFreeze(current)
+    if (freeze !== undefined) freezes.set(host, { freeze, fromMs: monotonicMs(options.clock) })
     const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
     unsure.add(host)
-    const seen = await askLease(host, sessions, { verb: 'take', nonce, record, audit, over: epoch })
+    const seen = await sendLeaseRequest(host, sessions, { verb: 'take', nonce, record, audit, over: epoch })
     unsure.delete(host)
     if (seen.trouble !== undefined)
       throw new Unreachable(
@@ -184,28 +184,28 @@ async function reach(
     if (seen.nonce !== nonce || seen.ended !== undefined) {
       untouched = false
       // Another controller took the lease in the meantime. Retry if that controller has already released it.
-      const now = leaseState(host, seen)
-      return now.epoch !== epoch && mayTake(now, options) ? take(now) : now
+      const now = interpretLease(host, seen)
+      return now.epoch !== epoch && canTakeLease(now, options) ? take(now) : now
     }
     fences.set(host, { epoch: seen.epoch, nonce })
     if (state === 'free' || before === undefined) return undefined
     unfinishedRuns.set(host, state === 'frozen' && freeze !== undefined ? freeze : before)
-    if (before.run === holder.run && !since && (ageSeconds ?? Infinity) < REMEMBERED_SECONDS)
+    if (before.run === holder.run && !since && (ageSeconds ?? Infinity) < JOB_RETENTION_SECONDS)
       continued.add(host)
     return undefined
   }
-  const lease = leaseOn(fences, continued, sessions, { freezes, clock: options.clock })
+  const lease = createLease(fences, continued, sessions, { freezes, clock: options.clock })
   const { blocked, error } = await takeEach(leases, isInOrder, take)
   if (blocked === undefined && error === undefined) return { lease, untouched }
-  const steppedBack = { at: holder.since, ...auditFields(holder), did: 'stepped back' }
+  const steppedBack = { at: holder.since, ...pickAuditFields(holder), did: 'stepped back' }
   await Promise.all(
     [...fences].map(async ([host, fence]) => {
       const before = unfinishedRuns.get(host)
-      const how: Ending = {
+      const how: LeaseEnding = {
         ...{ how: 'withdrawn', at: holder.since, who: holder.who },
         ...(before && { before }),
       }
-      const { untold } = await leaseOn(new Map([[host, fence]]), continued, sessions).end(how, steppedBack)
+      const { untold } = await createLease(new Map([[host, fence]]), continued, sessions).end(how, steppedBack)
       if (untold.length > 0) unsure.add(host)
     }),
   )
@@ -236,38 +236,38 @@ async function takeEach(
   return { blocked, error }
 }
 
-interface Frozen {
+interface SuspendedFreeze {
   readonly freeze: Holder
   /** Time at which the freeze's remaining duration was read, by the run's clock. */
   readonly fromMs: number
 }
 
 /** Returns the freeze that is active on a host or suspended for the current holder, with its remaining duration. */
-function freezeOf({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
+function findFreeze({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
   if (state === 'frozen' && holder !== undefined)
     return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
-  return state === 'free' || holder?.frozen === undefined ? undefined : shorter(holder.frozen, ageSeconds)
+  return state === 'free' || holder?.frozen === undefined ? undefined : shortenFreeze(holder.frozen, ageSeconds)
 }
 
-function shorter(freeze: Holder, bySeconds: number): Holder {
+function shortenFreeze(freeze: Holder, bySeconds: number): Holder {
   const { ttlSeconds } = freeze
   return ttlSeconds === undefined
     ? freeze
     : { ...freeze, ttlSeconds: Math.max(0, Math.round(ttlSeconds - bySeconds)) }
 }
 
-function mayTake({ state, holder }: HostLease, { continues, isGone, mayPass }: TakeOptions): boolean {
+function canTakeLease({ state, holder }: HostLease, { continues, isGone, mayPass }: TakeLeaseOptions): boolean {
   if (state === 'free') return true
   if (state === 'frozen') return holder !== undefined && mayPass?.(holder) === true
   if (holder === undefined || !continues.includes(holder.run)) return false
   return state === 'interrupted' || isGone(holder)
 }
 
-function leaseOn(
+function createLease(
   fences: ReadonlyMap<HostName, Fence>,
   continued: ReadonlySet<HostName>,
   sessions: Sessions,
-  under?: { readonly freezes: ReadonlyMap<HostName, Frozen>; readonly clock: Clock },
+  under?: { readonly freezes: ReadonlyMap<HostName, SuspendedFreeze>; readonly clock: Clock },
 ): Lease {
   const beating = new Set<HostName>()
   return {
@@ -280,7 +280,7 @@ function leaseOn(
           if (beating.has(host)) return undefined
           beating.add(host)
           try {
-            const seen = await askLease(host, sessions, { verb: 'beat', epoch })
+            const seen = await sendLeaseRequest(host, sessions, { verb: 'beat', epoch })
             return seen.epoch !== epoch || seen.nonce !== nonce || seen.ended !== undefined ? host : undefined
           } catch (error) {
             if (error instanceof Unreachable) return undefined
@@ -297,7 +297,7 @@ function leaseOn(
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? under?.freezes.get(host) : undefined
         if (under === undefined || frozen === undefined) return JSON.stringify(how)
-        const before = shorter(frozen.freeze, (passedMs(under.clock) - frozen.fromMs) / 1000)
+        const before = shortenFreeze(frozen.freeze, (monotonicMs(under.clock) - frozen.fromMs) / 1000)
         return JSON.stringify({ ...how, before })
       }
       const line = JSON.stringify(audit)
@@ -307,7 +307,7 @@ function leaseOn(
         [...fences].map(async ([host, { epoch }]) => {
           const record = recordFor(host)
           try {
-            const seen = await askLease(host, sessions, { verb: 'end', epoch, record, audit: line })
+            const seen = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
             if (seen.trouble !== undefined) untold.push(host)
             // If the request was resent, a newer lease may have been taken legitimately after the first request.
             else if (seen.epoch === epoch ? seen.ended !== record : seen.again !== true) lost.push(host)
@@ -326,10 +326,10 @@ function leaseOn(
 export async function endLease(
   { host, epoch }: HostLease,
   sessions: Sessions,
-  how: Ending,
+  how: LeaseEnding,
   audit: object,
 ): Promise<void> {
-  await askLease(host, sessions, {
+  await sendLeaseRequest(host, sessions, {
     verb: 'end',
     epoch,
     record: JSON.stringify(how),
@@ -338,7 +338,7 @@ export async function endLease(
 }
 
 /** Wraps sessions so that hosts reject effects once this run has lost its lease. */
-export function fenced(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
+export function fenceSessions(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
   return {
     async to(name) {
       const session = await sessions.to(name)

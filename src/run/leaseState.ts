@@ -1,4 +1,4 @@
-import type { LeaseSeen } from '../hosts/agent/lease.ts'
+import type { LeaseStatus } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { Digest, HostName } from '../plan/step.ts'
 import type { Sessions } from './world.ts'
@@ -33,7 +33,7 @@ export interface Holder {
 }
 
 /** Record of how a lease ended. The host keeps the record until the next lease. */
-export interface Ending {
+export interface LeaseEnding {
   /**
    * 'left': the run is unfinished and blocks other runs.
    * 'withdrawn': the lease was released immediately, because another host could not be locked.
@@ -63,25 +63,25 @@ export interface HostLease {
 export const STALE_SECONDS = 90
 
 /** Interprets a host's raw lease record. @throws SyntaxError if runbook did not write the record */
-export function leaseState(host: HostName, seen: LeaseSeen): HostLease {
+export function interpretLease(host: HostName, seen: LeaseStatus): HostLease {
   const { epoch, ageSeconds } = seen
   // An empty record is left over from a power loss. No controller can act under such a lease.
   if (epoch === 0 || seen.record === '') return { host, state: 'free', epoch }
   const holder = JSON.parse(seen.record) as Holder
   const base = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
   if (seen.ended !== undefined) {
-    const { how, before } = JSON.parse(seen.ended) as Ending
-    if (before?.state === 'frozen') return frozenState({ ...base, holder: before, since: true }, seen)
+    const { how, before } = JSON.parse(seen.ended) as LeaseEnding
+    if (before?.state === 'frozen') return resolveFreezeState({ ...base, holder: before, since: true }, seen)
     if (before !== undefined) return { ...base, state: 'interrupted', holder: before, since: true }
     return { ...base, state: how === 'left' ? 'interrupted' : 'free' }
   }
-  if (holder.state === 'frozen') return frozenState(base, seen)
+  if (holder.state === 'frozen') return resolveFreezeState(base, seen)
   return { ...base, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
 }
 
-function frozenState(
+function resolveFreezeState(
   base: Omit<HostLease, 'state'> & { readonly holder: Holder },
-  { ageSeconds, upSeconds }: LeaseSeen,
+  { ageSeconds, upSeconds }: LeaseStatus,
 ): HostLease {
   const { ttlSeconds } = base.holder
   if (ttlSeconds === undefined) return { ...base, state: 'frozen' }
@@ -90,7 +90,7 @@ function frozenState(
 }
 
 /** Reads the leases of all hosts without changing them, and lists the unreachable hosts. */
-export async function leaseStates(
+export async function readLeases(
   hosts: readonly HostName[],
   sessions: Sessions,
 ): Promise<{ readonly seen: readonly HostLease[]; readonly unreachable: readonly Unreachable[] }> {
@@ -98,7 +98,7 @@ export async function leaseStates(
   const seen = await Promise.all(
     hosts.map(async host => {
       try {
-        return [leaseState(host, await askLease(host, sessions, { verb: 'look' }))]
+        return [interpretLease(host, await sendLeaseRequest(host, sessions, { verb: 'look' }))]
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         unreachable.push(error)
@@ -110,7 +110,7 @@ export async function leaseStates(
 }
 
 /** Returns the holder's fields that go into the audit log. */
-export function auditFields({ who, from, ci, run, backup, plan, name, reason }: Holder): object {
+export function pickAuditFields({ who, from, ci, run, backup, plan, name, reason }: Holder): object {
   return {
     who,
     from,
@@ -123,9 +123,9 @@ export function auditFields({ who, from, ci, run, backup, plan, name, reason }: 
   }
 }
 
-type Act = Parameters<NonNullable<Awaited<ReturnType<Sessions['to']>>['lease']>>[0]
+type LeaseRequest = Parameters<NonNullable<Awaited<ReturnType<Sessions['to']>>['lease']>>[0]
 
-export async function askLease(host: HostName, sessions: Sessions, request: Act): Promise<LeaseSeen> {
+export async function sendLeaseRequest(host: HostName, sessions: Sessions, request: LeaseRequest): Promise<LeaseStatus> {
   const session = await sessions.to(host)
   if (session.lease === undefined) throw new Error(`the session with ${host} knows no leases`)
   return session.lease(request)

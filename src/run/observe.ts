@@ -1,9 +1,9 @@
-import type { LeaseSeen } from '../hosts/agent/lease.ts'
-import { type Line, Unreachable } from '../hosts/session.ts'
+import type { LeaseStatus } from '../hosts/agent/lease.ts'
+import { type CommandLine, Unreachable } from '../hosts/session.ts'
 import { type Exit, type Fact, factKey, type Facts } from '../plan/fact.ts'
-import { unique } from '../plan/refs.ts'
+import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
-import { bind, type Late, Unbound } from './bind.ts'
+import { bindCommand, type LateFactReader, UnboundValueError } from './bind.ts'
 import type { Sessions, World } from './world.ts'
 
 /** Result of querying hosts. A fact that is missing from `facts` could not be determined. */
@@ -16,44 +16,44 @@ export interface Observed {
 
 /** Long enough for a slow vendor API. A fact whose query takes longer counts as unknown. */
 const PROBE_TIMEOUT_MS = 30_000
-const MOST_SAID = 200
+const MAX_REASON_LENGTH = 200
 
 /**
  * Reads facts from all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
  * @param onLease receives each host's lease as it was just before the host answered
  * @param isNested true if the results are inputs to another query; nested queries cannot depend on further facts
  */
-export async function observe(
+export async function readFactsFromHosts(
   refs: readonly FactRef[],
   world: World,
   sessions: Sessions,
-  onLease?: (host: HostName, seen: LeaseSeen) => void,
+  onLease?: (host: HostName, seen: LeaseStatus) => void,
   isNested = false,
 ): Promise<Observed> {
   const facts = new Map<string, Json>()
   const untold = new Map<string, string>()
   const unreachable = new Map<HostName, Unreachable>()
   const byHost = new Map<HostName, FactRef[]>()
-  for (const ref of unique(refs)) {
+  for (const ref of uniqueQueries(refs)) {
     const before = byHost.get(ref.host)
     if (before === undefined) byHost.set(ref.host, [ref])
     else before.push(ref)
   }
   /** Queries for late values, shared between all facts that need the same value. */
   const lateQueries = new Map<string, Promise<Observed>>()
-  const late: Late = async (ref, pick) => {
+  const late: LateFactReader = async (ref, pick) => {
     const key = factKey(ref)
-    const asking = lateQueries.get(key) ?? observe([ref], world, sessions, undefined, true)
+    const asking = lateQueries.get(key) ?? readFactsFromHosts([ref], world, sessions, undefined, true)
     lateQueries.set(key, asking)
     const observed = await asking
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
-    return answerIn(observed, ref, pick)
+    return getObservedValue(observed, ref, pick)
   }
-  const prepare = async (ref: FactRef): Promise<readonly Question[]> => {
+  const prepare = async (ref: FactRef): Promise<readonly FactQuery[]> => {
     try {
-      return [await questionOf(ref, world, isNested ? noLate : late)]
+      return [await buildFactQuery(ref, world, isNested ? rejectLateFact : late)]
     } catch (error) {
-      if (!(error instanceof Unbound)) throw error
+      if (!(error instanceof UnboundValueError)) throw error
       untold.set(factKey(ref), error.message)
       return []
     }
@@ -70,20 +70,20 @@ export async function observe(
         const askedMs = world.clock.now()
         const exits = await session.probe([...distinct.values()], {
           timeoutMs: PROBE_TIMEOUT_MS,
-          ...(onLease && { onLease: (observed: LeaseSeen) => onLease(host, observed) }),
+          ...(onLease && { onLease: (observed: LeaseStatus) => onLease(host, observed) }),
         })
         const asking = { askedMs, answeredMs: world.clock.now() }
         const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
         for (const { ref, key, fact, commandKey } of queries) {
           const exit = exitsByCommand.get(commandKey)
           const answer =
-            exit?.code === undefined ? undefined : parse(fact, { ...exit, asking }, ref.args, world)
+            exit?.code === undefined ? undefined : parseFactOutput(fact, { ...exit, asking }, ref.args, world)
           if (answer === undefined) {
-            untold.set(key, fact.secret ? 'its answer is secret and was not as expected' : why(exit, world))
+            untold.set(key, fact.secret ? 'its answer is secret and was not as expected' : describeFailedQuery(exit, world))
             continue
           }
           facts.set(key, answer)
-          if (fact.secret) maskAll(answer, world)
+          if (fact.secret) registerSecretStrings(answer, world)
         }
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
@@ -95,39 +95,39 @@ export async function observe(
 }
 
 /** Returns the observed value of a fact. @throws UnboundValueError with the reason if the fact could not be read */
-export function answerIn({ facts, untold }: Observed, ref: FactRef, pick: string): Json | undefined {
+export function getObservedValue({ facts, untold }: Observed, ref: FactRef, pick: string): Json | undefined {
   const reason = untold.get(factKey(ref))
-  if (reason !== undefined) throw new Unbound(ref, pick, reason)
+  if (reason !== undefined) throw new UnboundValueError(ref, pick, reason)
   return facts.get(factKey(ref))
 }
 
 /** A fact query whose command is ready to be sent. */
-export interface Question {
+export interface FactQuery {
   readonly ref: FactRef
   readonly key: string
   readonly fact: Fact
-  readonly line: Line
+  readonly line: CommandLine
   /** The serialized command, used to detect duplicates. */
   readonly commandKey: string
 }
 
 /** Cache of bound queries. Polling repeats the same queries, and their references do not change during a run. */
-const prepared = new WeakMap<World, Map<string, Question>>()
+const queryCache = new WeakMap<World, Map<string, FactQuery>>()
 
 /** Builds the command that reads a fact. @throws UnboundValueError if a late value is unavailable */
-export async function questionOf(ref: FactRef, world: World, late: Late = noLate): Promise<Question> {
+export async function buildFactQuery(ref: FactRef, world: World, late: LateFactReader = rejectLateFact): Promise<FactQuery> {
   const key = factKey(ref)
-  let cache = prepared.get(world)
-  if (!cache) prepared.set(world, (cache = new Map<string, Question>()))
+  let cache = queryCache.get(world)
+  if (!cache) queryCache.set(world, (cache = new Map<string, FactQuery>()))
   const cached = cache.get(key)
   if (cached) return cached
-  const fact = factOf(ref, world)
+  const fact = requireFact(ref, world)
   const lateRefs: FactRef[] = []
-  const bound = await bind(fact.probe(ref.args), world, (other, pick) => {
+  const bound = await bindCommand(fact.probe(ref.args), world, (other, pick) => {
     lateRefs.push(other)
     return late(other, pick)
   })
-  const line: Line = fact.quick ? { ...bound, quick: true } : bound
+  const line: CommandLine = fact.quick ? { ...bound, quick: true } : bound
   const question = { ref, key, fact, line, commandKey: JSON.stringify(line) }
   // Do not cache a query with late values, which must be read again each time.
   if (lateRefs.length === 0) cache.set(key, question)
@@ -135,7 +135,7 @@ export async function questionOf(ref: FactRef, world: World, late: Late = noLate
 }
 
 /** Parses a command's output into a fact value. Returns undefined (unknown) if the parser throws. */
-export function parse(
+export function parseFactOutput(
   fact: Fact,
   exit: Exit,
   args: Json | undefined,
@@ -149,32 +149,32 @@ export function parse(
 }
 
 /** Summarizes a failed query in one line. Masks before truncating, because a partial secret would not be recognized. */
-function why(exit: Exit | undefined, { redact }: World): string {
+function describeFailedQuery(exit: Exit | undefined, { redact }: World): string {
   const output = [exit?.stderr, exit?.stdout]
     .map(text => text?.trim())
     .find(text => text !== undefined && text !== '')
   const lastLine =
-    output === undefined ? 'no output' : redact.text(output.split('\n').at(-1) ?? '').slice(0, MOST_SAID)
+    output === undefined ? 'no output' : redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
   return exit?.code === undefined
     ? `the question was not answered (${lastLine})`
     : `the question ended with ${exit.code} (${lastLine})`
 }
 
-function factOf(ref: FactRef, world: World): Fact {
+function requireFact(ref: FactRef, world: World): Fact {
   const fact = world.facts.get(ref.fact)
   if (!fact) throw new Error(`no fact is called ${ref.fact}`)
   return fact
 }
 
 /** Late-value reader for queries that must not depend on other facts. */
-export const noLate = (ref: FactRef): never => {
+export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }
 
-function maskAll(answer: Json, world: World): void {
+function registerSecretStrings(answer: Json, world: World): void {
   if (typeof answer === 'string') world.redact.add(answer)
   else if (typeof answer === 'object' && answer !== null)
     Object.values(answer).forEach(member => {
-      maskAll(member, world)
+      registerSecretStrings(member, world)
     })
 }

@@ -1,7 +1,7 @@
 import type { Bytes } from './store.ts'
 
 /** An archive is malformed. The message completes the sentence 'NAME is corrupt: …'. */
-export class Corrupt extends Error {}
+export class CorruptArchiveError extends Error {}
 
 export interface TarEntry {
   readonly path: string
@@ -62,6 +62,6 @@ export async function readTar(
       parser.end()
     })
   const [first] = errors
-  if (first) throw new Corrupt(`it is no readable tar (${first.message})`)
-  if (size === 0) throw new Corrupt('it is empty')
+  if (first) throw new CorruptArchiveError(`it is no readable tar (${first.message})`)
+  if (size === 0) throw new CorruptArchiveError('it is empty')
 }

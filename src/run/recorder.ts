@@ -1,7 +1,7 @@
-import { Failing } from '../plan/failing.ts'
+import { FailedHosts } from '../plan/failing.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
-import { foldOn, type Run } from './fold.ts'
+import { applyEventInPlace, type Run } from './fold.ts'
 import type { UntimedEvent } from './stepContext.ts'
 import type { World } from './world.ts'
 
@@ -11,7 +11,7 @@ export class Recorder {
   /** True after a step failure that the plan does not tolerate. No further step may start. */
   isHalted = false
   /** Hosts whose failure the plan tolerates (`Step.mayFail`). */
-  readonly failing = new Failing()
+  readonly failing = new FailedHosts()
   /** Set by each step failure. The scheduler clears the flag once it has dropped the failed hosts' steps. */
   hasNewFailure = false
   private fatal: { readonly error: unknown } | undefined
@@ -36,7 +36,7 @@ export class Recorder {
         at: new Date(this.world.clock.now()).toISOString(),
         ...untimed,
       })
-      this.run = foldOn(this.run, event)
+      this.run = applyEventInPlace(this.run, event)
       if (event.kind === 'step-failed') this.noteFailure(event.step)
       this.emit(event)
     } catch (error) {

@@ -10,24 +10,24 @@ export interface Redact {
 }
 
 /** Matches control and invisible characters, except tab and newline. */
-const UNSEEN = /[\u0000-\u0008\u000B-\u001F\u007F-\u009F\u00AD\u200B-\u200F\u202A-\u202E\u2060-\u2069\uFEFF]/
+const INVISIBLE = /[\u0000-\u0008\u000B-\u001F\u007F-\u009F\u00AD\u200B-\u200F\u202A-\u202E\u2060-\u2069\uFEFF]/
 
 const MASK = '‹masked›'
 /** Minimum length of a masked secret. Shorter ones would match ordinary text, and no supported product accepts them. */
-const SHORTEST = 4
+const MIN_SECRET_LENGTH = 4
 /** Minimum length of a masked base64 fragment. Shorter fragments could match by chance. */
-const SHORTEST_INSIDE = 6
+const MIN_FRAGMENT_LENGTH = 6
 
 /** All secrets registered in this process, with their patterns. Used to mask the crash message. */
-const met = new Map<string, Forms>()
+const knownSecrets = new Map<string, SecretPatterns>()
 
 /** Maps the source of each regular expression to the length of the text that it masks. */
-type Forms = ReadonlyMap<string, number>
+type SecretPatterns = ReadonlyMap<string, number>
 
 /** Masks every secret that was registered anywhere in this process. */
-export function maskAllMet(text: string): string {
+export function maskKnownSecrets(text: string): string {
   const redact = createRedact()
-  for (const secret of met.keys()) redact.add(secret)
+  for (const secret of knownSecrets.keys()) redact.add(secret)
   return redact.text(text)
 }
 
@@ -46,82 +46,82 @@ export function createRedact(): Redact {
       'g',
     )
     const masked = input.replace(pattern, MASK)
-    if (!UNSEEN.test(masked)) return masked
+    if (!INVISIBLE.test(masked)) return masked
     // Escape sequences can split a secret in two. If stripping them reveals a secret, return the stripped, masked text.
-    const visible = withoutUnseen(masked)
+    const visible = stripInvisible(masked)
     const remasked = visible.replace(pattern, MASK)
     return remasked === visible ? masked : remasked
   }
   const maskValue = (value: unknown): unknown => {
     if (typeof value === 'string') return text(value)
     if (Array.isArray(value)) return value.map(maskValue)
-    return isObject(value) ? maskFields(value, NOTHING) : value
+    return isObject(value) ? maskFields(value, NO_KEYS) : value
   }
   const maskFields = (value: object, unmaskedKeys: ReadonlySet<string>): object =>
     Object.fromEntries(
       Object.entries(value).map(([key, member]) => {
         if (unmaskedKeys.has(key)) return [key, member as unknown]
-        if (unmaskedKeys === OF_EVENT && OF_PART.has(key) && isObject(member))
-          return [key, maskFields(member, OF_EVENT)]
-        return [unmaskedKeys === NOTHING ? text(key) : key, maskValue(member)]
+        if (unmaskedKeys === UNMASKED_EVENT_KEYS && NESTED_EVENT_KEYS.has(key) && isObject(member))
+          return [key, maskFields(member, UNMASKED_EVENT_KEYS)]
+        return [unmaskedKeys === NO_KEYS ? text(key) : key, maskValue(member)]
       }),
     )
   return {
     add(secret) {
       if (known.has(secret)) return
       known.add(secret)
-      const secretForms = met.get(secret) ?? formsOf(secret)
-      met.set(secret, secretForms)
+      const secretForms = knownSecrets.get(secret) ?? buildSecretPatterns(secret)
+      knownSecrets.set(secret, secretForms)
       for (const [source, length] of secretForms) forms.set(source, length)
       pattern = undefined
     },
     text,
-    event: event => (forms.size === 0 ? event : (maskFields(event, OF_EVENT) as Event)),
+    event: event => (forms.size === 0 ? event : (maskFields(event, UNMASKED_EVENT_KEYS) as Event)),
   }
 }
 
-function formsOf(secret: string): Forms {
+function buildSecretPatterns(secret: string): SecretPatterns {
   const forms = new Map<string, number>()
   for (const part of [secret, ...secret.split('\n')]) {
     const trimmed = part.trim()
-    if (trimmed.length < SHORTEST) continue
+    if (trimmed.length < MIN_SECRET_LENGTH) continue
     // The BEGIN and END lines of a PEM block are not secret.
     if (/^-----(BEGIN|END)/.test(trimmed) && !trimmed.includes('\n')) continue
-    for (const form of [part, trimmed, ...encodings(part), ...encodings(trimmed)]) {
-      if (form.length >= SHORTEST) forms.set(escape(form), form.length)
+    for (const form of [part, trimmed, ...listEncodedForms(part), ...listEncodedForms(trimmed)]) {
+      if (form.length >= MIN_SECRET_LENGTH) forms.set(escapeRegExp(form), form.length)
     }
-    forms.set(inAnyWriting(trimmed), trimmed.length)
+    forms.set(buildEscapedTextPattern(trimmed), trimmed.length)
   }
   return forms
 }
 
-const NOTHING: ReadonlySet<string> = new Set()
+const NO_KEYS: ReadonlySet<string> = new Set()
 /**
  * Event fields that are never masked. They hold public identifiers, and masking them for a password such as 'admin'
  * would make the journal unreadable.
  */
-const OF_EVENT: ReadonlySet<string> = new Set(
+const UNMASKED_EVENT_KEYS: ReadonlySet<string> = new Set(
   'at kind run plan step steps attempt op host stream code how outcome why fact elapsedSeconds afterSeconds'.split(
     ' ',
   ),
 )
 /** Event fields whose nested objects contain such public identifiers too. */
-const OF_PART: ReadonlySet<string> = new Set(['failure', 'check', 'for'])
+const NESTED_EVENT_KEYS: ReadonlySet<string> = new Set(['failure', 'check', 'for'])
 
 function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-function encodings(secret: string): readonly string[] {
+function listEncodedForms(secret: string): readonly string[] {
   const hex = Buffer.from(secret).toString('hex')
-  return [...base64s(secret), hex, hex.toUpperCase()]
+  return [...listBase64Forms(secret), hex, hex.toUpperCase()]
 }
 
 /**
  * Returns the base64 forms of a secret: on its own, and at each of the three offsets in a longer text
  * ("user:password").
  */
-function base64s(secret: string): readonly string[] {
+function listBase64Forms(secret: string): readonly string[] {
   const bytes = Buffer.from(secret)
   const embedded = [0, 1, 2].map(offset => {
     const bits = (offset + bytes.length) * 8
@@ -133,7 +133,7 @@ function base64s(secret: string): readonly string[] {
   // `openssl` wraps lines at 64 characters, `base64` at 76.
   const lines =
     standalone.length > 64 ? [/.{1,64}/g, /.{1,76}/g].flatMap(width => standalone.match(width) ?? []) : []
-  const fragments = [...embedded, ...lines].filter(form => form.length >= SHORTEST_INSIDE)
+  const fragments = [...embedded, ...lines].filter(form => form.length >= MIN_FRAGMENT_LENGTH)
   return [standalone, standalone.replace(/=+$/, ''), ...fragments].flatMap(form => [
     form,
     form.replaceAll('+', '-').replaceAll('/', '_'),
@@ -144,9 +144,9 @@ function base64s(secret: string): readonly string[] {
  * Builds a pattern that matches the secret under any mix of escaping: URL, JSON (ASCII-only or nested), shell, YAML
  * and Python bytes.
  */
-function inAnyWriting(secret: string): string {
+function buildEscapedTextPattern(secret: string): string {
   return Array.from(secret.matchAll(/(\\*)([^\\]?)/gu), ([, leadingBackslashes = '', char = '']) =>
-    writingsOf(leadingBackslashes, char),
+    buildEscapedCharPattern(leadingBackslashes, char),
   ).join('')
 }
 
@@ -154,12 +154,12 @@ function inAnyWriting(secret: string): string {
  * Builds the pattern for one character and its preceding backslashes. Matching them as a unit avoids exponential
  * backtracking.
  */
-function writingsOf({ length: backslashCount }: string, char: string): string {
-  if (/^[A-Za-z0-9]?$/.test(char)) return backslashes(backslashCount) + char
+function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
+  if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]
   const units = Array.from({ length: char.length }, (_, i) => char.charCodeAt(i))
   const escapeCodes = (prefix: string, codes: readonly number[], base: number, width: number): string =>
-    codes.map(code => prefix + anyCase(code.toString(base).padStart(width, '0'))).join('')
+    codes.map(code => prefix + buildAnyCasePattern(code.toString(base).padStart(width, '0'))).join('')
   const isUnprintable = bytes.some(byte => byte < 32 || byte > 126)
   const escapes = [
     escapeCodes('%', bytes, 16, 2),
@@ -167,17 +167,17 @@ function writingsOf({ length: backslashCount }: string, char: string): string {
     ...(isUnprintable
       ? [escapeCodes('\\\\{1,2}x', bytes, 16, 2), escapeCodes('\\\\{1,2}', bytes, 8, 3)]
       : []),
-    ...(OTHER_WRITINGS[char] ?? []),
+    ...(SPECIAL_ESCAPES[char] ?? []),
   ]
-  const plain = `(?:\\\\{${backslashCount},${4 * backslashCount + 3}}${backslashCount === 0 ? '' : `|(?:%5[cC]){${backslashCount}}`})${escape(char)}`
-  return `(?:${plain}|${backslashes(backslashCount)}(?:${escapes.join('|')}))`
+  const plain = `(?:\\\\{${backslashCount},${4 * backslashCount + 3}}${backslashCount === 0 ? '' : `|(?:%5[cC]){${backslashCount}}`})${escapeRegExp(char)}`
+  return `(?:${plain}|${buildBackslashPattern(backslashCount)}(?:${escapes.join('|')}))`
 }
 
-function backslashes(count: number): string {
+function buildBackslashPattern(count: number): string {
   return count === 0 ? '' : `(?:\\\\{${count},${4 * count}}|(?:%5[cC]){${count}})`
 }
 
-const OTHER_WRITINGS: { readonly [char: string]: readonly string[] } = {
+const SPECIAL_ESCAPES: { readonly [char: string]: readonly string[] } = {
   "'": [`'(?:\\\\'|"'")'`, "''"],
   $: ['\\$\\$'],
   ' ': ['\\+'],
@@ -188,14 +188,14 @@ const OTHER_WRITINGS: { readonly [char: string]: readonly string[] } = {
   '\r': ['\\\\{1,4}r'],
 }
 
-function anyCase(hex: string): string {
+function buildAnyCasePattern(hex: string): string {
   return hex.replace(/[a-f]/g, digit => `[${digit}${digit.toUpperCase()}]`)
 }
 
-function withoutUnseen(text: string): string {
-  return stripVTControlCharacters(text).replaceAll(new RegExp(UNSEEN, 'g'), '')
+function stripInvisible(text: string): string {
+  return stripVTControlCharacters(text).replaceAll(new RegExp(INVISIBLE, 'g'), '')
 }
 
-function escape(literal: string): string {
+function escapeRegExp(literal: string): string {
   return literal.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
 }

@@ -15,12 +15,12 @@ export interface JournalReplica {
 }
 
 /** Encodes a chunk as one line of gzipped base64. `base64 -d FILE | zcat` decodes a whole file. */
-function packed(bytes: Uint8Array): Buffer {
+function encodeChunk(bytes: Uint8Array): Buffer {
   return Buffer.from(`${gzipSync(bytes, { level: 3 }).toString('base64')}\n`)
 }
 
 /** Decodes the complete lines of a replicated file. @throws Error if a line is damaged */
-export function unpacked(encoded: Buffer): Buffer {
+export function decodeReplica(encoded: Buffer): Buffer {
   const lines = encoded.toString('latin1').split('\n').slice(0, -1)
   return Buffer.concat(lines.map(line => gunzipSync(Buffer.from(line, 'base64'))))
 }
@@ -28,14 +28,14 @@ export function unpacked(encoded: Buffer): Buffer {
 /** Number of hosts that keep a copy of a run. */
 export const COPIES = 2
 /** Maximum number of a file's bytes per message. */
-const PIECE_BYTES = 262_144
+const CHUNK_BYTES = 262_144
 /** A backlog of this size is sent immediately, so that it does not delay the end of the run. */
-const MUCH_BYTES = 65_536
+const URGENT_BACKLOG_BYTES = 65_536
 /** Uploads accompany effects at most every PIGGYBACK_MS, and are sent on their own after FLUSH_MS. */
-const ALONG_MS = 500
-const ALONE_MS = 5_000
+const PIGGYBACK_MS = 500
+const FLUSH_MS = 5_000
 const RETRY_MS = 3_000
-const MOST_FAILURES = 20
+const MAX_FAILURES = 20
 
 /**
  * Starts replicating in the background. Effects never wait for replication: hosts know their jobs by name, so a
@@ -50,9 +50,9 @@ export function createReplica(
   sleep: (ms: number) => Promise<void>,
   isNew = false,
 ): JournalReplica {
-  const files = new Map<string, Growing>()
+  const files = new Map<string, GrowingFile>()
   const uploaders = hosts.map(host =>
-    pump(trackRemoteCopies(host, run, files, sessions, sleep, isNew), sleep),
+    createUploader(trackRemoteCopies(host, run, files, sessions, sleep, isNew), sleep),
   )
   return {
     append(file, text, beforeEffect = false) {
@@ -72,23 +72,23 @@ export function createReplica(
 }
 
 /** A growing file. The first `length` bytes of the buffer are in use. */
-interface Growing {
+interface GrowingFile {
   readonly bytes: Buffer
   readonly length: number
 }
 
-interface Pump {
+interface Uploader {
   wake(beforeEffect: boolean): void
   idle(): Promise<void>
 }
 
 /** Upload position: `bytes` of the local file were sent, and take up `kept` bytes on the host. */
-interface Sent {
+interface UploadPosition {
   readonly bytes: number
   readonly kept: number
 }
 
-interface Part {
+interface Chunk {
   readonly file: string
   readonly offset: number
   readonly bytes: Buffer
@@ -98,41 +98,41 @@ interface Part {
 function trackRemoteCopies(
   host: HostName,
   run: string,
-  files: ReadonlyMap<string, Growing>,
+  files: ReadonlyMap<string, GrowingFile>,
   sessions: Sessions,
   sleep: (ms: number) => Promise<void>,
   isNew: boolean,
 ) {
-  const sizes = new Map<string, Sent>()
+  const sizes = new Map<string, UploadPosition>()
   /** Files whose size on the host is not the expected size. */
   const mismatched = new Set<string>()
   let failures = 0
-  const pendingChunks = (): readonly Part[] =>
+  const pendingChunks = (): readonly Chunk[] =>
     [...files].flatMap(([file, { bytes, length }]) => {
       const offset = sizes.get(file)?.bytes ?? 0
       if (offset >= length) return []
-      return [{ file, offset, bytes: bytes.subarray(offset, Math.min(length, offset + PIECE_BYTES)) }]
+      return [{ file, offset, bytes: bytes.subarray(offset, Math.min(length, offset + CHUNK_BYTES)) }]
     })
-  const upload = async ({ file, offset, bytes }: Part): Promise<void> => {
+  const upload = async ({ file, offset, bytes }: Chunk): Promise<void> => {
     const path = `${run}/${file}`
     const isKnown = sizes.has(file) || (isNew && !mismatched.has(file))
-    const line = isKnown ? packed(bytes) : undefined
+    const line = isKnown ? encodeChunk(bytes) : undefined
     const from = sizes.get(file)?.kept ?? 0
     const expectedSize = from + (line?.length ?? 0)
     if (isKnown) sizes.set(file, { bytes: offset + bytes.length, kept: expectedSize })
     try {
       const session = await sessions.to(host)
       if (session.keep === undefined) {
-        failures = MOST_FAILURES
+        failures = MAX_FAILURES
         return
       }
       if (line === undefined) {
-        sizes.set(file, await agreed(host, path, files.get(file), sessions))
+        sizes.set(file, await findUploadPosition(host, path, files.get(file), sessions))
         return
       }
       const size = await session.keep({ verb: 'put', path, offset: from, bytes: line })
       const actualSize = size === undefined ? Number.NaN : Number(Buffer.from(size).toString().trim())
-      if (size === undefined) failures = MOST_FAILURES
+      if (size === undefined) failures = MAX_FAILURES
       else if (actualSize !== expectedSize) {
         failures += 1
         markMismatched(file)
@@ -147,30 +147,30 @@ function trackRemoteCopies(
     mismatched.add(file)
     sizes.delete(file)
   }
-  const uploadAll = async (parts: readonly Part[]): Promise<void> => {
+  const uploadAll = async (parts: readonly Chunk[]): Promise<void> => {
     try {
       await Promise.all(parts.map(upload))
     } catch (error) {
-      if (!(error instanceof Unreachable)) failures = MOST_FAILURES
+      if (!(error instanceof Unreachable)) failures = MAX_FAILURES
       failures += 1
       await sleep(RETRY_MS)
     }
   }
   /** True if a file has a large backlog or was never uploaded. A resume elsewhere needs all files. */
   const isUrgent = (): boolean =>
-    [...files].some(([file, { length }]) => length - (sizes.get(file)?.bytes ?? -MUCH_BYTES) >= MUCH_BYTES)
+    [...files].some(([file, { length }]) => length - (sizes.get(file)?.bytes ?? -URGENT_BACKLOG_BYTES) >= URGENT_BACKLOG_BYTES)
   return {
     isUrgent,
-    needsUpload: (): boolean => failures < MOST_FAILURES && pendingChunks().length > 0,
+    needsUpload: (): boolean => failures < MAX_FAILURES && pendingChunks().length > 0,
     uploadNextChunks: (): Promise<void> => uploadAll(pendingChunks()),
   }
 }
 
 /** Schedules the uploads to one host, with one message in flight per file until the final flush. */
-function pump(
+function createUploader(
   { isUrgent, needsUpload, uploadNextChunks }: ReturnType<typeof trackRemoteCopies>,
   sleep: (ms: number) => Promise<void>,
-): Pump {
+): Uploader {
   let working: Promise<void> | undefined
   const work = async (): Promise<void> => {
     while (needsUpload()) {
@@ -186,8 +186,8 @@ function pump(
     new Promise(resolve => {
       canPiggyback = false
       flush = resolve
-      void sleep(ALONG_MS).then(() => (canPiggyback = true))
-      void sleep(ALONE_MS).then(resolve)
+      void sleep(PIGGYBACK_MS).then(() => (canPiggyback = true))
+      void sleep(FLUSH_MS).then(resolve)
     })
   const wake = (beforeEffect = false): void => {
     if (isUrgent() || (beforeEffect && canPiggyback)) flush()
@@ -212,17 +212,17 @@ function pump(
 }
 
 /** Returns how much of the file the host has. Resets a copy that is not a prefix of the local file. */
-async function agreed(
+async function findUploadPosition(
   host: HostName,
   path: string,
-  local: Growing | undefined,
+  local: GrowingFile | undefined,
   sessions: Sessions,
-): Promise<Sent> {
-  const stored = await keptBy(host, path, sessions)
+): Promise<UploadPosition> {
+  const stored = await downloadEncoded(host, path, sessions)
   const nothing = { bytes: 0, kept: 0 }
   if (stored === undefined || local === undefined) return nothing
   try {
-    const remote = unpacked(stored)
+    const remote = decodeReplica(stored)
     const isWhole = stored.length === 0 || stored.at(-1) === 10
     if (isWhole && remote.length <= local.length && remote.equals(local.bytes.subarray(0, remote.length)))
       return { bytes: remote.length, kept: stored.length }
@@ -235,7 +235,7 @@ async function agreed(
 }
 
 /** Chooses two hosts to keep copies: the first by name, and the next one in a different site if there is one. */
-export function replicaHosts(
+export function chooseReplicaHosts(
   hosts: readonly { readonly name: HostName; readonly site?: string }[],
 ): readonly HostName[] {
   const sorted = [...hosts].sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -254,12 +254,12 @@ export async function fetchReplica(
   path: string,
   sessions: Sessions,
 ): Promise<Buffer | undefined> {
-  const kept = await keptBy(host, path, sessions)
-  return kept && unpacked(kept)
+  const kept = await downloadEncoded(host, path, sessions)
+  return kept && decodeReplica(kept)
 }
 
 /** Downloads a replicated file without decoding it. */
-async function keptBy(host: HostName, path: string, sessions: Sessions): Promise<Buffer | undefined> {
+async function downloadEncoded(host: HostName, path: string, sessions: Sessions): Promise<Buffer | undefined> {
   const session = await sessions.to(host)
   const pieces: Uint8Array[] = []
   for (let offset = 0; ;) {

@@ -2,20 +2,20 @@ import type { ExecOptions, Session } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
 import type { Command, FactRef, Json, Op, Step } from '../plan/step.ts'
-import { bind, bindValue, type Late } from './bind.ts'
+import { bindCommand, bindValue, type LateFactReader } from './bind.ts'
 import type { Failure } from './event.ts'
-import { answerIn } from './observe.ts'
-import { copyOp } from './copyOp.ts'
-import { transfer } from './transfer.ts'
-import { LAST_LINES, shownLines } from './shown.ts'
+import { getObservedValue } from './observe.ts'
+import { runCopyOp } from './copyOp.ts'
+import { runTransferOp } from './transfer.ts'
+import { LAST_LINES, maskAndSplitLine } from './shown.ts'
 import { waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
 /** Failure of an op whose result is unknown. */
-export type Doubt = Extract<Failure, { why: 'in-doubt' }>
+export type InDoubtFailure = Extract<Failure, { why: 'in-doubt' }>
 
 /** Identifies the op to run within a step. */
-export interface Position {
+export interface OpPosition {
   readonly attempt: number
   readonly op: number
   /** True if the op was started earlier with an unknown result. Attach to its job instead of starting a new one. */
@@ -32,33 +32,33 @@ export interface Position {
 export async function runOp(
   step: Step,
   op: Op,
-  position: Position,
+  position: OpPosition,
   context: StepContext,
-): Promise<Doubt | undefined> {
+): Promise<InDoubtFailure | undefined> {
   if ('await' in op) {
     const missing = await waitUntil(step, op.await, op.withinSeconds, context)
     if (missing) throw new StepFailed(missing)
     return undefined
   }
   if ('ask' in op) {
-    await askPerson(step, op, position, context)
+    await askOperator(step, op, position, context)
     return undefined
   }
   if ('store' in op || 'send' in op) {
-    await transfer(step, op, position.op, context)
+    await runTransferOp(step, op, position.op, context)
     return undefined
   }
   if ('copy' in op) {
-    await copyOp(step, op, position.op, readLateFact(context), context)
+    await runCopyOp(step, op, position.op, createLateFactReader(context), context)
     return undefined
   }
   return runEffect(step, op, position, context)
 }
 
-async function askPerson(
+async function askOperator(
   step: Step,
   op: Extract<Op, { ask: string }>,
-  position: Position,
+  position: OpPosition,
   context: StepContext,
 ): Promise<void> {
   const { world, record, unlessBroken } = context
@@ -84,21 +84,21 @@ async function askPerson(
 async function runEffect(
   step: Step,
   op: Extract<Op, { exec: Command } | { write: string }>,
-  position: Position,
+  position: OpPosition,
   context: StepContext,
-): Promise<Doubt | undefined> {
+): Promise<InDoubtFailure | undefined> {
   const { record, world, cache } = context
   const host = op.on ?? step.host
   const shown = showOp(op)
   const session = await context.unlessBroken(context.sessions.to(host))
-  const send = 'exec' in op ? await commandOf(step, op, position, context) : await fileOf(op, context)
+  const send = 'exec' in op ? await bindCommandEffect(step, op, position, context) : await bindWriteEffect(op, context)
   record({ kind: 'op-started', step: step.id, op: position.op, host, shown })
   const output: string[] = []
   let fatal: string | undefined
   let listening = true
   const onLine = (stream: 'out' | 'err', text: string): void => {
     if (!listening) return
-    const lines = shownLines(text, world.redact)
+    const lines = maskAndSplitLine(text, world.redact)
     output.push(...lines)
     output.splice(0, output.length - LAST_LINES)
     if (send.fails?.test(text)) fatal ??= lines[0]
@@ -123,7 +123,7 @@ async function runEffect(
     const lastError = exit.stderr.trimEnd().split('\n').at(-1) ?? ''
     // The command is still running, so a retry would run concurrently with it.
     if (exit.atWork) throw new StepFailed({ why: 'in-doubt', ...location, detail: lastError })
-    const doubt: Doubt = {
+    const doubt: InDoubtFailure = {
       why: 'in-doubt',
       ...location,
       detail: lastError === '' ? 'nobody saw how the command ended' : lastError,
@@ -152,13 +152,13 @@ interface BoundEffect {
   readonly sendTo: (session: Session, onLine: ExecOptions['onLine']) => Promise<Exit>
 }
 
-async function commandOf(
+async function bindCommandEffect(
   step: Step,
   op: Extract<Op, { exec: Command }>,
-  position: Position,
+  position: OpPosition,
   context: StepContext,
 ): Promise<BoundEffect> {
-  const line = await bind(op.exec, context.world, readLateFact(context))
+  const line = await bindCommand(op.exec, context.world, createLateFactReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op)
   const timeoutMs = op.timeoutSeconds * 1000
   const attachOnly =
@@ -176,16 +176,16 @@ export function jobName(runId: string, step: Step, attempt: number, op: number):
 }
 
 /** Prepares a file write. Writes are atomic, so a write with an unknown result is safe to repeat. */
-async function fileOf(op: Extract<Op, { write: string }>, context: StepContext): Promise<BoundEffect> {
-  const content = Buffer.from(await bindValue(op.content, context.world, readLateFact(context)))
+async function bindWriteEffect(op: Extract<Op, { write: string }>, context: StepContext): Promise<BoundEffect> {
+  const content = Buffer.from(await bindValue(op.content, context.world, createLateFactReader(context)))
   return { sendTo: session => session.write(op.write, content, op.mode) }
 }
 
-function readLateFact(context: StepContext): Late {
+function createLateFactReader(context: StepContext): LateFactReader {
   return async (ref: FactRef, pick: string): Promise<Json | undefined> => {
     const observed = await context.unlessBroken(context.cache.ask([ref]))
     const connectionError = observed.unreachable.get(ref.host)
     if (connectionError) throw connectionError
-    return answerIn(observed, ref, pick)
+    return getObservedValue(observed, ref, pick)
   }
 }

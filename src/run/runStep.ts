@@ -1,23 +1,23 @@
 import { Unreachable } from '../hosts/session.ts'
-import { holds } from '../plan/check.ts'
+import { checkHolds } from '../plan/check.ts'
 import { factKey } from '../plan/fact.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Check, Op, Step } from '../plan/step.ts'
-import { SHORT_SECONDS } from './batchable.ts'
+import { SHORT_COMMAND_SECONDS } from './batchable.ts'
 import type { Failure } from './event.ts'
 import type { StepRun } from './fold.ts'
-import { type Doubt, runOp } from './runOp.ts'
-import { failureOf, type StepContext, StepFailed } from './stepContext.ts'
-import { readChecks, reasonOf, recoversByItself, waitForOthers, waitUntil } from './waitFor.ts'
+import { type InDoubtFailure, runOp } from './runOp.ts'
+import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
+import { readChecks, explainFactValue, waitForSelfRecovery, waitForBlockingOperations, waitUntil } from './waitFor.ts'
 
 /** Maximum wait for the goal after an operator aborted the command. */
-const ABORTED_SECONDS = 30
+const WAIT_AFTER_ABORT_SECONDS = 30
 
 /** Delay before retrying a step that has `retries`. */
 const RETRY_MS = 5_000
 
 /** Maximum number of times that one invocation starts a step whose result stays unknown. */
-const MOST_BEGINNINGS = 2
+const MAX_STARTS = 2
 
 /**
  * Runs one step and records the result. Host failures are recorded, not thrown. The order matters for safety:
@@ -36,12 +36,12 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     const how = before.touched ? 'changed' : 'already'
     const inDoubt = before.state === 'in-doubt'
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
-    const mayStillRun = isLong(step.run[open ?? -1])
+    const mayStillRun = isLongCommand(step.run[open ?? -1])
     if (!mayStillRun && step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)) {
       record({ kind: 'step-done', step: step.id, how })
       return
     }
-    const hasEffects = effectsOf(step, ended).length > 0
+    const hasEffects = filterEffectOps(step, ended).length > 0
     const midway = open !== undefined || hasEffects
     // When resuming midway, also fetch the preconditions, because the open op may turn out never to have started.
     const prefetch = !midway ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
@@ -60,26 +60,26 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       },
     )
     const isGoalMet = step.goal.length > 0 && goalHolds(step, cache)
-    const isUnneeded = !midway && onlyFor?.every(check => holds(check, cache.latest())) === true
+    const isUnneeded = !midway && onlyFor?.every(check => checkHolds(check, cache.latest())) === true
     if ((isGoalMet && !mayStillRun) || isUnneeded) {
       record({ kind: 'step-done', step: step.id, how })
       return
     }
     const attempt = inDoubt ? before.attempt : before.attempt + 1
     record({ kind: 'step-started', step: step.id, attempt })
-    if (!midway && (await recoversByItself(step, context))) {
+    if (!midway && (await waitForSelfRecovery(step, context))) {
       record({ kind: 'step-done', step: step.id, how })
       return
     }
-    if (!midway && !step.requires.every(check => holds(check, cache.latest()))) {
-      if (await isDoneByOthers(step, context)) {
+    if (!midway && !step.requires.every(check => checkHolds(check, cache.latest()))) {
+      if (await waitAndRecheckGoal(step, context)) {
         record({ kind: 'step-done', step: step.id, how })
         return
       }
-      mustHold(step, context)
+      assertPreconditions(step, context)
     }
     // Preconditions apply only to the first effect, which may itself have changed them.
-    const isReady = hasEffects || step.requires.every(check => holds(check, cache.latest()))
+    const isReady = hasEffects || step.requires.every(check => checkHolds(check, cache.latest()))
     const from = {
       attempt,
       ended,
@@ -88,11 +88,11 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     await runAttempts(step, from, midway, context).catch(async (error: unknown) => {
       // Ignore the open command's failure if the goal is met anyway, for example after a manual fix.
-      if (!isGoalMet || !isOver(error, open) || !(await areSo(step.goal, context))) throw error
+      if (!isGoalMet || !hasOpEnded(error, open) || !(await verifyChecks(step.goal, context))) throw error
     })
     record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
-    record({ kind: 'step-failed', step: step.id, failure: failureOf(error, step) })
+    record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
   }
 }
 
@@ -100,8 +100,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
  * Waits for other operations that block the step, then returns whether the goal is met. Refreshes the preconditions
  * too.
  */
-async function isDoneByOthers(step: Step, context: StepContext): Promise<boolean> {
-  const busy = await waitForOthers(step, context)
+async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boolean> {
+  const busy = await waitForBlockingOperations(step, context)
   if (busy === undefined) {
     await readChecks([...step.goal, ...step.requires], context)
     return step.goal.length > 0 && goalHolds(step, context.cache)
@@ -115,13 +115,13 @@ async function isDoneByOthers(step: Step, context: StepContext): Promise<boolean
 }
 
 /** True if the error shows that the open op has ended or its host is unreachable. An op in doubt has not ended. */
-function isOver(error: unknown, open: number | undefined): boolean {
+function hasOpEnded(error: unknown, open: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === open && error.failure.why !== 'in-doubt'
 }
 
 /** Filters out questions to the operator, which change nothing on a host. */
-function effectsOf(step: Step, ended: readonly number[]): readonly number[] {
+function filterEffectOps(step: Step, ended: readonly number[]): readonly number[] {
   return ended.filter(op => !('ask' in (step.run[op] ?? {})))
 }
 
@@ -129,22 +129,22 @@ function effectsOf(step: Step, ended: readonly number[]): readonly number[] {
  * True if the command may still be running at a resume. The step must then wait for the command even if the goal is
  * already met, so that the next step does not overlap with it.
  */
-function isLong(op: Op | undefined): boolean {
-  return op !== undefined && 'exec' in op && op.timeoutSeconds > SHORT_SECONDS
+function isLongCommand(op: Op | undefined): boolean {
+  return op !== undefined && 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS
 }
 
-type Progress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
+type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
   /** Allows starting the open op if the host confirms that the op never started. */
   readonly mayBegin?: boolean
 }
 
 /** Finishes a step that a batch has already started. Host failures are recorded, not thrown. */
-export async function finishStep(step: Step, from: Progress, context: StepContext): Promise<void> {
+export async function finishStep(step: Step, from: StepProgress, context: StepContext): Promise<void> {
   try {
     await runAttempts(step, from, true, context)
     context.record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
-    context.record({ kind: 'step-failed', step: step.id, failure: failureOf(error, step) })
+    context.record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
   }
 }
 
@@ -152,20 +152,20 @@ export async function finishStep(step: Step, from: Progress, context: StepContex
  * Runs the step, with retries, until its goal is met.
  * @throws StepFailed, or another error that `toFailure` converts
  */
-async function runAttempts(step: Step, from: Progress, midway: boolean, context: StepContext): Promise<void> {
+async function runAttempts(step: Step, from: StepProgress, midway: boolean, context: StepContext): Promise<void> {
   const { record } = context
   let { attempt, ended, open } = from
   let retries = step.retries ?? 0
   for (let starts = midway ? 0 : 1; ; starts += 1) {
     try {
-      const { unknown, missing } = await runOnce(step, { ...from, attempt, ended, open }, context)
+      const { unknown, missing } = await runAttempt(step, { ...from, attempt, ended, open }, context)
       // Without a goal, there is no way to verify an op whose result is unknown.
       if (!unknown || (step.goal.length > 0 && !missing)) return
-      if (step.inDoubt === 'ask' || starts >= MOST_BEGINNINGS) throw new StepFailed(unknown)
+      if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknown)
       // The goal could not be checked, so the op may have succeeded. Do not repeat the op.
       if (missing !== undefined && missing.why !== 'goal-not-met') throw new StepFailed(missing)
     } catch (error) {
-      if (retries === 0 || !hasFailed(error) || context.stop.aborted) throw error
+      if (retries === 0 || !isRetryableFailure(error) || context.stop.aborted) throw error
       retries -= 1
       starts = 0
       await context.unlessBroken(context.world.clock.sleep(RETRY_MS))
@@ -175,36 +175,36 @@ async function runAttempts(step: Step, from: Progress, midway: boolean, context:
     ended = []
     open = undefined
     record({ kind: 'step-started', step: step.id, attempt })
-    mustHold(step, context)
+    assertPreconditions(step, context)
   }
 }
 
 /** Runs the ops once and waits for the goal. @throws StepFailed if the attempt is known to have failed */
-async function runOnce(
+async function runAttempt(
   step: Step,
   from: Parameters<typeof runOps>[1],
   context: StepContext,
-): Promise<{ readonly unknown?: Doubt | undefined; readonly missing?: Failure | undefined }> {
+): Promise<{ readonly unknown?: InDoubtFailure | undefined; readonly missing?: Failure | undefined }> {
   const unknown = await runOps(step, from, context)
-  const stillBusy = unknown && (await waitForOthers(step, context))
-  if (unknown && stillBusy) throw new StepFailed(stillAtWork(unknown, stillBusy))
+  const stillBusy = unknown && (await waitForBlockingOperations(step, context))
+  if (unknown && stillBusy) throw new StepFailed(describeStillRunning(unknown, stillBusy))
   // Skip the wait if a final `await` op has just confirmed the goal.
   const isGoalMet = step.goal.length > 0 && context.cache.isFresh(step.goal) && goalHolds(step, context.cache)
   const missing = isGoalMet
     ? undefined
-    : await waitUntil(step, step.goal, goalSeconds(step, unknown), context)
+    : await waitUntil(step, step.goal, goalTimeoutSeconds(step, unknown), context)
   if (!unknown && missing) throw new StepFailed(missing)
   return { unknown, missing }
 }
 
 /** True if the attempt definitely ended without success, so that `retries` applies. */
-function hasFailed(error: unknown): boolean {
+function isRetryableFailure(error: unknown): boolean {
   return error instanceof StepFailed && ['exit', 'fatal-line', 'goal-not-met'].includes(error.failure.why)
 }
 
 /** Describes a command in doubt whose work is still in progress. Such a command must not be restarted. */
-function stillAtWork(
-  doubt: Doubt,
+function describeStillRunning(
+  doubt: InDoubtFailure,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
   const activity = reason ?? `${showCheck(check)} is not so: ${JSON.stringify(seen)}`
@@ -215,25 +215,25 @@ function stillAtWork(
  * Returns how long to wait for the goal. After an abort the wait is short, provided that the step's preconditions can
  * detect work that is still in progress.
  */
-function goalSeconds(step: Step, doubt: Doubt | undefined): number {
+function goalTimeoutSeconds(step: Step, doubt: InDoubtFailure | undefined): number {
   const canDetectActivity = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
   return doubt?.aborted && canDetectActivity
-    ? Math.min(step.withinSeconds, ABORTED_SECONDS)
+    ? Math.min(step.withinSeconds, WAIT_AFTER_ABORT_SECONDS)
     : step.withinSeconds
 }
 
 /** True if the goal is met according to the cached facts, which may be stale. */
 export function goalHolds(step: Step, cache: Pick<StepContext['cache'], 'latest'>): boolean {
-  return step.goal.every(check => holds(check, cache.latest()))
+  return step.goal.every(check => checkHolds(check, cache.latest()))
 }
 
 /** Throws StepFailed if a precondition is false. The caller must have refreshed the facts. */
-function mustHold(step: Step, context: StepContext): void {
+function assertPreconditions(step: Step, context: StepContext): void {
   const facts = context.cache.latest()
   for (const check of step.requires) {
-    if (holds(check, facts)) continue
+    if (checkHolds(check, facts)) continue
     const seen = facts.get(factKey(check)) ?? null
-    const reason = reasonOf(check, seen, context)
+    const reason = explainFactValue(check, seen, context)
     throw new StepFailed({
       why: 'diverged',
       check,
@@ -246,11 +246,11 @@ function mustHold(step: Step, context: StepContext): void {
 /** Runs the ops that have not succeeded yet. Returns an in-doubt failure if an op's result is unknown. */
 async function runOps(
   step: Step,
-  from: Omit<Progress, 'open'> & { readonly open: number | undefined },
+  from: Omit<StepProgress, 'open'> & { readonly open: number | undefined },
   context: StepContext,
-): Promise<Doubt | undefined> {
+): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = from
-  const lastEnded = Math.max(-1, ...effectsOf(step, ended))
+  const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
   /** Checks of the `await` ops directly before the open op. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
@@ -261,15 +261,15 @@ async function runOps(
       continue
     }
     const begun = index === open
-    const mayBegin = begun && from.mayBegin === true && (await areSo(awaited, context))
+    const mayBegin = begun && from.mayBegin === true && (await verifyChecks(awaited, context))
     const doubt = await runOp(step, op, { attempt, op: index, begun, mayBegin }, context)
     if (doubt) return doubt
   }
   return undefined
 }
 
-async function areSo(checks: readonly Check[], { cache, unlessBroken }: StepContext): Promise<boolean> {
+async function verifyChecks(checks: readonly Check[], { cache, unlessBroken }: StepContext): Promise<boolean> {
   if (checks.length === 0) return true
   const { facts } = await unlessBroken(cache.ask(checks))
-  return checks.every(check => holds(check, facts))
+  return checks.every(check => checkHolds(check, facts))
 }

@@ -1,13 +1,13 @@
-import { holds } from '../plan/check.ts'
-import { broken } from '../plan/majority.ts'
-import { areBeside, hostsOf, placesOf } from '../plan/order.ts'
+import { checkHolds } from '../plan/check.ts'
+import { findBrokenQuorums } from '../plan/majority.ts'
+import { canRunConcurrently, listStepHosts, listExclusiveResources } from '../plan/order.ts'
 import type { Check, HostName, Plan, Step, StepId } from '../plan/step.ts'
-import type { Held } from './event.ts'
-import { type Run, sentAs } from './fold.ts'
+import type { HeldStep } from './event.ts'
+import { type Run, attemptKey } from './fold.ts'
 import type { FactCache } from './factCache.ts'
 
 /** Lists the quorums that the playbook allows to lose their majority, for the `run-started` event. */
-export function overridesOf({ quorums }: Plan): {
+export function listQuorumOverrides({ quorums }: Plan): {
   readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
 } {
   const overrides = quorums.flatMap(({ name, mayBreak }) =>
@@ -16,17 +16,17 @@ export function overridesOf({ quorums }: Plan): {
   return overrides.length === 0 ? {} : { overrides }
 }
 
-export function isDue(needs: readonly StepId[], run: Run): boolean {
+export function areNeedsDone(needs: readonly StepId[], run: Run): boolean {
   return needs.every(need => run.steps.get(need)?.state === 'done')
 }
 
 /** True if no active step uses the same lane or one of the same hosts. */
-export function hasRoom(step: Step, activeSteps: readonly Step[]): boolean {
-  const hosts = hostsOf(step)
+export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): boolean {
+  const hosts = listStepHosts(step)
   return activeSteps.every(
     other =>
       (other.lane === undefined || other.lane !== step.lane) &&
-      (areBeside(step, other) || !hostsOf(other).some(host => hosts.includes(host))),
+      (canRunConcurrently(step, other) || !listStepHosts(other).some(host => hosts.includes(host))),
   )
 }
 
@@ -34,13 +34,13 @@ export function hasRoom(step: Step, activeSteps: readonly Step[]): boolean {
  * Sorts steps by critical path: a step comes first if more work depends on it. Steps that share a host or a lane, or
  * that affect a quorum, keep their plan order.
  */
-export function mostAwaited(steps: readonly Step[]): readonly Step[] {
+export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
   /** Length in seconds of the longest chain of work that starts with each step. */
   const untilEnd = new Map<Step, number>()
   const behindStep = new Map<StepId, number>()
   const behindPlace = new Map<string, number>()
   for (const step of steps.toReversed()) {
-    const places = [...placesOf(step), ...(step.during.length > 0 ? ['majority'] : [])]
+    const places = [...listExclusiveResources(step), ...(step.during.length > 0 ? ['majority'] : [])]
     const behind = Math.max(behindStep.get(step.id) ?? 0, ...places.map(place => behindPlace.get(place) ?? 0))
     const seconds = behind + step.takes.p50Seconds
     untilEnd.set(step, seconds)
@@ -51,7 +51,7 @@ export function mostAwaited(steps: readonly Step[]): readonly Step[] {
 }
 
 /** Tracks the steps in doubt, which may still be running on their hosts. */
-export interface Doubts {
+export interface InDoubtTracker {
   /**
    * Returns the steps in doubt that may block this step. Ordinary blockers are limited to one per host, because a
    * crash can leave thousands.
@@ -65,12 +65,12 @@ export interface Doubts {
  * @param steps all steps in doubt, in start order
  * @param waiting live map of all steps that have not started, including the steps in doubt, in the same order
  */
-export function doubts(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>): Doubts {
+export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>): InDoubtTracker {
   const open = new Set(steps)
   const position = new Map([...open].map((step, i) => [step, i]))
   const onHost = new Map<HostName, Set<Step>>()
   for (const step of open)
-    for (const host of hostsOf(step)) onHost.set(host, (onHost.get(host) ?? new Set()).add(step))
+    for (const host of listStepHosts(step)) onHost.set(host, (onHost.get(host) ?? new Set()).add(step))
   /** Steps that have a lane or affect a quorum, and so can block steps on other hosts. */
   const clusterWide = new Set([...open].filter(step => step.lane !== undefined || step.during.length > 0))
   /**
@@ -100,9 +100,9 @@ export function doubts(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>
       if (open.size === 0) return []
       const yields = yieldsTo(step)
       const blockers = [...clusterWide].filter(other => !yields(other))
-      for (const host of hostsOf(step))
+      for (const host of listStepHosts(step))
         for (const other of onHost.get(host) ?? []) {
-          if (yields(other) || areBeside(other, step)) continue
+          if (yields(other) || canRunConcurrently(other, step)) continue
           blockers.push(other)
           break
         }
@@ -111,7 +111,7 @@ export function doubts(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>
     resolve(step) {
       open.delete(step)
       clusterWide.delete(step)
-      for (const host of hostsOf(step)) onHost.get(host)?.delete(step)
+      for (const host of listStepHosts(step)) onHost.get(host)?.delete(step)
     },
   }
 }
@@ -120,27 +120,27 @@ export function doubts(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>
  * Returns the steps in doubt that never started, because they were batched behind this incomplete step. If the step
  * has a goal, the host may have skipped it and continued, so only repeatable steps are returned.
  */
-export function neverBegun(step: Step, plan: Plan, run: Run): readonly StepId[] {
+export function findUnstartedBatchSteps(step: Step, plan: Plan, run: Run): readonly StepId[] {
   const unstarted: StepId[] = []
-  let previousKey = sentAs(step.id, run.steps.get(step.id)?.attempt ?? 0)
+  let previousKey = attemptKey(step.id, run.steps.get(step.id)?.attempt ?? 0)
   for (const candidate of plan.steps) {
     const state = run.steps.get(candidate.id)
     if (state?.state !== 'in-doubt' || state.behind !== previousKey) continue
-    previousKey = sentAs(candidate.id, state.attempt)
+    previousKey = attemptKey(candidate.id, state.attempt)
     if (step.opaque === true || candidate.inDoubt === 'repeat') unstarted.push(candidate.id)
   }
   return unstarted
 }
 
 /** Maximum number of steps whose goals are prefetched in one query. */
-const MOST_AT_ONCE = 32
+const MAX_PREFETCHED_STEPS = 32
 
 /**
  * Returns a function that lists the goals to prefetch with a step. An effect invalidates cached facts, so goals that
  * were met must be checked again. The first step on a host fetches the goals of the following steps too, unless they
  * depend on a step that will have an effect.
  */
-export function soonAsked({
+export function createGoalPrefetcher({
   steps,
 }: Plan): (first: Step, run: Run, cache: Pick<FactCache, 'latest' | 'isFresh'>) => readonly Check[] {
   const byId = new Map(steps.map(step => [step.id, step]))
@@ -157,7 +157,7 @@ export function soonAsked({
       const goal = byId.get(id)?.goal ?? []
       return (
         state === 'done' ||
-        (state === 'waiting' && goal.length > 0 && goal.every(check => holds(check, facts)))
+        (state === 'waiting' && goal.length > 0 && goal.every(check => checkHolds(check, facts)))
       )
     }
     const followers: Step[] = []
@@ -165,14 +165,14 @@ export function soonAsked({
       const { id, needs, goal } = step
       if (step === first || run.steps.get(id)?.state !== 'waiting' || !seemsDone(id)) continue
       if (needs.every(seemsDone) && !cache.isFresh(goal)) followers.push(step)
-      if (followers.length === MOST_AT_ONCE) break
+      if (followers.length === MAX_PREFETCHED_STEPS) break
     }
     return followers.flatMap(({ goal }) => goal.filter(({ host }) => host === first.host))
   }
 }
 
 /** Returns the checks needed to recount the quorums that held steps back. */
-export function votersOf({ quorums }: Plan, held: readonly Held[]): readonly Check[] {
+export function listVoterChecks({ quorums }: Plan, held: readonly HeldStep[]): readonly Check[] {
   const names = new Set(held.map(({ quorum }) => quorum))
   return quorums
     .filter(({ name }) => names.has(name))
@@ -184,18 +184,18 @@ export function votersOf({ quorums }: Plan, held: readonly Held[]): readonly Che
  * the step may start. Empty quorums are ignored. A healthy group of one or two can never spare a member, so one
  * member at a time may go down; the plan warns about that.
  */
-export function heldBy(
+export function findQuorumHold(
   step: Step,
   activeSteps: readonly Step[],
   plan: Plan,
   cache: Pick<FactCache, 'latest' | 'isFresh'>,
-): Held | undefined {
+): HeldStep | undefined {
   const facts = cache.latest()
   const isNoOp =
-    step.goal.length > 0 && cache.isFresh(step.goal) && step.goal.every(check => holds(check, facts))
+    step.goal.length > 0 && cache.isFresh(step.goal) && step.goal.every(check => checkHolds(check, facts))
   if (isNoOp) return undefined
   const othersDuring = activeSteps.flatMap(other => other.during)
-  const atRisk = broken(step, othersDuring, plan.quorums, facts).find(
+  const atRisk = findBrokenQuorums(step, othersDuring, plan.quorums, facts).find(
     // A step that is allowed to break a quorum must not overlap with other disruptive steps.
     ({ quorum }) => quorum.mayBreak === undefined || othersDuring.length > 0,
   )

@@ -1,22 +1,22 @@
-import { goOn } from '../plan/failing.ts'
+import { listContinuableSteps } from '../plan/failing.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { runBatch } from './batch.ts'
-import { batchable } from './batchable.ts'
-import type { Held } from './event.ts'
+import { selectBatch } from './batchable.ts'
+import type { HeldStep } from './event.ts'
 import type { ExecuteOptions } from './execute.ts'
 import type { StepRun, StepState } from './fold.ts'
 import type { Recorder } from './recorder.ts'
 import { goalHolds, runStep } from './runStep.ts'
 import {
-  type Doubts,
-  doubts,
-  hasRoom,
-  heldBy,
-  isDue,
-  mostAwaited,
-  neverBegun,
-  soonAsked,
-  votersOf,
+  type InDoubtTracker,
+  trackStepsInDoubt,
+  areHostsAndLaneFree,
+  findQuorumHold,
+  areNeedsDone,
+  sortByCriticalPath,
+  findUnstartedBatchSteps,
+  createGoalPrefetcher,
+  listVoterChecks,
 } from './schedule.ts'
 import type { StepContext } from './stepContext.ts'
 
@@ -26,7 +26,7 @@ export class Scheduler {
   private readonly waiting: Map<StepId, Step>
   private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
   /** Steps in doubt may still be running on their hosts, so they block other steps until they are resolved. */
-  private readonly inDoubt: Doubts
+  private readonly inDoubt: InDoubtTracker
   private readonly inBatch = new Set<StepId>()
   /** Steps that a batch could not handle and that must run individually. */
   private readonly unbatchable = new Set<StepId>()
@@ -51,13 +51,13 @@ export class Scheduler {
     this.plan = plan
     this.recorder = recorder
     this.options = options
-    const unfinished = mostAwaited(plan.steps).filter(step => this.stateOf(step.id) !== 'done')
+    const unfinished = sortByCriticalPath(plan.steps).filter(step => this.stateOf(step.id) !== 'done')
     this.waiting = new Map(unfinished.map(step => [step.id, step]))
-    this.inDoubt = doubts(
+    this.inDoubt = trackStepsInDoubt(
       unfinished.filter(step => this.stateOf(step.id) === 'in-doubt'),
       this.waiting,
     )
-    const checksToPrefetch = soonAsked(plan)
+    const checksToPrefetch = createGoalPrefetcher(plan)
     this.context = {
       ...services,
       runId: options.runId,
@@ -73,7 +73,7 @@ export class Scheduler {
   }
 
   /** Runs steps until no step is running and no further step can start. */
-  async runSteps(): Promise<{ readonly unstartedCount: number; readonly held: readonly Held[] }> {
+  async runSteps(): Promise<{ readonly unstartedCount: number; readonly held: readonly HeldStep[] }> {
     const { recorder, options, running } = this
     const { cache } = this.context
     const runningSteps = (): Promise<void>[] => [...running.values()].map(({ ended }) => ended)
@@ -87,7 +87,7 @@ export class Scheduler {
           continue
         }
         // The quorum counts may be stale. Before giving up on held steps, check once whether members are back.
-        const voters = votersOf(this.plan, held)
+        const voters = listVoterChecks(this.plan, held)
         if (this.hasRecounted || cache.isFresh(voters))
           return { unstartedCount: this.waiting.size + this.droppedCount, held }
         this.hasRecounted = true
@@ -99,22 +99,22 @@ export class Scheduler {
   }
 
   /** Starts every step that may start now. Returns the steps that were held back to protect a quorum. */
-  private startReadySteps(): readonly Held[] {
+  private startReadySteps(): readonly HeldStep[] {
     const { recorder, options, running } = this
-    const held: Held[] = []
+    const held: HeldStep[] = []
     for (const step of this.waiting.values()) {
       if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
       if (this.inBatch.has(step.id)) continue
       const before = recorder.run.steps.get(step.id)
-      if (!before || !isDue(this.reducedNeeds.get(step.id) ?? step.needs, recorder.run)) continue
+      if (!before || !areNeedsDone(this.reducedNeeds.get(step.id) ?? step.needs, recorder.run)) continue
       if (step.barrier) {
         recorder.record({ kind: 'step-done', step: step.id, how: 'already' })
         this.waiting.delete(step.id)
         continue
       }
       const active = [...[...running.values()].map(entry => entry.step), ...this.inDoubt.beside(step)]
-      if (!hasRoom(step, active)) continue
-      const hold = heldBy(step, active, this.plan, this.context.cache)
+      if (!areHostsAndLaneFree(step, active)) continue
+      const hold = findQuorumHold(step, active, this.plan, this.context.cache)
       if (hold) held.push(hold)
       else this.start(step, before)
     }
@@ -139,7 +139,7 @@ export class Scheduler {
     const isGoalMet = step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)
     if (before.state !== 'waiting' || isGoalMet) return []
     const candidates = this.prepared.has(step.id) ? [step] : this.waiting.values()
-    return batchable(step, candidates, this.recorder.run, world, id => this.unbatchable.has(id))
+    return selectBatch(step, candidates, this.recorder.run, world, id => this.unbatchable.has(id))
   }
 
   private async runAlone(step: Step, before: StepRun): Promise<void> {
@@ -165,7 +165,7 @@ export class Scheduler {
 
   private dropStepsOfFailedHosts(): void {
     this.recorder.hasNewFailure = false
-    const remaining = goOn(this.plan, this.recorder.failing.hosts(), id => this.stateOf(id) === 'done')
+    const remaining = listContinuableSteps(this.plan, this.recorder.failing.hosts(), id => this.stateOf(id) === 'done')
     this.reducedNeeds.clear()
     for (const { id, needs } of remaining) this.reducedNeeds.set(id, needs)
     for (const id of [...this.waiting.keys()]) {
@@ -193,6 +193,6 @@ export class Scheduler {
 
 /** Records that the steps queued behind an incomplete step in the same batch never started. */
 export function recordUnstartedSteps(incomplete: Step, plan: Plan, { run, record }: Recorder): void {
-  const steps = neverBegun(incomplete, plan, run)
+  const steps = findUnstartedBatchSteps(incomplete, plan, run)
   if (steps.length > 0) record({ kind: 'came-back', host: incomplete.host, steps })
 }

@@ -1,7 +1,7 @@
 import type { Check, HostName, Step } from '../plan/step.ts'
 import { Fenced } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
-import { Unbound, Unresolved } from './bind.ts'
+import { UnboundValueError, UnresolvedReferenceError } from './bind.ts'
 import type { Event, Failure } from './event.ts'
 import type { FactCache } from './factCache.ts'
 import type { Sessions, World } from './world.ts'
@@ -37,7 +37,7 @@ export class StepFailed extends Error {
 }
 
 /** Converts an expected error to a Failure. Rethrows any other error (a bug) with the step's id attached. */
-export function failureOf(error: unknown, step: Step): Failure {
+export function toFailure(error: unknown, step: Step): Failure {
   if (error instanceof StepFailed) return error.failure
   if (error instanceof Unreachable) {
     return { why: 'unreachable', host: error.host, detail: error.message, help: error.help }
@@ -46,7 +46,7 @@ export function failureOf(error: unknown, step: Step): Failure {
     const help = 'see who holds the lock with `runbook lock status FILE`; do not start this run again blindly'
     return { why: 'fenced', host: error.host, detail: error.message, help }
   }
-  if (error instanceof Unbound) {
+  if (error instanceof UnboundValueError) {
     return {
       why: 'unobservable',
       host: error.ref.host,
@@ -54,7 +54,7 @@ export function failureOf(error: unknown, step: Step): Failure {
       help: 'check this value on the host by hand, then resume the run',
     }
   }
-  if (error instanceof Unresolved) {
+  if (error instanceof UnresolvedReferenceError) {
     return {
       why: 'interrupted',
       host: step.host,

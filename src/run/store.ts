@@ -42,7 +42,7 @@ export class StoreError extends Error {
 }
 
 /** Returns the name of a file's metadata record. The record is written last, so a file without one is incomplete. */
-export function recordOf(name: string): string {
+export function recordFileName(name: string): string {
   return `${name}.record.json`
 }
 
@@ -57,11 +57,11 @@ export interface StoredRecord extends StoredFile {
 
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
 export async function readRecord(store: Store, name: string): Promise<StoredRecord | undefined> {
-  const text = await store.text(recordOf(name))
-  return text === undefined ? undefined : parsed(text)
+  const text = await store.text(recordFileName(name))
+  return text === undefined ? undefined : parseStoredRecord(text)
 }
 
-function parsed(text: string): StoredRecord | undefined {
+function parseStoredRecord(text: string): StoredRecord | undefined {
   try {
     const value = JSON.parse(text) as Partial<StoredRecord> | null
     const isValid =

@@ -3,16 +3,16 @@ import type { Session } from '../hosts/session.ts'
 import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
 import { showOp } from '../plan/show.ts'
 import type { FileUpload, HostName, Step, Transfer } from '../plan/step.ts'
-import { type Bytes, readRecord, recordOf, type Store, type StoredRecord, StoreError } from './store.ts'
-import { type Meter, meter } from './meter.ts'
+import { type Bytes, readRecord, recordFileName, type Store, type StoredRecord, StoreError } from './store.ts'
+import { type Meter, createMeter } from './meter.ts'
 import { verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
-import { passedMs, type World } from './world.ts'
+import { monotonicMs, type World } from './world.ts'
 
 /** Blocks per message (1 MiB). At most two messages are in memory: one in flight and one being processed. */
 const PIECE_BLOCKS = 16
 /** Bytes per streamed upload (64 MiB). At most this much is resent after a lost connection. */
-const SENT_BYTES = 1024 * BLOCK_BYTES
+const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 
 /** Help for a failure that a resume cannot fix. Journals are searched for this text, so it must not change. */
 export const BAD_ARCHIVE_HELP =
@@ -27,7 +27,7 @@ export const UNREAD_ARCHIVE_HELP =
  * ended.
  * @throws StepFailed, or another error that `toFailure` converts
  */
-export async function transfer(
+export async function runTransferOp(
   step: Step,
   op: Transfer | FileUpload,
   index: number,
@@ -38,17 +38,17 @@ export async function transfer(
   const shown = showOp(op)
   const interrupted = (detail: string, help: string, mayBeDone = false): StepFailed =>
     new StepFailed({ why: 'interrupted', host, detail, help, ...(!mayBeDone && { refused: true }) })
-  const runTransfer = carrierOf(op, host, context)
+  const runTransfer = selectTransferRunner(op, host, context)
   if (runTransfer === undefined)
     throw interrupted('there is no store here', 'run it where the store can be reached')
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
   const log = (line: string): void => {
     record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
   }
-  const deadlineMs = passedMs(world.clock) + op.timeoutSeconds * 1000
+  const deadlineMs = monotonicMs(world.clock) + op.timeoutSeconds * 1000
   const startMeter = (size: number | undefined): Meter =>
-    meter(size, world.clock, log, () => {
-      if (passedMs(world.clock) <= deadlineMs) return
+    createMeter(size, world.clock, log, () => {
+      if (monotonicMs(world.clock) <= deadlineMs) return
       throw new StepFailed({
         why: 'timeout',
         host,
@@ -67,26 +67,26 @@ export async function transfer(
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-type Carried = (startMeter: (size: number | undefined) => Meter, log: (line: string) => void) => Promise<void>
+type TransferRunner = (startMeter: (size: number | undefined) => Meter, log: (line: string) => void) => Promise<void>
 
 /** Returns the function that performs the transfer, or undefined if no store or local file access is available. */
-function carrierOf(op: Transfer | FileUpload, host: HostName, context: StepContext): Carried | undefined {
+function selectTransferRunner(op: Transfer | FileUpload, host: HostName, context: StepContext): TransferRunner | undefined {
   const { openStore, stream } = context.world
   if ('store' in op)
     return (
       openStore &&
-      ((startMeter, log) => carry(op, host, openStore(op.store, context.sessions), context, startMeter, log))
+      ((startMeter, log) => runStoreTransfer(op, host, openStore(op.store, context.sessions), context, startMeter, log))
     )
   return (
     stream &&
     (async startMeter => {
       const session = await context.sessions.to(host)
-      await send(op, session, stream, startMeter)
+      await uploadLocalFile(op, session, stream, startMeter)
     })
   )
 }
 
-async function carry(
+async function runStoreTransfer(
   op: Transfer,
   host: HostName,
   store: Store,
@@ -95,19 +95,19 @@ async function carry(
   log: (line: string) => void,
 ): Promise<void> {
   const { world } = context
-  if ('prove' in op) return proveAll(op, store, context, startMeter, log)
+  if ('prove' in op) return verifyStoredFiles(op, store, context, startMeter, log)
   const session = await context.sessions.to(host)
   if ('keep' in op) {
     let size: number | undefined
     const meterOf = (bytes: number | undefined): Meter => startMeter((size = bytes))
-    const kept = await store.put(op.as, fromHost(session, host, op.keep, meterOf), () => size)
+    const kept = await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
     const entry: StoredRecord = {
       format: 'runbook.kept/1',
       ...kept,
       host,
       keptAt: new Date(world.clock.now()).toISOString(),
     }
-    await store.put(recordOf(op.as), one(`${JSON.stringify(entry, null, 2)}\n`))
+    await store.put(recordFileName(op.as), streamText(`${JSON.stringify(entry, null, 2)}\n`))
     log(`${op.as}: ${String(kept.bytes)} bytes, sha256 ${kept.sha256}`)
     return
   }
@@ -120,8 +120,8 @@ async function carry(
   const hash = createHash('sha256')
   const secret = op.passphrase === undefined ? undefined : world.secret(op.passphrase.secret)
   if (secret !== undefined) world.redact.add(secret)
-  const hashedBytes = hashed(store.get(op.fetch), hash)
-  await toHost(
+  const hashedBytes = hashWhileStreaming(store.get(op.fetch), hash)
+  await streamToHost(
     session,
     op.to,
     op.mode,
@@ -136,7 +136,7 @@ async function carry(
     )
 }
 
-async function proveAll(
+async function verifyStoredFiles(
   op: Extract<Transfer, { prove: unknown }>,
   store: Store,
   { world }: StepContext,
@@ -158,11 +158,11 @@ async function proveAll(
     log(`${name}: ${String(result.entries)} entries, sha256 ${result.sha256}`)
     sums.push(`${result.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
   }
-  await store.put(op.manifest, one(sums.join('')))
+  await store.put(op.manifest, streamText(sums.join('')))
 }
 
 /** Streams a file from a host, prefetching the next chunk while the current chunk is processed. */
-async function* fromHost(
+async function* streamFromHost(
   session: Session,
   host: HostName,
   path: string,
@@ -196,7 +196,7 @@ async function* fromHost(
   }
 }
 
-async function send(
+async function uploadLocalFile(
   { send: file, sha256, bytes, to, mode, continues }: FileUpload,
   session: Session,
   stream: NonNullable<World['stream']>,
@@ -204,25 +204,25 @@ async function send(
 ): Promise<void> {
   // Read the last byte first, to detect a missing or short file before a partial copy is left on the host.
   for await (const _ of stream({ file, sha256, from: Math.max(0, bytes - 1), length: Math.min(1, bytes) }));
-  const resumeOffset = continues === true ? await whatIsThere(session, to, bytes) : 0
+  const resumeOffset = continues === true ? await findResumeOffset(session, to, bytes) : 0
   const progress = measured(bytes - resumeOffset)
-  for (let from = resumeOffset; from === 0 || from < bytes; from += SENT_BYTES) {
-    const length = Math.min(SENT_BYTES, bytes - from)
+  for (let from = resumeOffset; from === 0 || from < bytes; from += UPLOAD_BYTES) {
+    const length = Math.min(UPLOAD_BYTES, bytes - from)
     const read = (): Bytes => stream({ file, sha256, from, length })
-    await take(session, to, from / BLOCK_BYTES, { length, read }, mode)
+    await writeChunkToHost(session, to, from / BLOCK_BYTES, { length, read }, mode)
     progress.add(length)
   }
   progress.end()
 }
 
 /** Returns the size of an earlier partial upload, rounded down to whole blocks. Returns 0 if the file is too long. */
-async function whatIsThere(session: Session, path: string, bytes: number): Promise<number> {
+async function findResumeOffset(session: Session, path: string, bytes: number): Promise<number> {
   const size = (await session.read?.(path, 0, 1))?.size ?? 0
   return size > bytes ? 0 : Math.floor(size / BLOCK_BYTES) * BLOCK_BYTES
 }
 
 /** Writes a chunk to a file on the host. @throws StoreError unless the host confirms the write */
-async function take(
+async function writeChunkToHost(
   session: Session,
   ...[path, from, bytes, mode]: Parameters<NonNullable<Session['take']>>
 ): Promise<void> {
@@ -237,7 +237,7 @@ async function take(
   )
 }
 
-async function toHost(
+async function streamToHost(
   session: Session,
   path: string,
   mode: string,
@@ -246,12 +246,12 @@ async function toHost(
 ): Promise<void> {
   let from = 0
   const put = async (piece: Uint8Array): Promise<void> => {
-    await take(session, path, from, piece, mode)
+    await writeChunkToHost(session, path, from, piece, mode)
     progress.add(piece.length)
     from += PIECE_BLOCKS
   }
   let sent = false
-  for await (const piece of pieces(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
+  for await (const piece of rechunk(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
     await put(piece)
     sent = true
   }
@@ -263,7 +263,7 @@ async function toHost(
  * Regroups a stream into chunks of the given size. The last chunk may be smaller.
  * @param size the chunk size, or a function that is called repeatedly to get the current size
  */
-export async function* pieces(bytes: Bytes, size: number | (() => number)): Bytes {
+export async function* rechunk(bytes: Bytes, size: number | (() => number)): Bytes {
   const sizeOf = typeof size === 'number' ? () => size : size
   let parts: Uint8Array[] = []
   let bufferedBytes = 0
@@ -282,7 +282,7 @@ export async function* pieces(bytes: Bytes, size: number | (() => number)): Byte
   if (bufferedBytes > 0) yield Buffer.concat(parts)
 }
 
-async function* hashed(bytes: Bytes, hash: { update(piece: Uint8Array): unknown }): Bytes {
+async function* hashWhileStreaming(bytes: Bytes, hash: { update(piece: Uint8Array): unknown }): Bytes {
   for await (const piece of bytes) {
     hash.update(piece)
     yield piece
@@ -290,6 +290,6 @@ async function* hashed(bytes: Bytes, hash: { update(piece: Uint8Array): unknown 
 }
 
 // oxlint-disable-next-line typescript/require-await -- a stream of one piece
-async function* one(text: string): Bytes {
+async function* streamText(text: string): Bytes {
   yield Buffer.from(text)
 }

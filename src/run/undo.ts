@@ -4,7 +4,7 @@ import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 import type { Run } from './fold.ts'
 
-export interface WayBack {
+export interface RollbackPlan {
   /** Plan that undoes the run's changes in reverse order. */
   readonly plan: Plan
   /** The irreversible step at which the rollback stops. Absent if the whole run can be undone. */
@@ -17,8 +17,8 @@ export interface WayBack {
  * skipped.
  * @param events the run's events; their order is used because timestamps from different machines are not comparable
  */
-export function wayBack(plan: Plan, run: Run, events: readonly Event[]): WayBack {
-  const endOrder = turnsOf(run, events)
+export function planRollback(plan: Plan, run: Run, events: readonly Event[]): RollbackPlan {
+  const endOrder = indexStepEnds(run, events)
   const touched = plan.steps
     .filter(step => {
       const state = run.steps.get(step.id)
@@ -30,14 +30,14 @@ export function wayBack(plan: Plan, run: Run, events: readonly Event[]): WayBack
   const reversible = last === -1 ? touched : touched.slice(0, last)
   const leftBehind = new Set(reversible.flatMap(({ leaves = [] }) => leaves.map(factKey)))
   const owed = plan.steps.filter(({ undo }) => undo?.goal.some(check => leftBehind.has(factKey(check))))
-  const undone = [...reversible.filter(step => !isFollowing(step)), ...owed]
+  const undone = [...reversible.filter(step => !isChangeHandler(step)), ...owed]
   const steps = undone.map((step, i): Step => {
     const { undo } = step
     const before = undone[i - 1]
     return {
       id: `undo:${step.id}`,
       kind: step.kind,
-      title: `${isFollowing(step) ? 'Again' : 'Undo'}: ${step.title}`,
+      title: `${isChangeHandler(step) ? 'Again' : 'Undo'}: ${step.title}`,
       section: step.section,
       host: step.host,
       needs: before === undefined ? [] : [`undo:${before.id}`],
@@ -59,12 +59,12 @@ export function wayBack(plan: Plan, run: Run, events: readonly Event[]): WayBack
 }
 
 /** True for a change handler (`onChange`), which a rollback runs again instead of undoing. */
-function isFollowing({ undo }: Step): boolean {
+function isChangeHandler({ undo }: Step): boolean {
   return undo?.goal.some(({ fact }) => fact === OWED_FACT) === true
 }
 
 /** Maps each ended step to the index of its last end event. Unfinished steps have no entry and count as the newest. */
-function turnsOf({ steps }: Run, events: readonly Event[]): ReadonlyMap<StepId, number> {
+function indexStepEnds({ steps }: Run, events: readonly Event[]): ReadonlyMap<StepId, number> {
   const endOrder = new Map<StepId, number>()
   for (const [index, event] of events.entries()) {
     const isEnd = event.kind === 'step-done' || event.kind === 'step-failed' || event.kind === 'assumed'

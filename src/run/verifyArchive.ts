@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
-import type { Proof } from '../plan/step.ts'
+import type { ArchiveCriteria } from '../plan/step.ts'
 import type { Bytes, Store, StoredRecord } from './store.ts'
 import { StoreError } from './store.ts'
 import type { Meter } from './meter.ts'
-import { Corrupt, readTar } from './readTar.ts'
-import { imagesIn } from './imagesIn.ts'
+import { CorruptArchiveError, readTar } from './readTar.ts'
+import { verifyRegistryArchive } from './imagesIn.ts'
 
 /** Result of verifying one stored file. */
 export interface VerifiedArchive {
@@ -19,7 +19,7 @@ export interface VerifiedArchive {
 }
 
 /** Maximum size of a JSON document, which is parsed in memory. */
-const MOST_JSON_BYTES = 4 * 1024 * 1024
+const MAX_JSON_BYTES = 4 * 1024 * 1024
 
 /**
  * Streams a stored file once, and checks its size and checksum against its record and its contents against `proof`.
@@ -29,7 +29,7 @@ export async function verifyArchive(
   store: Pick<Store, 'get' | 'opened'>,
   request: {
     readonly name: string
-    readonly proof: Proof
+    readonly proof: ArchiveCriteria
     readonly known: StoredRecord | undefined
     readonly secret?: string
   },
@@ -54,12 +54,12 @@ export async function verifyArchive(
   const decrypted = secret === undefined ? hashedBytes : store.opened(hashedBytes, secret)
   try {
     if (proof.form === 'images') {
-      const images = await imagesIn(decrypted)
+      const images = await verifyRegistryArchive(decrypted)
       files = images.files
       wrong.push(...images.wrong.map(problem => `${name}: ${problem}`))
-    } else names = await (proof.form === 'tar' ? namesInTar(decrypted) : namesInJson(decrypted))
+    } else names = await (proof.form === 'tar' ? listTarFiles(decrypted) : listJsonKeys(decrypted))
   } catch (error) {
-    if (!(error instanceof Corrupt)) {
+    if (!(error instanceof CorruptArchiveError)) {
       if (!(error instanceof StoreError)) throw error
       return {
         bytes: size,
@@ -93,29 +93,29 @@ export async function verifyArchive(
 }
 
 /** Maximum number of file names kept in memory. Real archives have far fewer. */
-const MOST_NAMES = 1_000_000
+const MAX_NAMES = 1_000_000
 
-async function namesInTar(bytes: Bytes): Promise<readonly string[]> {
+async function listTarFiles(bytes: Bytes): Promise<readonly string[]> {
   const names: string[] = []
   await readTar(bytes, ({ path }) => {
-    if (names.length < MOST_NAMES) names.push(path)
+    if (names.length < MAX_NAMES) names.push(path)
     return undefined
   })
   return names
 }
 
-async function namesInJson(bytes: Bytes): Promise<readonly string[]> {
+async function listJsonKeys(bytes: Bytes): Promise<readonly string[]> {
   const parts: Uint8Array[] = []
   let size = 0
   for await (const piece of bytes) {
     size += piece.length
-    if (size <= MOST_JSON_BYTES) parts.push(piece)
+    if (size <= MAX_JSON_BYTES) parts.push(piece)
   }
-  if (size > MOST_JSON_BYTES) throw new Corrupt('it is too big for a document')
+  if (size > MAX_JSON_BYTES) throw new CorruptArchiveError('it is too big for a document')
   try {
     const value: unknown = JSON.parse(Buffer.concat(parts).toString('utf8'))
     return typeof value === 'object' && value !== null ? Object.keys(value) : []
   } catch {
-    throw new Corrupt('it is no JSON')
+    throw new CorruptArchiveError('it is no JSON')
   }
 }

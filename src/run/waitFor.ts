@@ -1,5 +1,5 @@
 import type { Unreachable } from '../hosts/session.ts'
-import { holds } from '../plan/check.ts'
+import { checkHolds } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Check, Json, Step } from '../plan/step.ts'
@@ -8,15 +8,15 @@ import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
 /** How long to retry an unreadable fact, so that a restarted service has time to respond. */
-const TELL_WITHIN_MS = 30_000
+const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
-const POLL_MOST_MS = 5_000
+const POLL_MAX_MS = 5_000
 /** Backoff factor. A change is noticed within 0.5 s plus a tenth of the time waited so far. */
 const POLL_GROWTH = 1.1
 /** Interval for polling all checks, so that the progress display shows what is currently missing. */
-const ALL_MS = 30_000
+const FULL_POLL_MS = 30_000
 /** Minimum oversleep that counts as a clock jump. Shorter delays occur on a busy machine. */
-const LEAP_MS = 10_000
+const CLOCK_JUMP_MS = 10_000
 const HELP = 'look at the host, then resume'
 
 /**
@@ -30,18 +30,18 @@ export async function readChecks(
   prefetch: readonly Check[] = [],
 ): Promise<Facts> {
   const { clock } = context.world
-  let deadlineMs = clock.now() + TELL_WITHIN_MS
+  let deadlineMs = clock.now() + READ_RETRY_MS
   for (;;) {
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...prefetch]))
     const unknown = checks.find(check => !observed.facts.has(factKey(check)))
     if (!unknown) return observed.facts
     const connectionError = observed.unreachable.get(unknown.host)
-    if (clock.now() >= deadlineMs || lockedOut(connectionError)) {
+    if (clock.now() >= deadlineMs || isLoginFailure(connectionError)) {
       if (connectionError) throw connectionError
-      const detail = `could not tell whether ${showCheck(unknown)}${because(unknown, observed)}`
+      const detail = `could not tell whether ${showCheck(unknown)}${formatUnknownReason(unknown, observed)}`
       throw new StepFailed({ why: 'unobservable', host: unknown.host, detail, help: HELP })
     }
-    deadlineMs += await rest(POLL_MOST_MS, context)
+    deadlineMs += await sleepAndDetectClockJump(POLL_MAX_MS, context)
   }
 }
 
@@ -62,24 +62,24 @@ export async function waitUntil(
   const deadlineMs = (): number => startedMs + withinSeconds * 1000
   let pauseMs = POLL_FIRST_MS
   let lastStatus = ''
-  const isReadOnly = isOnlyLooking(step)
+  const isReadOnly = isWaitOnlyStep(step)
   for (;;) {
-    if (isReadOnly && context.stop.aborted) throw new StepFailed(stopped(step))
+    if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
-    const failing = checks.filter(check => !holds(check, observed.facts))
+    const failing = checks.filter(check => !checkHolds(check, observed.facts))
     const [missing] = failing
     const last = failing.at(-1)
     if (
       !missing ||
       !last ||
-      (alternative.length > 0 && alternative.every(check => holds(check, observed.facts)))
+      (alternative.length > 0 && alternative.every(check => checkHolds(check, observed.facts)))
     )
       return undefined
     const nowMs = clock.now()
     const elapsedSeconds = Math.round((nowMs - startedMs) / 1000)
-    const lockedOutCheck = failing.find(({ host }) => lockedOut(observed.unreachable.get(host)))
+    const lockedOutCheck = failing.find(({ host }) => isLoginFailure(observed.unreachable.get(host)))
     if (nowMs >= deadlineMs() || lockedOutCheck)
-      return notSo(lockedOutCheck ?? missing, observed, elapsedSeconds, context)
+      return describeUnmetCheck(lockedOutCheck ?? missing, observed, elapsedSeconds, context)
     const value = observed.facts.get(factKey(missing))
     const status = JSON.stringify([missing, value ?? null])
     if (status !== lastStatus) {
@@ -93,18 +93,18 @@ export async function waitUntil(
       return unreachable.size > 0 || JSON.stringify(facts.get(factKey(last))) !== before
     }
     do {
-      startedMs += await rest(Math.min(pauseMs, deadlineMs() - clock.now()), context, isReadOnly)
-      pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MOST_MS)
+      startedMs += await sleepAndDetectClockJump(Math.min(pauseMs, deadlineMs() - clock.now()), context, isReadOnly)
+      pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MAX_MS)
     } while (
       pollsLastOnly &&
-      clock.now() < Math.min(nowMs + ALL_MS, deadlineMs()) &&
+      clock.now() < Math.min(nowMs + FULL_POLL_MS, deadlineMs()) &&
       !(isReadOnly && context.stop.aborted) &&
       !(await hasLastChanged())
     )
   }
 }
 
-function notSo(missing: Check, observed: Observed, elapsedSeconds: number, context: StepContext): Failure {
+function describeUnmetCheck(missing: Check, observed: Observed, elapsedSeconds: number, context: StepContext): Failure {
   const connectionError = observed.unreachable.get(missing.host)
   if (connectionError)
     return {
@@ -115,16 +115,16 @@ function notSo(missing: Check, observed: Observed, elapsedSeconds: number, conte
     }
   const value = observed.facts.get(factKey(missing))
   if (value === undefined) {
-    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(missing)}${because(missing, observed)}`
+    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(missing)}${formatUnknownReason(missing, observed)}`
     return { why: 'unobservable', host: missing.host, detail, help: HELP }
   }
-  const reason = reasonOf(missing, value, context)
+  const reason = explainFactValue(missing, value, context)
   const failure: Failure = { why: 'goal-not-met', check: missing, seen: value, afterSeconds: elapsedSeconds }
   return reason === undefined ? failure : { ...failure, reason }
 }
 
 /** Returns the fact's own explanation of an unexpected value, if the fact provides one. */
-export function reasonOf(check: Check, seen: Json, { world }: StepContext): string | undefined {
+export function explainFactValue(check: Check, seen: Json, { world }: StepContext): string | undefined {
   return world.facts.get(check.fact)?.reason?.(seen, check.host)
 }
 
@@ -132,14 +132,14 @@ export function reasonOf(check: Check, seen: Json, { world }: StepContext): stri
  * Waits for preconditions that have a timeout, which stand for operations that block the step. Stops early if the
  * step's goal is met. Returns the failure if a precondition is still false. Unknown facts are not waited for.
  */
-export async function waitForOthers(
+export async function waitForBlockingOperations(
   step: Step,
   context: StepContext,
 ): Promise<Extract<Failure, { why: 'goal-not-met' }> | undefined> {
   const needs = step.requires.filter(need => need.withinSeconds !== undefined)
   if (needs.length === 0) return undefined
   const { facts } = await context.unlessBroken(context.cache.ask(needs))
-  const busy = needs.filter(need => facts.has(factKey(need)) && !holds(need, facts))
+  const busy = needs.filter(need => facts.has(factKey(need)) && !checkHolds(need, facts))
   if (busy.length === 0) return undefined
   const longestSeconds = Math.max(...busy.map(need => need.withinSeconds ?? 0))
   const checks = busy.map(({ withinSeconds: _, ...check }) => check)
@@ -149,12 +149,12 @@ export async function waitForOthers(
 }
 
 /** True if the step only waits, and so can be cancelled at any time. */
-export function isOnlyLooking({ run }: Pick<Step, 'run'>): boolean {
+export function isWaitOnlyStep({ run }: Pick<Step, 'run'>): boolean {
   return run.every(op => 'await' in op)
 }
 
 /** Builds the failure for a step that was cancelled by a stop request. */
-export function stopped({ host }: Step, detail = 'stopped while it only waited'): Failure {
+export function createStopFailure({ host }: Step, detail = 'stopped while it only waited'): Failure {
   return { why: 'interrupted', host, detail, help: 'resume', refused: true }
 }
 
@@ -162,19 +162,19 @@ export function stopped({ host }: Step, detail = 'stopped while it only waited')
  * Sleeps, and returns how far the clock jumped forward meanwhile, so that callers can extend their deadline.
  * @param mayStop wake up early on a stop request
  */
-async function rest(
+async function sleepAndDetectClockJump(
   ms: number,
   { world: { clock }, stop, unlessBroken }: StepContext,
   mayStop = false,
 ): Promise<number> {
   const untilMs = clock.now() + ms
-  await unlessBroken(mayStop ? unlessStopped(clock.sleep(ms), stop) : clock.sleep(ms))
+  await unlessBroken(mayStop ? waitUnlessStopped(clock.sleep(ms), stop) : clock.sleep(ms))
   if (stop.aborted && mayStop) return 0
   const leapMs = clock.now() - untilMs
-  return leapMs < LEAP_MS ? 0 : leapMs
+  return leapMs < CLOCK_JUMP_MS ? 0 : leapMs
 }
 
-async function unlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {
+async function waitUnlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {
   let end = (): void => undefined
   const stopping = new Promise<void>(resolve => {
     end = resolve
@@ -188,30 +188,30 @@ async function unlessStopped(promise: Promise<void>, stop: AbortSignal): Promise
 }
 
 /** True for login failures. Retrying would not help and could lock the account. */
-function lockedOut(error: Unreachable | undefined): boolean {
+function isLoginFailure(error: Unreachable | undefined): boolean {
   return error?.reason === 'auth' || error?.reason === 'sudo' || error?.reason === 'hostkey'
 }
 
-function because(check: Check, observed: Observed): string {
+function formatUnknownReason(check: Check, observed: Observed): string {
   const reason = observed.untold.get(factKey(check))
   return reason === undefined ? '' : `: ${reason}`
 }
 
 /** Time that a UCP manager or a rebooted server needs to start serving again. */
-const BY_ITSELF_SECONDS = 180
+const SELF_RECOVERY_SECONDS = 180
 
 /**
  * Waits for the goal if all its failing checks may become true without action (`mayFollow`). Returns whether the goal
  * is met. After an unsuccessful wait, the goal and the preconditions are read again.
  */
-export async function recoversByItself(step: Step, context: StepContext): Promise<boolean> {
+export async function waitForSelfRecovery(step: Step, context: StepContext): Promise<boolean> {
   const { mayFollow, goal, requires, withinSeconds } = step
   if (mayFollow === undefined) return false
   const facts = context.cache.latest()
-  const missing = goal.filter(check => !holds(check, facts))
+  const missing = goal.filter(check => !checkHolds(check, facts))
   const selfHealing = new Set(mayFollow.checks.map(check => JSON.stringify(check)))
   if (!missing.every(check => selfHealing.has(JSON.stringify(check)))) return false
-  if (!(await waitUntil(step, goal, Math.min(withinSeconds, BY_ITSELF_SECONDS), context))) return true
+  if (!(await waitUntil(step, goal, Math.min(withinSeconds, SELF_RECOVERY_SECONDS), context))) return true
   await readChecks([...goal, ...requires], context)
-  return goal.every(check => holds(check, context.cache.latest()))
+  return goal.every(check => checkHolds(check, context.cache.latest()))
 }

@@ -15,11 +15,11 @@ export interface Clock {
 }
 
 /** Returns monotonic time for measuring durations, unaffected by changes to the system clock. */
-export function passedMs(clock: Pick<Clock, 'now' | 'passedMs'>): number {
+export function monotonicMs(clock: Pick<Clock, 'now' | 'passedMs'>): number {
   return clock.passedMs?.() ?? clock.now()
 }
 
-export interface Stretch {
+export interface FileRange {
   readonly file: string
   /** Checksum of the whole file at planning time. */
   readonly sha256: Digest
@@ -40,7 +40,7 @@ export interface World {
   /** Reads a local file as text. @throws Error if the file is missing or has a different checksum */
   readonly file: (file: string, sha256: Digest) => string
   /** Streams a byte range of a large local file. @throws StoreError if the range cannot be read */
-  readonly stream?: (range: Stretch) => Bytes
+  readonly stream?: (range: FileRange) => Bytes
   readonly ask: (question: string, answer: Json) => Promise<{ readonly by: string; readonly answer: Json }>
   readonly clock: Clock
   readonly redact: Redact

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
 
-export interface Ended {
+export interface ChildResult {
   /** The exit code, or 128 plus the signal number if a signal ended the process. */
   readonly code: number
   /** True if the process was ended by SIGKILL, for example by the out-of-memory killer. */
@@ -10,8 +10,8 @@ export interface Ended {
   readonly err: string
 }
 
-export function lastWords({ out, err }: Ended): string {
-  const end = (text: string): readonly string[] => text.trimEnd().split('\n').slice(-LINES)
+export function outputTail({ out, err }: ChildResult): string {
+  const end = (text: string): readonly string[] => text.trimEnd().split('\n').slice(-TAIL_LINES)
   return `${[...end(err), ...end(out).slice(-5)].join('\n').trim()}\n`
 }
 
@@ -19,33 +19,33 @@ const running = new Set<ChildProcess>()
 let isStopping = false
 
 /** Number of trailing output lines to keep. The full record is in the run's journal. */
-const LINES = 40
+const TAIL_LINES = 40
 
 /** Commands that are retried automatically if they are killed. */
-const reading = [['plan'], ['lock', 'status'], ['drill', 'check'], ['drill', 'report']]
-const TRIES = 5
+const READ_ONLY_COMMANDS = [['plan'], ['lock', 'status'], ['drill', 'check'], ['drill', 'report']]
+const MAX_TRIES = 5
 
 /**
  * Runs runbook as a child process. Never rejects. Never resolves once the worker is stopping, so that the step stays
  * unfinished and another worker picks it up.
  */
-export async function runbook(args: readonly string[], cwd: string): Promise<Ended> {
+export async function spawnRunbook(args: readonly string[], cwd: string): Promise<ChildResult> {
   const program = [...process.execArgv, process.argv[1] ?? '', ...args]
-  const isReadOnly = reading.some(command => command.every((word, i) => args[i] === word))
+  const isReadOnly = READ_ONLY_COMMANDS.some(command => command.every((word, i) => args[i] === word))
   for (let tries = 1; ; tries++) {
-    const ended = await run(process.execPath, program, cwd, { RUNBOOK_NO_INPUT: '1' })
-    if (!ended.isKilled || !isReadOnly || tries === TRIES) return ended
+    const ended = await spawnProgram(process.execPath, program, cwd, { RUNBOOK_NO_INPUT: '1' })
+    if (!ended.isKilled || !isReadOnly || tries === MAX_TRIES) return ended
   }
 }
 
 /** Runs a program with `input` on stdin. Never resolves once the worker is stopping. */
-export async function run(
+export async function spawnProgram(
   program: string,
   args: readonly string[],
   cwd: string,
   env: { readonly [name: string]: string },
   input = '',
-): Promise<Ended> {
+): Promise<ChildResult> {
   if (isStopping) await new Promise(() => undefined)
   // Use a separate process group, so that Ctrl-C reaches the child only once, forwarded by the worker.
   const child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: true })
@@ -54,7 +54,7 @@ export async function run(
   for (const [name, stream] of [['out', child.stdout] as const, ['err', child.stderr] as const])
     stream.setEncoding('utf8').on('data', (text: string) => (output[name] += text))
   child.stdin.on('error', () => undefined).end(input)
-  const end = await new Promise<Pick<Ended, 'code' | 'isKilled'>>(resolve => {
+  const end = await new Promise<Pick<ChildResult, 'code' | 'isKilled'>>(resolve => {
     child.once('error', error => {
       output.err += `${program}: ${error.message}\n`
       resolve({ code: 127, isKilled: false })
@@ -70,7 +70,7 @@ export async function run(
 }
 
 /** Sends SIGTERM to all children and waits for them to release their hosts and exit. */
-export async function stopAll(): Promise<void> {
+export async function stopAllChildren(): Promise<void> {
   isStopping = true
   const ends = [...running].map(child => new Promise(resolve => child.once('close', resolve)))
   for (const child of running) child.kill('SIGTERM')

@@ -3,26 +3,26 @@ import { join } from 'node:path'
 import { fetchSecrets } from '../workflow/reach/secrets.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { knownServer, startServer } from './postgres.ts'
+import { readLocalPostgresUrl, startLocalPostgres } from './postgres.ts'
 import { TEAM_DIR } from './stages.ts'
 
 /** The environment variable with the database URL, used if `--database` is not given. */
-const VARIABLE = 'RUNBOOK_TEAM_DATABASE'
+const DATABASE_VARIABLE = 'RUNBOOK_TEAM_DATABASE'
 
 /**
  * Returns the configured database URL, or else the URL of this folder's local PostgreSQL server.
  * @param databaseFlag a reference such as `env:NAME` or `file:PATH`, or a URL without a password
  * @throws Quit if there is no database or the URL on the command line contains a password
  */
-export async function databaseOf(databaseFlag: string | undefined, io: Io): Promise<string> {
-  return (await namedDatabase(databaseFlag, io)) ?? knownHere(io)
+export async function resolveDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string> {
+  return (await configuredDatabaseUrl(databaseFlag, io)) ?? requireLocalDatabaseUrl(io)
 }
 
 /** Returns the configured database URL, or else starts this folder's local PostgreSQL server. */
-export async function databaseToServe(databaseFlag: string | undefined, io: Io): Promise<string> {
-  const named = await namedDatabase(databaseFlag, io)
+export async function resolveOrStartDatabase(databaseFlag: string | undefined, io: Io): Promise<string> {
+  const named = await configuredDatabaseUrl(databaseFlag, io)
   if (named !== undefined) return named
-  const { url, stop } = await startServer(serverFolder(io))
+  const { url, stop } = await startLocalPostgres(serverFolder(io))
   io.err(
     `database: using this folder's local PostgreSQL server, which keeps running after the worker exits. To stop it, ${stop}\n`,
   )
@@ -35,18 +35,18 @@ function serverFolder({ cwd }: Io): string {
   return join('/var/lib/runbook-team', createHash('sha256').update(cwd).digest('hex').slice(0, 16))
 }
 
-function knownHere(io: Io): string {
-  const url = knownServer(serverFolder(io))
+function requireLocalDatabaseUrl(io: Io): string {
+  const url = readLocalPostgresUrl(serverFolder(io))
   if (url !== undefined) return url
   throw new Quit(
     'usage',
     'no team database is set up for this folder',
-    `create one with runbook team start, or name an existing database with --database env:NAME, or in ${VARIABLE}`,
+    `create one with runbook team start, or name an existing database with --database env:NAME, or in ${DATABASE_VARIABLE}`,
   )
 }
 
-async function namedDatabase(databaseFlag: string | undefined, io: Io): Promise<string | undefined> {
-  const reference = databaseFlag ?? ((io.env[VARIABLE] ?? '') === '' ? undefined : `env:${VARIABLE}`)
+async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string | undefined> {
+  const reference = databaseFlag ?? ((io.env[DATABASE_VARIABLE] ?? '') === '' ? undefined : `env:${DATABASE_VARIABLE}`)
   if (reference === undefined) return undefined
   const isUrl = /^postgres(ql)?:\/\//.test(reference)
   const url = isUrl
@@ -62,7 +62,7 @@ async function namedDatabase(databaseFlag: string | undefined, io: Io): Promise<
     throw new Quit(
       'usage',
       'a password on the command line can be seen by everybody on this machine',
-      `put the URL into a variable: --database env:${VARIABLE}`,
+      `put the URL into a variable: --database env:${DATABASE_VARIABLE}`,
     )
   return url
 }

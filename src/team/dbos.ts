@@ -1,12 +1,12 @@
 import { createRequire } from 'node:module'
 import type * as Sdk from '@dbos-inc/dbos-sdk'
-import { packageRoot } from '../workflow/terminal/package.ts'
+import { findPackageRoot } from '../workflow/terminal/package.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 
 /** The DBOS workflow engine, an optional dependency that only team mode needs. */
 export type Dbos = typeof Sdk
 
-const NAME = '@dbos-inc/dbos-sdk'
+const DBOS_PACKAGE = '@dbos-inc/dbos-sdk'
 
 /** @throws Quit with installation instructions if DBOS is not installed */
 export function loadDbos(): Dbos {
@@ -14,19 +14,19 @@ export function loadDbos(): Dbos {
   process.noDeprecation = true
   try {
     // DBOS is not bundled, so load it from node_modules at run time.
-    return createRequire(import.meta.url)(NAME) as Dbos
+    return createRequire(import.meta.url)(DBOS_PACKAGE) as Dbos
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
     throw new Quit(
       'usage',
-      `team mode needs ${NAME}, which is not installed`,
-      `npm install --no-save ${NAME}@5 in ${packageRoot()}, or beside a runbook that npm installed`,
+      `team mode needs ${DBOS_PACKAGE}, which is not installed`,
+      `npm install --no-save ${DBOS_PACKAGE}@5 in ${findPackageRoot()}, or beside a runbook that npm installed`,
     )
   }
 }
 
 /** The part of the `pg` client that team mode uses. */
-export interface Connection {
+export interface DatabaseConnection {
   connect(): Promise<void>
   query(text: string, values?: readonly unknown[]): Promise<{ readonly rows: readonly Row[] }>
   end(): Promise<void>
@@ -35,16 +35,16 @@ export interface Connection {
 type Row = { readonly [column: string]: unknown }
 
 /** Creates an unconnected client, using the `pg` package that DBOS depends on. */
-export function connectionTo(url: string): Connection {
-  const requireFromDbos = createRequire(createRequire(import.meta.url).resolve(NAME))
-  const { Client } = requireFromDbos('pg') as { readonly Client: new (options: object) => Connection }
+export function createDatabaseConnection(url: string): DatabaseConnection {
+  const requireFromDbos = createRequire(createRequire(import.meta.url).resolve(DBOS_PACKAGE))
+  const { Client } = requireFromDbos('pg') as { readonly Client: new (options: object) => DatabaseConnection }
   const client = new Client({ connectionString: url, keepAlive: true, connectionTimeoutMillis: 30_000 })
   // Without an error listener, a lost connection would crash the process. The next query reports the error.
   client.on('error', () => undefined)
   return client
 }
 
-export function awayFrom(message: string): Quit {
+export function databaseUnreachableError(message: string): Quit {
   return new Quit(
     'unreachable',
     `the database of the team does not answer: ${message}`,

@@ -1,15 +1,15 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DrillReport } from '../drills/report/report.ts'
-import { preview } from '../plan/preview.ts'
+import { forecastPlan } from '../plan/preview.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { type Ended, lastWords, run, runbook } from './child.ts'
+import { type ChildResult, outputTail, spawnProgram, spawnRunbook } from './child.ts'
 import type { Schedule } from './settings.ts'
-import { carryOut, fileOf, folderFor } from './stages.ts'
+import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
 
-export interface Found {
+export interface ScheduleResult {
   readonly code: number
   /** The problems found. Each text stays the same between runs, so that changes can be detected. */
   readonly wrong: readonly string[]
@@ -20,43 +20,43 @@ export interface Found {
  * Runs a scheduled task once.
  * @param id identifies this occurrence, so that another worker can continue it after a crash
  */
-export async function look({ does, file }: Schedule, id: string, io: Io): Promise<Found> {
+export async function runScheduledTask({ does, file }: Schedule, id: string, io: Io): Promise<ScheduleResult> {
   let target: string
   try {
-    target = fileOf(file, io.cwd)
+    target = toPathArgument(file, io.cwd)
   } catch (error) {
     if (!(error instanceof Quit)) throw error
     return { code: exits[error.exit], wrong: [error.message], said: '' }
   }
-  const folder = folderFor('schedules', id, io.cwd)
+  const folder = ensureWorkflowFolder('schedules', id, io.cwd)
   const result = await runIn(folder)
   // Keep the folder of a failed backup, so that an operator can resume the backup.
   if (does !== 'backup' || result.code === exits.ok) rmSync(folder, { recursive: true, force: true })
   return result
 
-  async function runIn(folder: string): Promise<Found> {
+  async function runIn(folder: string): Promise<ScheduleResult> {
     switch (does) {
       case 'drift': {
         const path = join(folder, 'plan.json')
-        const ended = await runbook(['plan', target, '--detailed-exitcode', `--out=${path}`], io.cwd)
-        return found(ended, ended.code === exits.changes ? stepsOf(readFileSync(path, 'utf8')) : [])
+        const ended = await spawnRunbook(['plan', target, '--detailed-exitcode', `--out=${path}`], io.cwd)
+        return toScheduleResult(ended, ended.code === exits.changes ? listDriftedSteps(readFileSync(path, 'utf8')) : [])
       }
       case 'readiness': {
         const dir = `--drills-dir=${folder}`
-        const ended = await runbook(['drill', 'run', target, '--mode=readiness', '--yes', dir], io.cwd)
-        const { out } = await runbook(['drill', 'report', '--format=json', dir], io.cwd)
-        return found(ended, guardsOf(out))
+        const ended = await spawnRunbook(['drill', 'run', target, '--mode=readiness', '--yes', dir], io.cwd)
+        const { out } = await spawnRunbook(['drill', 'report', '--format=json', dir], io.cwd)
+        return toScheduleResult(ended, listFailedGuards(out))
       }
       case 'drills': {
-        const ended = await runbook(['drill', 'check', target], io.cwd)
-        return found(
+        const ended = await spawnRunbook(['drill', 'check', target], io.cwd)
+        return toScheduleResult(
           ended,
           [...ended.out.matchAll(/^(\S+): .*OVERDUE$/gm)].map(([, drill = '']) => `${drill} is overdue`),
         )
       }
       case 'backup':
-        return found(
-          await carryOut(
+        return toScheduleResult(
+          await runOrResume(
             { runsDir: join(folder, 'runs'), file: target, begin: ['backup', 'create', target, '--yes'] },
             io,
           ),
@@ -66,25 +66,25 @@ export async function look({ does, file }: Schedule, id: string, io: Io): Promis
   }
 }
 
-function found(ended: Ended, wrong: readonly string[]): Found {
+function toScheduleResult(ended: ChildResult, wrong: readonly string[]): ScheduleResult {
   const { code } = ended
   const isOk = code === exits.ok
   return {
     code,
     wrong: isOk || wrong.length > 0 ? wrong : [`exit code ${code}`],
-    said: lastWords(ended),
+    said: outputTail(ended),
   }
 }
 
-function stepsOf(text: string): readonly string[] {
+function listDriftedSteps(text: string): readonly string[] {
   const { plan, facts } = readSavedPlan(text)
   const titles = new Map(plan.steps.map(step => [step.id, step.title]))
-  return preview(plan, new Map(Object.entries(facts))).flatMap(({ step, will }) =>
+  return forecastPlan(plan, new Map(Object.entries(facts))).flatMap(({ step, will }) =>
     will === 'hold' ? [] : [`${will === 'run' ? 'would run' : 'may run'}: ${titles.get(step) ?? step}`],
   )
 }
 
-function guardsOf(out: string): readonly string[] {
+function listFailedGuards(out: string): readonly string[] {
   try {
     const { guards } = JSON.parse(out) as DrillReport
     return guards.flatMap(({ guard, ok }) =>
@@ -96,21 +96,21 @@ function guardsOf(out: string): readonly string[] {
   }
 }
 
-export function isNews(current: Found, previous: Pick<Found, 'wrong'> | undefined): boolean {
+export function haveProblemsChanged(current: ScheduleResult, previous: Pick<ScheduleResult, 'wrong'> | undefined): boolean {
   return JSON.stringify(current.wrong) !== JSON.stringify(previous?.wrong ?? [])
 }
 
 /** Pipes the report to the team's notification command. Returns an error message if that command fails. */
-export async function tell(
+export async function sendNotification(
   command: readonly string[],
   { name, does, file }: Schedule,
-  { code, wrong, said }: Found,
+  { code, wrong, said }: ScheduleResult,
   io: Io,
 ): Promise<string | undefined> {
   const [program = '', ...args] = command
   const head = `${name} (${does} of ${file}): ${wrong.length === 0 ? 'all is well again' : `${wrong.length} to look at`}`
   const report = `${[head, ...wrong.map(problem => `- ${problem}`)].join('\n')}\n\n${said}`
   const env = { RUNBOOK_SCHEDULE: name, RUNBOOK_EXIT_CODE: String(code) }
-  const ended = await run(program, args, io.cwd, env, report)
-  return ended.code === 0 ? undefined : `${program} ended with ${ended.code}: ${lastWords(ended).trim()}`
+  const ended = await spawnProgram(program, args, io.cwd, env, report)
+  return ended.code === 0 ? undefined : `${program} ended with ${ended.code}: ${outputTail(ended).trim()}`
 }

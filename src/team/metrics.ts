@@ -1,19 +1,19 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Io } from '../workflow/terminal/io.ts'
-import { type Change, Requests, type Scheduled, type Stage } from './requests.ts'
+import { type TeamChange, TeamClient, type ScheduleStatus, type ChangeStage } from './requests.ts'
 
-const PAUSE_MS = 15_000
+const REFRESH_INTERVAL_MS = 15_000
 /** Only this many of the newest changes are included in the metrics. */
-const NEWEST = 100
+const MAX_CHANGES_COUNTED = 100
 
 /** Rewrites the metrics file periodically. While the database is unreachable, the file is left unchanged. */
 export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'>): Promise<never> {
   for (let lastError = ''; ;) {
     try {
-      const requests = await Requests.open(url)
+      const requests = await TeamClient.open(url)
       try {
-        writeFileSync(`${path}.part`, metricsText(await requests.list(NEWEST), await requests.schedules()))
+        writeFileSync(`${path}.part`, formatMetrics(await requests.list(MAX_CHANGES_COUNTED), await requests.schedules()))
         renameSync(`${path}.part`, path)
       } finally {
         await requests.close()
@@ -24,23 +24,23 @@ export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'
       if (message !== lastError) io.err(`could not write the metrics file: ${message}\n`)
       lastError = message
     }
-    await sleep(PAUSE_MS)
+    await sleep(REFRESH_INTERVAL_MS)
   }
 }
 
-const stages: readonly Exclude<Stage, 'over'>[] = ['waiting', 'planning', 'to approve', 'applying']
+const OPEN_STAGES: readonly Exclude<ChangeStage, 'over'>[] = ['waiting', 'planning', 'to approve', 'applying']
 
 /** Formats the metrics for Prometheus. See https://prometheus.io/docs/instrumenting/exposition_formats/. */
-export function metricsText(changes: readonly Change[], schedules: readonly Scheduled[]): string {
+export function formatMetrics(changes: readonly TeamChange[], schedules: readonly ScheduleStatus[]): string {
   const metric = (name: string, help: string, lines: readonly string[]): string =>
     [`# HELP ${name} ${help}`, `# TYPE ${name} gauge`, ...lines.map(line => `${name}${line}`), ''].join('\n')
   const ran = schedules.filter(schedule => schedule.code !== undefined && schedule.endedAt !== undefined)
-  const labelsOf = ({ name, does }: Scheduled): string => `{schedule="${name}",does="${does}"}`
+  const labelsOf = ({ name, does }: ScheduleStatus): string => `{schedule="${name}",does="${does}"}`
   return [
     metric(
       'runbook_team_changes',
       'Number of unfinished changes.',
-      stages.map(stage => `{stage="${stage}"} ${changes.filter(change => change.stage === stage).length}`),
+      OPEN_STAGES.map(stage => `{stage="${stage}"} ${changes.filter(change => change.stage === stage).length}`),
     ),
     metric(
       'runbook_team_schedule_wrong',

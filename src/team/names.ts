@@ -1,7 +1,7 @@
-export const APPLICATION = 'runbook'
+export const DBOS_APPLICATION = 'runbook'
 
 /** Names of workflows, steps, messages and queues. These are stored in the database and must not change. */
-export const names = {
+export const workflowNames = {
   change: 'change',
   changes: 'changes',
   plan: 'plan',

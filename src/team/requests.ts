@@ -1,23 +1,23 @@
 import { randomBytes } from 'node:crypto'
 import type { DBOSClient } from '@dbos-inc/dbos-sdk'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
-import type { End, Heard, Planned, Wanted } from './change.ts'
-import { awayFrom, connectionTo, loadDbos } from './dbos.ts'
-import type { Found } from './look.ts'
-import { APPLICATION, names } from './names.ts'
+import type { StageResult, ChangeMessage, PlanResult, ChangeRequest } from './change.ts'
+import { databaseUnreachableError, createDatabaseConnection, loadDbos } from './dbos.ts'
+import type { ScheduleResult } from './look.ts'
+import { DBOS_APPLICATION, workflowNames } from './names.ts'
 import type { Schedule } from './settings.ts'
 
 /** The progress of a change. Only one change per cluster runs at a time, so 'planning' can include waiting. */
-export type Stage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
+export type ChangeStage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
 
-export interface Change {
+export interface TeamChange {
   readonly id: string
   readonly cluster: string
   readonly file: string
   readonly by: string
   /** The creation time in RFC 3339 format. */
   readonly at: string
-  readonly stage: Stage
+  readonly stage: ChangeStage
   /** The digest of the current plan. */
   readonly digest?: string
   /** All approvals received. Only approvals whose digest matches the current plan are valid. */
@@ -35,30 +35,30 @@ export interface Change {
 }
 
 /** A schedule and its latest result. The result fields are absent before the first run. */
-export interface Scheduled extends Schedule {
+export interface ScheduleStatus extends Schedule {
   readonly code?: number
   readonly wrong?: readonly string[]
   readonly endedAt?: string
 }
 
 /** A database client for submitting and inspecting the team's changes. */
-export class Requests {
+export class TeamClient {
   readonly #client: DBOSClient
   private constructor(client: DBOSClient) {
     this.#client = client
   }
 
   /** @throws Quit if the database is unreachable or no worker has initialized it */
-  static async open(url: string): Promise<Requests> {
+  static async open(url: string): Promise<TeamClient> {
     const { DBOSClient } = loadDbos()
     await requireTables(url)
-    const silent = { info: mute, debug: mute, warn: mute, error: mute }
+    const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }
     const client = await DBOSClient.create({
       systemDatabaseUrl: url,
-      applicationName: APPLICATION,
+      applicationName: DBOS_APPLICATION,
       logger: silent,
     })
-    return new Requests(client)
+    return new TeamClient(client)
   }
 
   close(): Promise<void> {
@@ -66,13 +66,13 @@ export class Requests {
   }
 
   /** Submits a change and returns its id. */
-  async ask(cluster: string, request: Wanted): Promise<string> {
+  async ask(cluster: string, request: ChangeRequest): Promise<string> {
     const stamp = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
     const id = `${stamp}-${cluster.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-${randomBytes(2).toString('hex')}`
     await this.#client.enqueue(
       {
-        workflowName: names.change,
-        queueName: names.changes,
+        workflowName: workflowNames.change,
+        queueName: workflowNames.changes,
         queuePartitionKey: cluster,
         workflowID: id,
         attributes: { cluster },
@@ -82,14 +82,14 @@ export class Requests {
     return id
   }
 
-  async tell(id: string, message: Heard): Promise<void> {
-    await this.#client.send(id, message, names.heard)
+  async tell(id: string, message: ChangeMessage): Promise<void> {
+    await this.#client.send(id, message, workflowNames.heard)
   }
 
   /** Returns the most recent changes, oldest first. */
-  async list(limit: number): Promise<readonly Change[]> {
+  async list(limit: number): Promise<readonly TeamChange[]> {
     const found = await this.#client.listWorkflows({
-      workflowName: names.change,
+      workflowName: workflowNames.change,
       sortDesc: true,
       limit,
       loadInput: true,
@@ -99,8 +99,8 @@ export class Requests {
   }
 
   /** Returns all schedules with their latest results, sorted by name. */
-  async schedules(): Promise<readonly Scheduled[]> {
-    const all = await this.#client.listSchedules({ workflowName: names.tick })
+  async schedules(): Promise<readonly ScheduleStatus[]> {
+    const all = await this.#client.listSchedules({ workflowName: workflowNames.tick })
     const found = await Promise.all(
       all.map(async ({ scheduleName, context, schedule }) => {
         const [last] = await this.#client.listWorkflows({
@@ -111,7 +111,7 @@ export class Requests {
           loadOutput: true,
         })
         const { does, file } = context as Schedule
-        const result = last?.output as Found | undefined
+        const result = last?.output as ScheduleResult | undefined
         return {
           name: scheduleName,
           at: schedule,
@@ -126,13 +126,13 @@ export class Requests {
   }
 
   /** @throws Quit if there is no change with this id */
-  async find(id: string): Promise<Change & { readonly plan?: string; readonly said: string }> {
-    const [found] = await this.#client.listWorkflows({ workflowIDs: [id], workflowName: names.change })
+  async find(id: string): Promise<TeamChange & { readonly plan?: string; readonly said: string }> {
+    const [found] = await this.#client.listWorkflows({ workflowIDs: [id], workflowName: workflowNames.change })
     if (found === undefined)
       throw new Quit('usage', `there is no change '${id}'`, 'runbook team list shows them')
     const steps = await this.#steps(id)
-    const plan = lastOf(steps, names.plan) as Planned | undefined
-    const end = endOf(found)
+    const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
+    const end = workflowResult(found)
     return {
       ...(await this.#change(found, steps)),
       ...(plan?.plan !== undefined && { plan: plan.plan }),
@@ -140,29 +140,29 @@ export class Requests {
     }
   }
 
-  async #steps(id: string): Promise<readonly Step[]> {
+  async #steps(id: string): Promise<readonly StoredStep[]> {
     return (await this.#client.listWorkflowSteps(id)) ?? []
   }
 
-  async #change(found: Stored, known?: readonly Step[]): Promise<Change> {
-    const request = found.input?.[0] as Wanted
+  async #change(found: StoredWorkflow, known?: readonly StoredStep[]): Promise<TeamChange> {
+    const request = found.input?.[0] as ChangeRequest
     const steps = known ?? (await this.#steps(found.workflowID))
-    const plan = lastOf(steps, names.plan) as Planned | undefined
-    const missing = lastOf(steps, names.approvals) as End | null | undefined
-    const end = endOf(found)
+    const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
+    const missing = lastStepOutput(steps, workflowNames.approvals) as StageResult | null | undefined
+    const end = workflowResult(found)
     // Ignore approvals that arrived after the last approval check.
     const counted = steps.slice(
       0,
-      steps.findLastIndex(({ name }) => name === names.approvals),
+      steps.findLastIndex(({ name }) => name === workflowNames.approvals),
     )
     const approvals = counted.flatMap(({ output }, i) => {
-      const message = output as Heard | null | undefined
+      const message = output as ChangeMessage | null | undefined
       const isLast = !counted
         .slice(i + 1)
-        .some(later => isSame(later.output as Heard | null | undefined, message))
+        .some(later => isSameApproval(later.output as ChangeMessage | null | undefined, message))
       return message?.kind === 'approval' && isLast ? [{ by: message.by, digest: message.digest }] : []
     })
-    const stage = end === undefined ? stageOf(found, steps) : 'over'
+    const stage = end === undefined ? currentStage(found, steps) : 'over'
     return {
       id: found.workflowID,
       cluster: found.queuePartitionKey ?? '',
@@ -172,7 +172,7 @@ export class Requests {
       stage,
       ...(plan?.digest !== undefined && { digest: plan.digest }),
       approvals,
-      counts: steps.filter(({ name }) => name === names.approvals).length,
+      counts: steps.filter(({ name }) => name === workflowNames.approvals).length,
       steps: steps.length,
       ...(end === undefined && found.executorId !== undefined && { worker: found.executorId }),
       ...(stage === 'to approve' && missing && { missing: missing.said }),
@@ -183,19 +183,19 @@ export class Requests {
 }
 
 /** Derives the stage of an unfinished change from its last completed step. */
-function stageOf({ status }: Stored, steps: readonly Step[]): Stage {
+function currentStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
   const last = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
   if (last === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
-  if (last.name === names.apply) return 'planning'
-  return last.name === names.approvals && !last.output ? 'applying' : 'to approve'
+  if (last.name === workflowNames.apply) return 'planning'
+  return last.name === workflowNames.approvals && !last.output ? 'applying' : 'to approve'
 }
 
-type Stored = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
-type Step = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
+type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
+type StoredStep = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
 /** Fails fast if the database or its tables are missing. DBOS itself would wait forever. */
 async function requireTables(url: string): Promise<void> {
-  const connection = connectionTo(url)
+  const connection = createDatabaseConnection(url)
   try {
     await connection.connect()
     await connection.query('SELECT FROM dbos.workflow_status LIMIT 0')
@@ -208,25 +208,25 @@ async function requireTables(url: string): Promise<void> {
         'no team worker has set up this database yet',
         'start a worker with runbook team start',
       )
-    throw awayFrom(message)
+    throw databaseUnreachableError(message)
   } finally {
     await connection.end()
   }
 }
 
-function isSame(a: Heard | null | undefined, b: Heard | null | undefined): boolean {
+function isSameApproval(a: ChangeMessage | null | undefined, b: ChangeMessage | null | undefined): boolean {
   return a?.kind === 'approval' && b?.kind === 'approval' && a.by === b.by && a.digest === b.digest
 }
 
-const mute = (): void => undefined
+const ignoreLog = (): void => undefined
 
-function lastOf(steps: readonly Step[], name: string): unknown {
+function lastStepOutput(steps: readonly StoredStep[], name: string): unknown {
   return steps.findLast(step => step.name === name)?.output
 }
 
 /** Returns undefined while the workflow is running. An exception in the worker is reported as a bug in runbook. */
-function endOf({ status, output, error }: Stored): End | undefined {
-  if (status === 'SUCCESS') return output as End
+function workflowResult({ status, output, error }: StoredWorkflow): StageResult | undefined {
+  if (status === 'SUCCESS') return output as StageResult
   if (status === 'PENDING' || status === 'ENQUEUED' || status === 'DELAYED') return undefined
   return {
     code: exits.bug,

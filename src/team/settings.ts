@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import schema from '../../schemas/team.schema.json' with { type: 'json' }
-import { diagnosticAt, sorted } from '../playbook/diagnostic.ts'
-import { countLine, renderDiagnostics } from '../playbook/frame.ts'
-import { linesOf } from '../playbook/lines.ts'
-import { severityOf } from '../playbook/pages.ts'
+import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/frame.ts'
+import { findLineStarts } from '../playbook/lines.ts'
+import { getSeverity } from '../playbook/pages.ts'
 import { readText } from '../playbook/read.ts'
-import { shapeProblems } from '../playbook/shape.ts'
+import { describeSchemaErrors } from '../playbook/shape.ts'
 import validate from '../playbook/validateTeam.gen.js'
 import { parseYaml } from '../playbook/yaml.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
@@ -23,14 +23,14 @@ export interface Schedule {
   readonly file: string
 }
 
-export interface Settings {
+export interface TeamSettings {
   readonly tell?: readonly string[]
   readonly metrics?: string
   readonly schedules: readonly Schedule[]
 }
 
 /** Reads team.yml, or returns undefined if the file does not exist. Prints all errors and throws Quit if invalid. */
-export function readSettings(io: Pick<Io, 'cwd' | 'err' | 'coloured'>): Settings | undefined {
+export function readTeamSettings(io: Pick<Io, 'cwd' | 'err' | 'coloured'>): TeamSettings | undefined {
   const path = join(io.cwd, TEAM_FILE)
   if (!existsSync(path)) return undefined
   const source = readText(path, 'docs/team.md shows one')
@@ -40,15 +40,15 @@ export function readSettings(io: Pick<Io, 'cwd' | 'err' | 'coloured'>): Settings
   const shape =
     root === undefined || isValid
       ? []
-      : shapeProblems(validate.errors ?? [], root, source, { schema, name: 'team' }).problems
+      : describeSchemaErrors(validate.errors ?? [], root, source, { schema, name: 'team' }).problems
   const all = [...problems, ...shape]
   if (root === undefined || !isValid || all.length > 0) {
-    const at = { file: TEAM_FILE, source, lines: linesOf(source) }
-    const diagnostics = sorted(
-      all.map(problem => diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) })),
+    const at = { file: TEAM_FILE, source, lines: findLineStarts(source) }
+    const diagnostics = sortDiagnostics(
+      all.map(problem => createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) })),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
-    throw new Quit('invalid', `${TEAM_FILE}: ${countLine(diagnostics)}; nothing was done`)
+    throw new Quit('invalid', `${TEAM_FILE}: ${formatDiagnosticCounts(diagnostics)}; nothing was done`)
   }
   const { tell, metrics, schedules = {} } = root.value
   return {

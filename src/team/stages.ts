@@ -3,30 +3,30 @@ import { isAbsolute, join, relative, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readSavedPlan } from '../plan/saved.ts'
 import type { HostLease } from '../run/leaseState.ts'
-import { approvalsPath, requireSignatures, RULES_FILE, rulesOf } from '../workflow/review/approvals.ts'
+import { approvalsPath, requireSignatures, RULES_FILE, readApprovalRules } from '../workflow/review/approvals.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import type { Approval, End, Stages, Wanted } from './change.ts'
-import { type Ended, lastWords, runbook } from './child.ts'
+import type { Approval, StageResult, ChangeStages, ChangeRequest } from './change.ts'
+import { type ChildResult, outputTail, spawnRunbook } from './child.ts'
 
 /** The folder for a worker's files, relative to its working directory. */
 export const TEAM_DIR = '.runbook/team'
 
 /** How long to wait for hosts that another run has locked. */
-const WAIT_MS = 3_600_000
+const LOCK_WAIT_MS = 3_600_000
 /** How long to wait for this change's own run, which may still be running after its worker died. */
-const WAIT_OWN_MS = 86_400_000
+const OWN_RUN_WAIT_MS = 86_400_000
 /** Stop retrying after this many kills (for example by the out-of-memory killer), so that an operator investigates. */
-const MOST_KILLS = 20
-const PAUSE_MS = 3000
+const MAX_KILLS = 20
+const RETRY_DELAY_MS = 3000
 
 /**
  * Implements the stages by running runbook as a child process. Progress is recorded in the run's journal and on the
  * hosts, not in the database.
  * @param rulesFrom the Git branch or commit from which approvals.yml is read
  */
-export function stagesIn(io: Io, rulesFrom: string): Stages {
-  const folderOf = (id: string): string => folderFor('changes', id, io.cwd)
+export function createChangeStages(io: Io, rulesFrom: string): ChangeStages {
+  const folderOf = (id: string): string => ensureWorkflowFolder('changes', id, io.cwd)
   /** Writes the plan and its signatures to the files that `runbook apply` reads. */
   const write = (id: string, plan: string, received: readonly Approval[]): string => {
     const { digest } = readSavedPlan(plan)
@@ -45,52 +45,52 @@ export function stagesIn(io: Io, rulesFrom: string): Stages {
     async plan(id, request) {
       let file: string
       try {
-        file = fileOf(request.file, io.cwd)
+        file = toPathArgument(request.file, io.cwd)
       } catch (error) {
-        return endOf(error)
+        return quitToResult(error)
       }
       const path = join(folderOf(id), 'planned.json')
       rmSync(path, { force: true })
-      const ended = await runbook(
-        ['plan', file, ...flagsOf(request), '--detailed-exitcode', `--out=${path}`],
+      const ended = await spawnRunbook(
+        ['plan', file, ...planFlags(request), '--detailed-exitcode', `--out=${path}`],
         io.cwd,
       )
       const { code } = ended
-      const said = lastWords(ended)
+      const said = outputTail(ended)
       if (code !== exits.changes) return { code, said }
       const plan = readFileSync(path, 'utf8')
       return { code, said, plan, digest: readSavedPlan(plan).digest }
     },
     missing(id, request, plan, received) {
       const path = write(id, plan, received)
-      return Promise.resolve(missingOf(request.file, path, plan, rulesFrom, io))
+      return Promise.resolve(checkApprovals(request.file, path, plan, rulesFrom, io))
     },
     async apply(id, request, plan, received) {
       const path = write(id, plan, received)
-      const ended = await carryOut(
+      const ended = await runOrResume(
         {
           runsDir: join(folderOf(id), 'runs'),
-          file: fileOf(request.file, io.cwd),
+          file: toPathArgument(request.file, io.cwd),
           digest: readSavedPlan(plan).digest,
           begin: ['apply', path, '--yes', `--approvals-from=${rulesFrom}`],
         },
         io,
       )
-      return { code: ended.code, said: lastWords(ended) }
+      return { code: ended.code, said: outputTail(ended) }
     },
   }
 }
 
 /** Creates the folder of one workflow. The id comes from the database, so it is sanitized against path traversal. */
-export function folderFor(kind: 'changes' | 'schedules', id: string, cwd: string): string {
+export function ensureWorkflowFolder(kind: 'changes' | 'schedules', id: string, cwd: string): string {
   const folder = join(cwd, TEAM_DIR, kind, id.replaceAll(/[^\w-]/g, '-'))
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   return folder
 }
 
-function missingOf(file: string, path: string, plan: string, rulesFrom: string, io: Io): End | null {
+function checkApprovals(file: string, path: string, plan: string, rulesFrom: string, io: Io): StageResult | null {
   try {
-    const rules = rulesOf(rulesFrom, file, io)
+    const rules = readApprovalRules(rulesFrom, file, io)
     if (rules === undefined)
       return {
         code: exits.invalid,
@@ -99,12 +99,12 @@ function missingOf(file: string, path: string, plan: string, rulesFrom: string, 
     requireSignatures(rules, path, readSavedPlan(plan), io)
     return null
   } catch (error) {
-    return endOf(error)
+    return quitToResult(error)
   }
 }
 
 /** Converts a user error into a stage result. Any other error is a bug and is rethrown. */
-function endOf(error: unknown): End {
+function quitToResult(error: unknown): StageResult {
   if (!(error instanceof Quit)) throw error
   return { code: exits[error.exit], said: `${error.message}\n` }
 }
@@ -113,12 +113,12 @@ function endOf(error: unknown): End {
  * Returns the file as a relative path argument. Rejects paths outside the worker's folder, because the path comes from
  * the database and is untrusted.
  */
-export function fileOf(file: string, cwd: string): string {
-  return `./${insideOf(file, cwd)}`
+export function toPathArgument(file: string, cwd: string): string {
+  return `./${requirePathInside(file, cwd)}`
 }
 
 /** Returns the path relative to `cwd`. @throws Quit if the path is outside `cwd` */
-export function insideOf(file: string, cwd: string): string {
+export function requirePathInside(file: string, cwd: string): string {
   const inside = relative(cwd, resolve(cwd, file))
   if (inside.startsWith('..') || isAbsolute(inside))
     throw new Quit(
@@ -129,7 +129,7 @@ export function insideOf(file: string, cwd: string): string {
   return inside
 }
 
-function flagsOf({ prune, without, only }: Wanted): readonly string[] {
+function planFlags({ prune, without, only }: ChangeRequest): readonly string[] {
   return [
     ...(prune === true ? ['--prune'] : []),
     ...(without === undefined ? [] : [`--without=${without}`]),
@@ -138,7 +138,7 @@ function flagsOf({ prune, without, only }: Wanted): readonly string[] {
 }
 
 /** A runbook command that changes hosts and must be started at most once. */
-interface Work {
+interface ResumableCommand {
   /** A runs folder used only by this command, so any run found there belongs to the command. */
   readonly runsDir: string
   /** The playbook, needed to query the locks on its hosts. */
@@ -153,41 +153,41 @@ interface Work {
  * Starts the command, or resumes its run if an earlier worker already started it. Retries if the child process is
  * killed or the hosts are locked.
  */
-export async function carryOut(work: Work, io: Pick<Io, 'cwd'>): Promise<Ended> {
+export async function runOrResume(work: ResumableCommand, io: Pick<Io, 'cwd'>): Promise<ChildResult> {
   const dir = `--runs-dir=${work.runsDir}`
   const startMs = performance.now()
   for (let kills = 0; ;) {
-    const run = newestIn(work.runsDir)
-    const host = run === undefined ? await holderOf(work, io.cwd) : undefined
+    const run = findNewestRun(work.runsDir)
+    const host = run === undefined ? await findHostLockedByPlan(work, io.cwd) : undefined
     const isBegun = run !== undefined || host !== undefined
-    const args = wordsFor(work, run, host)
-    const ended = await runbook([...args, dir], io.cwd)
+    const args = startOrResumeArgs(work, run, host)
+    const ended = await spawnRunbook([...args, dir], io.cwd)
     const isAbandoned = args[0] === 'abandon' && ended.code === exits.ok
     const isWaiting =
-      ended.code === exits.locked && performance.now() - startMs < (isBegun ? WAIT_OWN_MS : WAIT_MS)
+      ended.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
     if (ended.isKilled) kills += 1
     // The child process of a dead worker started the run first, so resume that run.
-    if (ended.code === exits.stale && !isBegun && newestIn(work.runsDir)?.isBegun === true) continue
-    if (isAbandoned || (ended.isKilled && kills < MOST_KILLS)) continue
+    if (ended.code === exits.stale && !isBegun && findNewestRun(work.runsDir)?.isBegun === true) continue
+    if (isAbandoned || (ended.isKilled && kills < MAX_KILLS)) continue
     // Report a stale plan as a failure once the run has started, because replanning half-done work needs an operator.
     if (!isWaiting) return isBegun && ended.code === exits.stale ? { ...ended, code: exits.failed } : ended
-    await sleep(PAUSE_MS)
+    await sleep(RETRY_DELAY_MS)
   }
 }
 
-function wordsFor(work: Work, run: Run | undefined, host: string | undefined): readonly string[] {
+function startOrResumeArgs(work: ResumableCommand, run: RunFolder | undefined, host: string | undefined): readonly string[] {
   // A run that was killed before its first step may still lock hosts. Abandon that run, then start again.
   if (run !== undefined) return run.isBegun ? ['resume', run.id] : ['abandon', run.id, '--yes']
   return host === undefined ? work.begin : ['resume', `--from-host=${host}`, work.file]
 }
 
-interface Run {
+interface RunFolder {
   readonly id: string
   readonly isBegun: boolean
 }
 
 /** Returns the newest run in the folder. A run without a journal has not started but may still lock hosts. */
-function newestIn(runsDir: string): Run | undefined {
+function findNewestRun(runsDir: string): RunFolder | undefined {
   if (!existsSync(runsDir)) return undefined
   for (const id of readdirSync(runsDir).sort().reverse()) {
     if (existsSync(join(runsDir, id, 'journal.jsonl'))) return { id, isBegun: true }
@@ -199,9 +199,9 @@ function newestIn(runsDir: string): Run | undefined {
 }
 
 /** Returns a host whose lock belongs to an active or interrupted run of this plan. */
-async function holderOf({ digest, file }: Work, cwd: string): Promise<string | undefined> {
+async function findHostLockedByPlan({ digest, file }: ResumableCommand, cwd: string): Promise<string | undefined> {
   if (digest === undefined) return undefined
-  const { out } = await runbook(['lock', 'status', file, '--json'], cwd)
+  const { out } = await spawnRunbook(['lock', 'status', file, '--json'], cwd)
   try {
     const { hosts } = JSON.parse(out) as { readonly hosts: readonly HostLease[] }
     return hosts.find(

@@ -2,18 +2,18 @@ import type { ScheduledWorkflowFn } from '@dbos-inc/dbos-sdk'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { Dbos } from './dbos.ts'
-import { type Found, isNews, look, tell } from './look.ts'
-import { names } from './names.ts'
+import { type ScheduleResult, haveProblemsChanged, runScheduledTask, sendNotification } from './look.ts'
+import { workflowNames } from './names.ts'
 import { type Schedule, TEAM_FILE } from './settings.ts'
 
-type Tick = (at: Date, schedule: unknown) => Promise<Found>
+type ScheduleWorkflow = (at: Date, schedule: unknown) => Promise<ScheduleResult>
 
 /** Creates the workflow for one occurrence of a schedule. Sends a notification if the problems differ from the last run. */
-export function tickOf({ DBOS }: Dbos, command: readonly string[] | undefined, io: Io): Tick {
+export function createScheduleWorkflow({ DBOS }: Dbos, command: readonly string[] | undefined, io: Io): ScheduleWorkflow {
   return async (_, context) => {
     const schedule = context as Schedule
     const id = DBOS.workflowID ?? ''
-    const result = await DBOS.runStep(() => look(schedule, id, io), { name: names.look })
+    const result = await DBOS.runStep(() => runScheduledTask(schedule, id, io), { name: workflowNames.look })
     const [last] = await DBOS.listWorkflows({
       scheduleName: schedule.name,
       status: 'SUCCESS',
@@ -21,17 +21,17 @@ export function tickOf({ DBOS }: Dbos, command: readonly string[] | undefined, i
       limit: 1,
       loadOutput: true,
     })
-    if (!isNews(result, last?.output as Found | undefined)) return result
+    if (!haveProblemsChanged(result, last?.output as ScheduleResult | undefined)) return result
     await DBOS.runStep(
       async () => {
-        const problem = command === undefined ? undefined : await tell(command, schedule, result, io)
+        const problem = command === undefined ? undefined : await sendNotification(command, schedule, result, io)
         io.err(
           `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
         )
         if (problem !== undefined)
           io.err(`${schedule.name}: the notification could not be sent: ${problem}\n`)
       },
-      { name: names.tell },
+      { name: workflowNames.tell },
     )
     return result
   }
@@ -40,7 +40,7 @@ export function tickOf({ DBOS }: Dbos, command: readonly string[] | undefined, i
 /** Replaces the schedules in the database with those from team.yml. @throws Quit on an invalid cron expression */
 export async function applySchedules(
   { DBOS }: Dbos,
-  tick: Tick,
+  tick: ScheduleWorkflow,
   schedules: readonly Schedule[],
 ): Promise<void> {
   const queueOf = ({ name }: Schedule): string => `schedule ${name}`

@@ -4,46 +4,46 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { exits } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { watchWorkers } from './alive.ts'
-import { changeOf } from './change.ts'
-import { stopAll } from './child.ts'
-import { awayFrom, type Connection, connectionTo, type Dbos, loadDbos } from './dbos.ts'
+import { createChangeWorkflow } from './change.ts'
+import { stopAllChildren } from './child.ts'
+import { databaseUnreachableError, type DatabaseConnection, createDatabaseConnection, type Dbos, loadDbos } from './dbos.ts'
 import { writeMetrics } from './metrics.ts'
-import { APPLICATION, names } from './names.ts'
-import { readSettings } from './settings.ts'
-import { stagesIn } from './stages.ts'
-import { applySchedules, tickOf } from './timetable.ts'
+import { DBOS_APPLICATION, workflowNames } from './names.ts'
+import { readTeamSettings } from './settings.ts'
+import { createChangeStages } from './stages.ts'
+import { applySchedules, createScheduleWorkflow } from './timetable.ts'
 
 /** The version of the stored workflow format. Workers ignore workflows of other versions. */
-const FORM = '1'
+const WORKFLOW_VERSION = '1'
 /** Effectively unlimited, so that a workflow survives any number of worker crashes. */
-const MANY = 1_000_000
-const MAKING = 0x72756e63
+const MAX_RECOVERY_ATTEMPTS = 1_000_000
+const SETUP_LOCK_CLASS = 0x72756e63
 
 /** Processes changes and schedules until SIGINT or SIGTERM. */
-export async function work(url: string, rulesFrom: string, io: Io): Promise<number> {
+export async function runWorker(url: string, rulesFrom: string, io: Io): Promise<number> {
   const sdk = loadDbos()
   const { DBOS } = sdk
   const workerId = `${hostname()}-${process.pid}-${Date.now().toString(36)}`
   const log = (text: string): void => {
     io.err(text)
   }
-  DBOS.registerWorkflow(changeOf(sdk, stagesIn(io, rulesFrom)), {
-    name: names.change,
-    maxRecoveryAttempts: MANY,
+  DBOS.registerWorkflow(createChangeWorkflow(sdk, createChangeStages(io, rulesFrom)), {
+    name: workflowNames.change,
+    maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS,
   })
-  const settings = readSettings(io)
-  const tick = DBOS.registerWorkflow(tickOf(sdk, settings?.tell, io), {
-    name: names.tick,
-    maxRecoveryAttempts: MANY,
+  const settings = readTeamSettings(io)
+  const tick = DBOS.registerWorkflow(createScheduleWorkflow(sdk, settings?.tell, io), {
+    name: workflowNames.tick,
+    maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS,
   })
   DBOS.setConfig({
-    name: APPLICATION,
+    name: DBOS_APPLICATION,
     systemDatabaseUrl: url,
-    applicationVersion: FORM,
+    applicationVersion: WORKFLOW_VERSION,
     executorID: workerId,
-    logger: loggerTo(log),
+    logger: createWarningLogger(log),
   })
-  await launch(url, sdk)
+  await launchDbos(url, sdk)
   if (settings !== undefined) await applySchedules(sdk, tick, settings.schedules)
   void watchWorkers(url, workerId, sdk, log)
   if (settings?.metrics !== undefined) void writeMetrics(url, resolve(io.cwd, settings.metrics), io)
@@ -52,38 +52,38 @@ export async function work(url: string, rulesFrom: string, io: Io): Promise<numb
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, resolve)
   })
   log('stopping; another worker will continue the unfinished changes\n')
-  await stopAll()
+  await stopAllChildren()
   // Exit without shutting DBOS down, because a shutdown would mark the interrupted workflows as failed.
   process.exit(exits.ok)
 }
 
 /** Creates the tables and starts DBOS. A lock prevents two workers from creating the tables at the same time. */
-async function launch(url: string, { DBOS }: Dbos): Promise<void> {
-  await makeDatabase(url)
-  const connection = connectionTo(url)
+async function launchDbos(url: string, { DBOS }: Dbos): Promise<void> {
+  await createDatabaseIfMissing(url)
+  const connection = createDatabaseConnection(url)
   await connection.connect().catch((error: unknown) => {
-    throw awayFrom((error as Error).message)
+    throw databaseUnreachableError((error as Error).message)
   })
   try {
     // Poll instead of blocking on the lock, because creating an index waits for all queries, including blocked queries.
-    while (!(await tryLock(connection))) await sleep(200)
+    while (!(await trySetupLock(connection))) await sleep(200)
     await DBOS.launch()
-    await DBOS.registerQueue(names.changes, { partitionConcurrency: 1 })
+    await DBOS.registerQueue(workflowNames.changes, { partitionConcurrency: 1 })
   } finally {
     await connection.end()
   }
 }
 
-async function tryLock(connection: Connection): Promise<boolean> {
-  const { rows } = await connection.query('SELECT pg_try_advisory_lock($1, 0) AS got', [MAKING])
+async function trySetupLock(connection: DatabaseConnection): Promise<boolean> {
+  const { rows } = await connection.query('SELECT pg_try_advisory_lock($1, 0) AS got', [SETUP_LOCK_CLASS])
   return rows[0]?.['got'] === true
 }
 
-async function makeDatabase(url: string): Promise<void> {
+async function createDatabaseIfMissing(url: string): Promise<void> {
   const server = new URL(url)
   const name = decodeURIComponent(server.pathname.slice(1))
   server.pathname = '/postgres'
-  const connection = connectionTo(server.href)
+  const connection = createDatabaseConnection(server.href)
   try {
     await connection.connect()
     const { rows } = await connection.query('SELECT 1 FROM pg_database WHERE datname = $1', [name])
@@ -95,7 +95,7 @@ async function makeDatabase(url: string): Promise<void> {
   }
 }
 
-function loggerTo(log: (text: string) => void) {
+function createWarningLogger(log: (text: string) => void) {
   const logEntry = (entry: unknown): void => {
     log(`database: ${entry instanceof Error ? entry.message : String(entry)}\n`)
   }

@@ -1,22 +1,22 @@
 import { type Fence, Fenced, FENCED_CODE } from '../hosts/agent/lease.ts'
-import { CHECK_SECONDS } from '../hosts/protocol/batch.ts'
-import type { BatchCall, BatchWord } from '../hosts/protocol/batchCalls.ts'
+import { CHECK_TIMEOUT_SECONDS } from '../hosts/protocol/batch.ts'
+import type { BatchCall, BatchEventWord } from '../hosts/protocol/batchCalls.ts'
 import type { Session } from '../hosts/session.ts'
-import { pathLook } from '../plan/pathLook.ts'
+import { buildPathProbe } from '../plan/pathLook.ts'
 import { judgeAnswer } from '../plan/shellCheck.ts'
 import type { Exit } from '../plan/fact.ts'
 
 /** The operations of the simulated shell that a batch uses. */
 export interface BatchShell {
   readonly session: Session
-  readonly tell: (...words: readonly [BatchWord | 'over', ...string[]]) => void
+  readonly tell: (...words: readonly [BatchEventWord | 'over', ...string[]]) => void
   readonly say: (text: string) => void
   /** Runs a command as a named job, or returns the result of the existing job. @throws Fenced */
   readonly run: (call: Extract<BatchCall, { call: 'effect' }>, fence: Fence | undefined) => Promise<Exit>
 }
 
 /** Simulates the shell functions of hosts/agent/batch.sh. Each channel needs its own interpreter. */
-export function serveBatch(): (
+export function createBatchInterpreter(): (
   call: BatchCall,
   fence: Fence | undefined,
   stage: BatchShell,
@@ -42,18 +42,18 @@ export function serveBatch(): (
         const { role } = call
         if (state !== (role === 'after' ? 'act' : 'look')) return
         const asks = call.call === 'see' ? call.asks : 'there'
-        const line = call.call === 'glance' ? call.line : { argv: pathLook(asks, call.path), env: {} }
-        const check = call.call === 'there' ? THERE : call
-        const [exit] = await session.probe([line], { timeoutMs: CHECK_SECONDS * 1000 })
+        const line = call.call === 'glance' ? call.line : { argv: buildPathProbe(asks, call.path), env: {} }
+        const check = call.call === 'there' ? PATH_EXISTS_CHECK : call
+        const [exit] = await session.probe([line], { timeoutMs: CHECK_TIMEOUT_SECONDS * 1000 })
         if (exit === undefined) throw new Error('no answer')
         const verdict = judgeAnswer(check, exit)
         if (verdict === 'holds') {
           if (role === 'needs') return
           tell('seen', String(exit.code))
-          say(withEnd(exit.stdout.replace(/\n+$/, '')))
+          say(withNewline(exit.stdout.replace(/\n+$/, '')))
           const [note = ''] = exit.stderr.split('\n')
           if (note !== '') tell('noted')
-          say(withEnd(note))
+          say(withNewline(note))
         } else if (role === 'goal' && verdict === 'lacks') needsEffects = true
         else {
           state = 'halt'
@@ -69,14 +69,14 @@ export function serveBatch(): (
       case 'effect':
       case 'put': {
         if (state !== 'act') return
-        if (!hasBegun && fence !== undefined && !(await isHeld(session, fence))) {
+        if (!hasBegun && fence !== undefined && !(await isLeaseCurrent(session, fence))) {
           state = 'halt'
           tell('fenced')
           return
         }
         if (!hasBegun) tell('begun')
         hasBegun = true
-        const exit = await fencedOr(() =>
+        const exit = await catchFenced(() =>
           call.call === 'effect' ? run(call, fence) : session.write(call.path, call.bytes, call.mode, fence),
         )
         if (exit === FENCED_CODE) {
@@ -101,14 +101,14 @@ export function serveBatch(): (
   }
 }
 
-const THERE = { holds: '0|there|*', known: ['[!0]||*No such file or directory*', ''] } as const
+const PATH_EXISTS_CHECK = { holds: '0|there|*', known: ['[!0]||*No such file or directory*', ''] } as const
 
-async function isHeld(session: Session, { epoch, nonce }: Fence): Promise<boolean> {
+async function isLeaseCurrent(session: Session, { epoch, nonce }: Fence): Promise<boolean> {
   const lease = await session.lease?.({ verb: 'look' })
   return lease?.epoch === epoch && lease.nonce === nonce && lease.ended === undefined
 }
 
-async function fencedOr(action: () => Promise<Exit>): Promise<Exit | typeof FENCED_CODE> {
+async function catchFenced(action: () => Promise<Exit>): Promise<Exit | typeof FENCED_CODE> {
   try {
     return await action()
   } catch (error) {
@@ -117,6 +117,6 @@ async function fencedOr(action: () => Promise<Exit>): Promise<Exit | typeof FENC
   }
 }
 
-function withEnd(text: string): string {
+function withNewline(text: string): string {
   return text === '' ? '' : `${text}\n`
 }

@@ -5,7 +5,7 @@ export interface VirtualClock {
 }
 
 /** Creates a clock that jumps to the next timer whenever the program is idle. `sleepers` counts the pending timers. */
-export function virtualClock(startMs: number): VirtualClock & { readonly sleepers: () => number } {
+export function createVirtualClock(startMs: number): VirtualClock & { readonly sleepers: () => number } {
   let nowMs = startMs
   let count = 0
   let scheduled = false
@@ -38,7 +38,7 @@ export function virtualClock(startMs: number): VirtualClock & { readonly sleeper
 }
 
 /** Creates a clock that runs `factor` times faster than real time, for the demo. */
-export function scaledClock(startMs: number, factor: number): VirtualClock {
+export function createScaledClock(startMs: number, factor: number): VirtualClock {
   const realStartMs = performance.now()
   return {
     now: () => Math.round(startMs + (performance.now() - realStartMs) * factor),

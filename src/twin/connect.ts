@@ -1,23 +1,23 @@
 import {
   type Connect,
   type ExecOptions,
-  type Line,
+  type CommandLine,
   type Session,
   TIMED_OUT,
   Unreachable,
 } from '../hosts/session.ts'
-import { stepByStep } from '../hosts/protocol/batch.ts'
-import { type Fence, Fenced, type LeaseAct, type LeaseSeen } from '../hosts/agent/lease.ts'
+import { runBatchSequentially } from '../hosts/protocol/batch.ts'
+import { type Fence, Fenced, type LeaseAction, type LeaseStatus } from '../hosts/agent/lease.ts'
 import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { VirtualClock } from './clock.ts'
-import { actOnKept, actOnLease, isOurs, leaseOf, noLease } from './lease.ts'
-import type { Estate, EstateHost, Model, MutableJson, Pending } from './estate.ts'
+import { applyRunStoreAction, applyLeaseAction, isFenceCurrent, ensureLeaseState, emptyLeaseState } from './lease.ts'
+import type { Estate, EstateHost, CommandModel, MutableJson, PendingCommand } from './estate.ts'
 
 export interface TwinOptions {
   /** Called with every command that reaches a simulated host, for tests. */
-  readonly heard?: (host: HostName, line: Line, how: 'probe' | 'exec') => void
+  readonly heard?: (host: HostName, line: CommandLine, how: 'probe' | 'exec') => void
   /** If true, throws when a probe changes the simulated state. This check is slow. */
   readonly guardProbes?: boolean
   /** If true, hosts forget finished jobs, as if their disk had been wiped. */
@@ -26,20 +26,20 @@ export interface TwinOptions {
   readonly uptimeSeconds?: (host: HostName) => number
 }
 
-const NOT_MODELLED = 127
-const STOPPED: Exit = { code: TIMED_OUT, stdout: '', stderr: 'stopped at its time limit', timedOut: true }
-const lost = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
+const NOT_MODELLED_CODE = 127
+const TIMEOUT_RESULT: Exit = { code: TIMED_OUT, stdout: '', stderr: 'stopped at its time limit', timedOut: true }
+const unknownResult = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
 
 /** Opens sessions to simulated hosts. Like real hosts, these remember jobs by name across controller restarts. */
 export function connectTwin(
   estate: Estate,
-  models: readonly Model[],
+  models: readonly CommandModel[],
   clock: VirtualClock,
   options: TwinOptions = {},
 ): Connect {
   const running = new Map<string, Promise<Exit>>()
 
-  const answerTo = (line: Line, name: HostName): Exit | Pending | undefined => {
+  const answerTo = (line: CommandLine, name: HostName): Exit | PendingCommand | undefined => {
     for (const model of models) {
       const answer = model(line, name, estate, inner => answerTo(inner, name))
       if (answer !== undefined) return answer
@@ -47,12 +47,12 @@ export function connectTwin(
     return undefined
   }
 
-  const run = (line: Line, name: HostName, timeoutMs: number): Exit | Promise<Exit> => {
+  const run = (line: CommandLine, name: HostName, timeoutMs: number): Exit | Promise<Exit> => {
     estate.clockMs = clock.now()
     const answer = answerTo(line, name)
     if (answer === undefined)
       return {
-        code: NOT_MODELLED,
+        code: NOT_MODELLED_CODE,
         stdout: '',
         stderr: `${line.argv[0] ?? ''}: not modelled: ${line.argv.join(' ')}`,
       }
@@ -61,14 +61,14 @@ export function connectTwin(
       return clock.sleep(timeoutMs).then(() => {
         estate.clockMs = clock.now()
         answer.stop?.(estate)
-        return STOPPED
+        return TIMEOUT_RESULT
       })
     if (answer.tookMs > timeoutMs && answer.goesOn)
       void clock.sleep(answer.tookMs).then(() => {
         estate.clockMs = clock.now()
         answer.finish(estate)
       })
-    if (answer.tookMs > timeoutMs) return clock.sleep(timeoutMs).then(() => STOPPED)
+    if (answer.tookMs > timeoutMs) return clock.sleep(timeoutMs).then(() => TIMEOUT_RESULT)
     return clock.sleep(answer.tookMs).then(() => {
       estate.clockMs = clock.now()
       return answer.finish(estate)
@@ -105,7 +105,7 @@ export function connectTwin(
         const exits: Exit[] = []
         let before = options.guardProbes ? snapshot() : ''
         // The probes since the last snapshot. Changes made while a slow probe is awaited are not blamed on probes.
-        let asked: Line[] = []
+        let asked: CommandLine[] = []
         const guard = (): void => {
           if (options.guardProbes && snapshot() !== before)
             throw new Error(
@@ -126,7 +126,7 @@ export function connectTwin(
           asked = []
         }
         guard()
-        return exits.map(exit => (exit.timedOut ? lost('the question was not answered in time') : exit))
+        return exits.map(exit => (exit.timedOut ? unknownResult('the question was not answered in time') : exit))
       },
       exec,
       async write(path, content, mode, fence) {
@@ -154,12 +154,12 @@ export function connectTwin(
         host.files[path] = { content: before + new TextDecoder().decode(Buffer.concat(parts)), mode }
         return { code: 0, stdout: '', stderr: '' }
       },
-      batch: batch => stepByStep(session, batch),
+      batch: batch => runBatchSequentially(session, batch),
       lease: act => runAsync(() => lease(act)),
-      keep: act => runAsync(() => actOnKept(leaseOf(hostOf(name)), act)),
+      keep: act => runAsync(() => applyRunStoreAction(ensureLeaseState(hostOf(name)), act)),
       audit: lines =>
         runAsync(() => {
-          const { audit } = leaseOf(hostOf(name))
+          const { audit } = ensureLeaseState(hostOf(name))
           return audit
             .slice(-lines)
             .map(line => `${line}\n`)
@@ -168,19 +168,19 @@ export function connectTwin(
       close: () => Promise.resolve(),
     }
 
-    function lease(act: LeaseAct): LeaseSeen {
+    function lease(act: LeaseAction): LeaseStatus {
       const host = hostOf(name)
       // Reading the lease must not create lease state on the host.
-      const custody = act.verb === 'look' ? (host.custody ?? noLease()) : leaseOf(host)
-      return actOnLease(custody, act, uptimeSeconds(name))
+      const custody = act.verb === 'look' ? (host.custody ?? emptyLeaseState()) : ensureLeaseState(host)
+      return applyLeaseAction(custody, act, uptimeSeconds(name))
     }
 
     function assertLeaseCurrent(host: EstateHost, fence: Fence | undefined): void {
-      if (fence !== undefined && !isOurs(host, fence)) throw new Fenced(name)
+      if (fence !== undefined && !isFenceCurrent(host, fence)) throw new Fenced(name)
     }
 
     async function exec(
-      line: Line,
+      line: CommandLine,
       { job, timeoutMs, onLine, attachOnly, fence }: ExecOptions,
     ): Promise<Exit> {
       const host = hostOf(name)
@@ -188,8 +188,8 @@ export function connectTwin(
       const known = host.jobs[job] as unknown as { exit?: Exit } | undefined
       let ended: Promise<Exit>
       if (known?.exit) ended = Promise.resolve(known.exit)
-      else if (known) ended = running.get(key) ?? Promise.resolve(lost('the job is gone and left no exit'))
-      else if (attachOnly) return lost('the host knows no such job')
+      else if (known) ended = running.get(key) ?? Promise.resolve(unknownResult('the job is gone and left no exit'))
+      else if (attachOnly) return unknownResult('the host knows no such job')
       else {
         assertLeaseCurrent(host, fence)
         options.heard?.(name, line, 'exec')

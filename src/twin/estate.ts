@@ -1,8 +1,8 @@
-import type { Line } from '../hosts/session.ts'
+import type { CommandLine } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 
-export interface Custody {
+export interface HostLeaseState {
   /** Leases in order of epoch, starting at 1. `beatSeconds` is the host's uptime at the last heartbeat. */
   leases: { nonce: string; record: string; beatSeconds: number; ended?: string }[]
   audit: string[]
@@ -36,7 +36,7 @@ export interface EstateHost {
   /** Running and finished jobs by name. */
   jobs: { [name: string]: MutableJson }
   /** The host's leases, audit log and stored run records. */
-  custody?: Custody
+  custody?: HostLeaseState
   /** The state of each product's simulation on this host. */
   state: { [key: string]: MutableJson }
 }
@@ -45,7 +45,7 @@ export interface EstateHost {
  * A simulated command that takes time. `finish` is called after `tookMs` of virtual time and returns the result. Until
  * then, other commands see the partial state.
  */
-export interface Pending {
+export interface PendingCommand {
   readonly tookMs: number
   /** True if the work continues after the command times out, for example in a separate container. */
   readonly goesOn?: true
@@ -58,9 +58,9 @@ export interface Pending {
  * Simulates the commands of one product, and returns undefined for all other commands. `within` runs a nested command
  * through all models.
  */
-export type Model = (
-  line: Line,
+export type CommandModel = (
+  line: CommandLine,
   host: HostName,
   estate: Estate,
-  within?: (line: Line) => Exit | Pending | undefined,
-) => Exit | Pending | undefined
+  within?: (line: CommandLine) => Exit | PendingCommand | undefined,
+) => Exit | PendingCommand | undefined

@@ -1,5 +1,5 @@
-import { type Batch, stepByStep } from '../hosts/protocol/batch.ts'
-import { type Connect, type Session, type Source, Unreachable } from '../hosts/session.ts'
+import { type Batch, runBatchSequentially } from '../hosts/protocol/batch.ts'
+import { type Connect, type Session, type ByteSource, Unreachable } from '../hosts/session.ts'
 
 export const faultKinds = ['refused', 'reply-lost', 'exit-1', 'killed-before', 'killed-after'] as const
 /** A fault to inject. `at` is the zero-based index of the remote call, counted across all hosts. */
@@ -9,11 +9,11 @@ export interface Fault {
 }
 
 /** Thrown to simulate that the controller process was killed. */
-export class Killed extends Error {
+export class ControllerKilled extends Error {
   override readonly name = 'Killed'
 }
 
-export interface Calls {
+export interface CallCounter {
   count: number
   /** Indexes of the calls that were read-only probes. */
   readonly probes: Set<number>
@@ -21,7 +21,7 @@ export interface Calls {
   dead: boolean
 }
 
-const untold: Batch['listener'] = {
+const silentListener: Batch['listener'] = {
   already: () => undefined,
   begun: () => undefined,
   line: () => undefined,
@@ -30,14 +30,14 @@ const untold: Batch['listener'] = {
 }
 
 /** Wraps `connect` so that remote calls are counted and the call selected by `fault` fails. */
-export function withFault(connect: Connect, calls: Calls, fault?: Fault): Connect {
+export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault): Connect {
   const callWithFault = async <T>(
     host: string,
     call: () => Promise<T>,
     failed: T,
     probe = false,
   ): Promise<T> => {
-    if (calls.dead) throw new Killed()
+    if (calls.dead) throw new ControllerKilled()
     if (probe) calls.probes.add(calls.count)
     const faultKind = calls.count++ === fault?.at ? fault.kind : undefined
     const lost = (): Unreachable =>
@@ -59,12 +59,12 @@ export function withFault(connect: Connect, calls: Calls, fault?: Fault): Connec
         return failed
       case 'killed-before':
         calls.dead = true
-        throw new Killed()
+        throw new ControllerKilled()
       case 'killed-after':
         // The host still runs the command, although the controller is dead.
         void call().catch(() => undefined)
         calls.dead = true
-        throw new Killed()
+        throw new ControllerKilled()
     }
   }
   return async host => {
@@ -87,7 +87,7 @@ export function withFault(connect: Connect, calls: Calls, fault?: Fault): Connec
           callWithFault(host.name, async () => session.read?.(path, from, blocks), undefined, isOutsideBatch),
       }),
       ...(session.take !== undefined && {
-        take: (path: string, from: number, bytes: Uint8Array | Source, mode: string) =>
+        take: (path: string, from: number, bytes: Uint8Array | ByteSource, mode: string) =>
           callWithFault(
             host.name,
             async () => (await session.take?.(path, from, bytes, mode)) ?? failed,
@@ -98,7 +98,7 @@ export function withFault(connect: Connect, calls: Calls, fault?: Fault): Connec
       close: () => session.close(),
     })
     /** Runs a batch step by step, so that each check and effect counts as a separate call. */
-    async function runBatch(batch: Batch): Promise<Awaited<ReturnType<typeof stepByStep>>> {
+    async function runBatch(batch: Batch): Promise<Awaited<ReturnType<typeof runBatchSequentially>>> {
       let finishedSteps = 0
       const listener = {
         ...batch.listener,
@@ -112,11 +112,11 @@ export function withFault(connect: Connect, calls: Calls, fault?: Fault): Connec
         },
       } satisfies Batch['listener']
       try {
-        return await stepByStep(wrapSession(false), { ...batch, listener })
+        return await runBatchSequentially(wrapSession(false), { ...batch, listener })
       } catch (error) {
         // If only the reply was lost, the host still runs the rest of the batch.
         if (fault?.kind === 'reply-lost' || fault?.kind === 'killed-after')
-          await stepByStep(session, { steps: batch.steps.slice(finishedSteps), listener: untold }).catch(
+          await runBatchSequentially(session, { steps: batch.steps.slice(finishedSteps), listener: silentListener }).catch(
             () => undefined,
           )
         throw error
@@ -127,7 +127,7 @@ export function withFault(connect: Connect, calls: Calls, fault?: Fault): Connec
 }
 
 /** Maps equivalent faults to one fault. For a read-only probe, a lost reply is the same as a lost request. */
-export function sameAs(fault: Fault, calls: Pick<Calls, 'probes'>): Fault {
+export function canonicalFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   if (!calls.probes.has(fault.at)) return fault
   if (fault.kind === 'reply-lost') return { at: fault.at, kind: 'refused' }
   return fault.kind === 'killed-after' ? { at: fault.at, kind: 'killed-before' } : fault

@@ -2,7 +2,7 @@ import type { Event } from '../run/event.ts'
 import type { Redact } from '../run/redact.ts'
 
 /** Wraps a redactor to record every secret added, so that leaks can be searched for independently. */
-export function remembering(redact: Redact): {
+export function recordSecrets(redact: Redact): {
   readonly redact: Redact
   readonly secrets: ReadonlySet<string>
 } {
@@ -15,40 +15,40 @@ export function remembering(redact: Redact): {
 }
 
 /** Shorter secrets would match unrelated text by chance. */
-const SHORTEST = 6
+const MIN_SECRET_LENGTH = 6
 
-interface Form {
+interface SecretEncoding {
   readonly plain: string
   readonly inJson: string
 }
 
 /** Cached because a rehearsal searches for the same secrets in thousands of cases. */
-const formsOf = new Map<string, readonly Form[]>()
+const encodingCache = new Map<string, readonly SecretEncoding[]>()
 
-function forms(secret: string): readonly Form[] {
-  const cached = formsOf.get(secret)
+function encodingsOfSecret(secret: string): readonly SecretEncoding[] {
+  const cached = encodingCache.get(secret)
   if (cached) return cached
   const encodings = secret
     .split('\n')
     .map(part => part.trim())
-    .filter(part => part.length >= SHORTEST && !part.startsWith('-----'))
+    .filter(part => part.length >= MIN_SECRET_LENGTH && !part.startsWith('-----'))
     .flatMap(part => [
       part,
       encodeURIComponent(part),
       Buffer.from(part).toString('base64').replace(/=+$/, ''),
     ])
     .map(plain => ({ plain, inJson: JSON.stringify(plain).slice(1, -1) }))
-  formsOf.set(secret, encodings)
+  encodingCache.set(secret, encodings)
   return encodings
 }
 
 /** Lists the events and command lines that contain a secret in plain, URL-encoded or base64 form. */
-export function leaks(
+export function findSecretLeaks(
   secrets: Iterable<string>,
   events: readonly Event[],
   argv: readonly string[],
 ): readonly string[] {
-  const distinct = new Map([...secrets].flatMap(forms).map(form => [form.plain, form]))
+  const distinct = new Map([...secrets].flatMap(encodingsOfSecret).map(form => [form.plain, form]))
   if (distinct.size === 0) return []
   const [eventsJson, lines] = [JSON.stringify(events), argv.join('\n')]
   return [...distinct.values()].flatMap(({ plain, inJson }) => [

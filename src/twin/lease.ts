@@ -1,23 +1,23 @@
-import type { Fence, KeepAct, LeaseAct, LeaseSeen } from '../hosts/agent/lease.ts'
-import type { Custody, EstateHost } from './estate.ts'
+import type { Fence, RunStoreAction, LeaseAction, LeaseStatus } from '../hosts/agent/lease.ts'
+import type { HostLeaseState, EstateHost } from './estate.ts'
 
-export function leaseOf(host: EstateHost): Custody {
-  host.custody ??= noLease()
+export function ensureLeaseState(host: EstateHost): HostLeaseState {
+  host.custody ??= emptyLeaseState()
   return host.custody
 }
 
-export function noLease(): Custody {
+export function emptyLeaseState(): HostLeaseState {
   return { leases: [], audit: [], kept: {} }
 }
 
-export function isOurs(host: EstateHost, fence: Fence): boolean {
+export function isFenceCurrent(host: EstateHost, fence: Fence): boolean {
   const leases = host.custody?.leases ?? []
   const newest = leases.at(-1)
   return leases.length === fence.epoch && newest?.nonce === fence.nonce && newest.ended === undefined
 }
 
 /** Simulates the shell function `rb_lease`. An uptime below the last heartbeat means that the host has rebooted. */
-export function actOnLease(custody: Custody, action: LeaseAct, uptimeSeconds: number): LeaseSeen {
+export function applyLeaseAction(custody: HostLeaseState, action: LeaseAction, uptimeSeconds: number): LeaseStatus {
   const { leases, audit } = custody
   const newest = leases.at(-1)
   const isFree = newest === undefined || newest.ended !== undefined
@@ -45,7 +45,7 @@ export function actOnLease(custody: Custody, action: LeaseAct, uptimeSeconds: nu
 }
 
 /** Simulates the shell function `rb_keep`, which stores run records on a host. */
-export function actOnKept({ kept }: Custody, action: KeepAct): Uint8Array | undefined {
+export function applyRunStoreAction({ kept }: HostLeaseState, action: RunStoreAction): Uint8Array | undefined {
   if (action.verb === 'list') {
     const runs = Object.keys(kept).flatMap(path => /^([^/]+)\/plan\.kept$/.exec(path)?.[1] ?? [])
     return Buffer.from(runs.map(run => `${run}\n`).join(''))

@@ -1,26 +1,26 @@
 import { Readable } from 'node:stream'
-import type { Line } from '../hosts/session.ts'
+import type { CommandLine } from '../hosts/session.ts'
 import type { Fact } from '../plan/fact.ts'
-import { asked } from '../plan/refs.ts'
+import { listPlanQueries } from '../plan/refs.ts'
 import type { Digest, Plan } from '../plan/step.ts'
 import type { Event } from '../run/event.ts'
 import { execute } from '../run/execute.ts'
-import { foldAll, fresh, type Run } from '../run/fold.ts'
-import { observe } from '../run/observe.ts'
+import { applyEvents, createRunState, type Run } from '../run/fold.ts'
+import { readFactsFromHosts } from '../run/observe.ts'
 import { createRedact } from '../run/redact.ts'
 import { openSessions, type World } from '../run/world.ts'
-import { virtualClock } from './clock.ts'
+import { createVirtualClock } from './clock.ts'
 import { connectTwin, type TwinOptions } from './connect.ts'
-import { nothingToCopy, simulatedStore } from './store.ts'
-import type { Estate, Model } from './estate.ts'
-import { type Calls, type Fault, Killed, withFault } from './faults.ts'
-import { type Late, withLate } from './late.ts'
-import { leaks, remembering } from './leaks.ts'
-import type { Moment, Rest } from './rests.ts'
+import { simulateImageCopy, createSimulatedStore } from './store.ts'
+import type { Estate, CommandModel } from './estate.ts'
+import { type CallCounter, type Fault, ControllerKilled, injectFault } from './faults.ts'
+import { type TimeoutFault, injectTimeout } from './late.ts'
+import { findSecretLeaks, recordSecrets } from './leaks.ts'
+import type { IdleState, Checkpoint } from './rests.ts'
 
-export interface Stage {
+export interface SimulationSetup {
   readonly estate: Estate
-  readonly models: readonly Model[]
+  readonly models: readonly CommandModel[]
   readonly facts: ReadonlyMap<string, Fact>
   readonly secret: (reference: string) => string
   readonly file: (file: string, sha256: Digest) => string
@@ -32,11 +32,11 @@ export interface Stage {
 }
 
 /** The result of running a plan on a copy of the simulated hosts. */
-export interface Performance {
+export interface SimulatedRun {
   readonly estate: Estate
   readonly events: readonly Event[]
   readonly run: Run
-  readonly calls: Calls
+  readonly calls: CallCounter
   /** The command lines that reached a host. */
   readonly argv: readonly string[]
   /** All secret values that the run used. */
@@ -45,14 +45,14 @@ export interface Performance {
   readonly leaks: readonly string[]
 }
 
-export interface Course {
+export interface CheckpointOptions {
   /** The checkpoint to start from. If absent, the run starts from the beginning. */
-  readonly from?: Rest
+  readonly from?: Checkpoint
   /** Called whenever the run and all hosts are idle. Returning true stops the run because its outcome is already known. */
-  readonly atRest: (moment: Moment, at: Position) => boolean
+  readonly atRest: (moment: IdleState, at: RunPosition) => boolean
 }
 
-export interface Position {
+export interface RunPosition {
   readonly calls: number
   /** True if all faults have already been injected. */
   readonly isFree: boolean
@@ -61,35 +61,35 @@ export interface Position {
 }
 
 /** Thrown to stop a simulated run whose outcome is already known. */
-class Known extends Error {}
+class OutcomeAlreadyKnown extends Error {}
 
-const RUN = 'rehearsal'
+const REHEARSAL_RUN_ID = 'rehearsal'
 
 /**
  * Runs a plan on simulated hosts, and resumes the run after each failure.
  * @param faults the first fault hits the initial run, the second hits the first resume, and so on
  */
-export async function play(
+export async function simulateRun(
   plan: Plan,
-  stage: Stage,
+  stage: SimulationSetup,
   twin: TwinOptions,
-  ...faults: readonly (Fault | Late)[]
-): Promise<Performance> {
-  return playOn(plan, stage, twin, faults)
+  ...faults: readonly (Fault | TimeoutFault)[]
+): Promise<SimulatedRun> {
+  return simulateFromCheckpoint(plan, stage, twin, faults)
 }
 
 /** Like `simulateRun`, but can start and stop at checkpoints. `events` and `argv` cover only the simulated portion. */
-export async function playOn(
+export async function simulateFromCheckpoint(
   plan: Plan,
-  stage: Stage,
+  stage: SimulationSetup,
   twin: TwinOptions,
-  faults: readonly (Fault | Late)[],
-  checkpoints?: Course,
-): Promise<Performance & Pick<Position, 'part'>> {
+  faults: readonly (Fault | TimeoutFault)[],
+  checkpoints?: CheckpointOptions,
+): Promise<SimulatedRun & Pick<RunPosition, 'part'>> {
   const from = checkpoints?.from
   const estate = from ? (JSON.parse(from.estate) as Estate) : structuredClone(stage.estate)
-  const clock = virtualClock(from?.nowMs ?? estate.clockMs)
-  const heard = new Set<Line>()
+  const clock = createVirtualClock(from?.nowMs ?? estate.clockMs)
+  const heard = new Set<CommandLine>()
   const twinOptions: TwinOptions = {
     ...stage.twin,
     ...twin,
@@ -99,7 +99,7 @@ export async function playOn(
     },
   }
   const connect = connectTwin(estate, stage.models, clock, twinOptions)
-  const { redact, secrets } = remembering(createRedact())
+  const { redact, secrets } = recordSecrets(createRedact())
   for (const secret of from?.secrets ?? []) redact.add(secret)
   const world: World = {
     hosts: plan.hosts,
@@ -110,47 +110,47 @@ export async function playOn(
     ask: stage.ask ?? (question => Promise.reject(new Error(`nobody is there to answer: ${question}`))),
     clock,
     redact,
-    openStore: () => simulatedStore(estate),
-    copyImages: nothingToCopy,
+    openStore: () => createSimulatedStore(estate),
+    copyImages: simulateImageCopy,
     stream: ({ sha256 }) => Readable.from([Buffer.from(`sha256:${sha256}`)]),
   }
   const events: Event[] = []
-  const refs = from?.asked ?? asked(plan)
+  const refs = from?.asked ?? listPlanQueries(plan)
   let run: Run | undefined
-  const executePart = async (calls: Calls, part: number): Promise<Run> => {
+  const executePart = async (calls: CallCounter, part: number): Promise<Run> => {
     const fault = faults[part]
     const faultyConnect =
-      fault?.kind === 'timed-out' ? withLate(connect, calls, fault) : withFault(connect, calls, fault)
-    const reportCheckpoint = (known: Pick<Moment, 'run' | 'knowledge'>): void => {
+      fault?.kind === 'timed-out' ? injectTimeout(connect, calls, fault) : injectFault(connect, calls, fault)
+    const reportCheckpoint = (known: Pick<IdleState, 'run' | 'knowledge'>): void => {
       if (checkpoints === undefined || clock.sleepers() > 0) return
       const isFree = part >= faults.length - 1 && (fault === undefined || calls.count > fault.at)
       const at = { calls: calls.count, isFree, part }
       if (!checkpoints.atRest({ estate, nowMs: clock.now(), secrets, ...known }, at)) return
       run = known.run
-      throw new Known()
+      throw new OutcomeAlreadyKnown()
     }
     // Take a checkpoint before resuming, but only if no host is still running a command.
     if (checkpoints !== undefined && part > 0 && clock.sleepers() === 0) {
       // Let the calls that the controller sent before it died reach the hosts.
       await new Promise(resolve => setImmediate(resolve))
-      reportCheckpoint({ run: readBack(plan, events, from?.run) })
+      reportCheckpoint({ run: replayEvents(plan, events, from?.run) })
     }
     const observed =
       part === 0 && from
         ? from.observed
-        : { refs, ...(await observe(refs, world, openSessions(plan.hosts, connect))) }
+        : { refs, ...(await readFactsFromHosts(refs, world, openSessions(plan.hosts, connect))) }
     return execute(
       plan,
       { ...world, connect: faultyConnect },
       {
-        runId: RUN,
+        runId: REHEARSAL_RUN_ID,
         ...(from && { before: from.run }),
         past: [...events],
         observed,
         width: stage.width,
         signal: new AbortController().signal,
         emit: event => {
-          if (calls.dead) throw new Killed()
+          if (calls.dead) throw new ControllerKilled()
           events.push(event)
         },
         ...(checkpoints && {
@@ -161,7 +161,7 @@ export async function playOn(
       },
     )
   }
-  const uncounted = (): Calls => ({ count: 0, probes: new Set(), dead: false })
+  const uncounted = (): CallCounter => ({ count: 0, probes: new Set(), dead: false })
   const calls = { ...uncounted(), count: from?.calls ?? 0 }
   let part = 0
   for (; ; part++) {
@@ -170,22 +170,22 @@ export async function playOn(
     try {
       run = await executePart(part === 0 ? calls : uncounted(), part)
     } catch (error) {
-      isKnown = error instanceof Known
-      if (!isKnown && !(error instanceof Killed)) throw error
+      isKnown = error instanceof OutcomeAlreadyKnown
+      if (!isKnown && !(error instanceof ControllerKilled)) throw error
     }
     // Replaying the journal must produce the same step states as the live run.
-    if (run && stepsOf(run) !== stepsOf(readBack(plan, events, from?.run)))
+    if (run && serializeSteps(run) !== serializeSteps(replayEvents(plan, events, from?.run)))
       throw new Error('the journal read back is another run')
     if (isKnown || run?.outcome === 'done' || part === faults.length) break
   }
   if (!run) throw new Error('the run was killed without a fault')
   const argv = [...heard].map(line => line.argv.join(' '))
-  return { estate, events, run, calls, argv, secrets, leaks: leaks(secrets, events, argv), part }
+  return { estate, events, run, calls, argv, secrets, leaks: findSecretLeaks(secrets, events, argv), part }
 }
 
-function readBack(plan: Plan, events: readonly Event[], before?: Run): Run {
+function replayEvents(plan: Plan, events: readonly Event[], before?: Run): Run {
   const [first] = events
-  return foldAll(before ?? fresh(RUN, plan, first?.kind === 'run-started' ? first.plan : ''), events)
+  return applyEvents(before ?? createRunState(REHEARSAL_RUN_ID, plan, first?.kind === 'run-started' ? first.plan : ''), events)
 }
 
-const stepsOf = ({ steps }: Run): string => JSON.stringify([...steps])
+const serializeSteps = ({ steps }: Run): string => JSON.stringify([...steps])

@@ -1,19 +1,19 @@
-import type { Role } from '../hosts/protocol/batchCalls.ts'
-import type { KeepAct, LeaseAct } from '../hosts/agent/lease.ts'
-import type { Line } from '../hosts/session.ts'
-import { type Call, unescapeBytes } from '../hosts/protocol/calls.ts'
+import type { CheckRole } from '../hosts/protocol/batchCalls.ts'
+import type { RunStoreAction, LeaseAction } from '../hosts/agent/lease.ts'
+import type { CommandLine } from '../hosts/session.ts'
+import { type AgentCall, unescapeBytes } from '../hosts/protocol/calls.ts'
 
 /**
  * Creates a streaming parser for the output of `encodeCall`. Each chunk of text returns the calls that it completes.
  * @throws SyntaxError on any other input
  */
-export function callReader(): (text: string) => Call[] {
+export function createCallParser(): (text: string) => AgentCall[] {
   let rest = ''
   return text => {
     rest += text
-    const calls: Call[] = []
+    const calls: AgentCall[] = []
     for (;;) {
-      const end = lineEnd(rest)
+      const end = findLineEnd(rest)
       if (end === undefined) return calls
       calls.push(parseCall(rest.slice(0, end)))
       rest = rest.slice(end + 1)
@@ -22,7 +22,7 @@ export function callReader(): (text: string) => Call[] {
 }
 
 /** Returns the index of the first newline outside quotes, or undefined if the line is incomplete. */
-function lineEnd(text: string): number | undefined {
+function findLineEnd(text: string): number | undefined {
   let from = 0
   for (;;) {
     const newline = text.indexOf('\n', from)
@@ -39,7 +39,7 @@ function lineEnd(text: string): number | undefined {
   }
 }
 
-export function parseWords(line: string): string[] {
+export function parseShellWords(line: string): string[] {
   const words: string[] = []
   let at = 0
   while (at < line.length) {
@@ -68,10 +68,10 @@ export function parseWords(line: string): string[] {
   return words
 }
 
-function parseCall(text: string): Call {
+function parseCall(text: string): AgentCall {
   if (!text.startsWith('{ rb_') || !text.endsWith('; }'))
     throw new SyntaxError(`not a call: ${text.slice(0, 80)}`)
-  const [name = '', ...words] = parseWords(text.slice(2, -3))
+  const [name = '', ...words] = parseShellWords(text.slice(2, -3))
   const word = (at: number): string => {
     const found = words[at]
     if (found === undefined) throw new SyntaxError(`${name} has too few words`)
@@ -85,9 +85,9 @@ function parseCall(text: string): Call {
   }
   switch (name) {
     case 'rb_hello':
-      return { call: 'hello', nonce: word(0), env: Object.fromEntries(words.slice(1).map(nameAndValue)) }
+      return { call: 'hello', nonce: word(0), env: Object.fromEntries(words.slice(1).map(splitAssignment)) }
     case 'rb_probe':
-      return { call: 'probe', id: number(0), seconds: number(1), line: parseLine(words.slice(2)) }
+      return { call: 'probe', id: number(0), seconds: number(1), line: parseCommandLine(words.slice(2)) }
     case 'rb_paths':
       return { call: 'paths', id: number(0), seconds: number(1), files: number(2), paths: words.slice(3) }
     case 'rb_job':
@@ -96,7 +96,7 @@ function parseCall(text: string): Call {
         id: number(0),
         name: decodeURIComponent(word(1)),
         seconds: number(2),
-        line: parseLine(words.slice(3)),
+        line: parseCommandLine(words.slice(3)),
       }
     case 'rb_follow':
       return {
@@ -112,18 +112,18 @@ function parseCall(text: string): Call {
     case 'rb_step':
       return { call: 'step' }
     case 'rb_there':
-      return { call: 'there', role: roleOf(word(0)), path: word(1) }
+      return { call: 'there', role: parseCheckRole(word(0)), path: word(1) }
     case 'rb_see': {
       const asks = word(1) === 'file' ? 'file' : 'path'
       return {
-        ...{ call: 'see', role: roleOf(word(0)), asks },
+        ...{ call: 'see', role: parseCheckRole(word(0)), asks },
         ...{ holds: word(2), known: [word(3), word(4)], path: word(5) },
       }
     }
     case 'rb_glance':
       return {
-        ...{ call: 'glance', role: roleOf(word(0)), seconds: number(1) },
-        ...{ holds: word(2), known: [word(3), word(4)], line: parseLine(words.slice(5)) },
+        ...{ call: 'glance', role: parseCheckRole(word(0)), seconds: number(1) },
+        ...{ holds: word(2), known: [word(3), word(4)], line: parseCommandLine(words.slice(5)) },
       }
     case 'rb_act':
       return { call: 'act', ...(words[0] === 'always' && { always: true }) }
@@ -133,7 +133,7 @@ function parseCall(text: string): Call {
     case 'rb_plain':
       return {
         ...{ call: 'effect', name: decodeURIComponent(word(0)), seconds: number(1) },
-        line: parseLine(words.slice(2)),
+        line: parseCommandLine(words.slice(2)),
       }
     case 'rb_put':
       return { call: 'put', path: word(0), mode: word(1), bytes: unescapeBytes(word(2)) }
@@ -147,11 +147,11 @@ function parseCall(text: string): Call {
       return { call: 'fence', epoch: number(0), nonce: word(1) }
     case 'rb_lease':
       if (word(1) === 'audit') return { call: 'audit', id: number(0), lines: number(2) }
-      return { call: 'lease', id: number(0), act: leaseAct(words.slice(1)) }
+      return { call: 'lease', id: number(0), act: parseLeaseAction(words.slice(1)) }
     case 'rb_more':
       return { call: 'more', text: word(0) }
     case 'rb_keep':
-      return { call: 'keep', id: number(0), act: keepAct(words.slice(1)) }
+      return { call: 'keep', id: number(0), act: parseRunStoreAction(words.slice(1)) }
     case 'rb_read':
       return { call: 'read', id: number(0), path: word(1), from: number(2), blocks: number(3) }
     case 'rb_take':
@@ -169,19 +169,19 @@ function parseCall(text: string): Call {
   }
 }
 
-function nameAndValue(text: string): [string, string] {
+function splitAssignment(text: string): [string, string] {
   const at = text.indexOf('=')
   return [text.slice(0, at), text.slice(at + 1)]
 }
 
-function roleOf(word: string): Role {
+function parseCheckRole(word: string): CheckRole {
   if (word !== 'needs' && word !== 'goal' && word !== 'after')
     throw new SyntaxError(`a look before or after? ${word}`)
   return word
 }
 
-function leaseAct([verb, epoch = '', nonce = '', record = '', audit = '']: readonly string[]): LeaseAct {
-  const records = { record: text(record), audit: text(audit) }
+function parseLeaseAction([verb, epoch = '', nonce = '', record = '', audit = '']: readonly string[]): LeaseAction {
+  const records = { record: unescapeText(record), audit: unescapeText(audit) }
   switch (verb) {
     case 'look':
       return { verb }
@@ -196,7 +196,7 @@ function leaseAct([verb, epoch = '', nonce = '', record = '', audit = '']: reado
   }
 }
 
-function keepAct([verb, path = '', offset = '', bytes = '']: readonly string[]): KeepAct {
+function parseRunStoreAction([verb, path = '', offset = '', bytes = '']: readonly string[]): RunStoreAction {
   switch (verb) {
     case 'list':
       return { verb }
@@ -211,11 +211,11 @@ function keepAct([verb, path = '', offset = '', bytes = '']: readonly string[]):
   }
 }
 
-function text(escaped: string): string {
+function unescapeText(escaped: string): string {
   return new TextDecoder().decode(unescapeBytes(escaped))
 }
 
-function parseLine([stdin = '', count = '', ...rest]: readonly string[]): Line {
+function parseCommandLine([stdin = '', count = '', ...rest]: readonly string[]): CommandLine {
   const names = Number(count)
   if (!Number.isInteger(names) || rest.length < 2 * names + 1)
     throw new SyntaxError('a command line has too few words')

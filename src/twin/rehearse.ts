@@ -1,19 +1,19 @@
-import { canonical } from '../plan/canonical.ts'
-import { holds } from '../plan/check.ts'
+import { canonicalJson } from '../plan/canonical.ts'
+import { checkHolds } from '../plan/check.ts'
 import { factKey } from '../plan/fact.ts'
-import { preview } from '../plan/preview.ts'
-import { asked } from '../plan/refs.ts'
+import { forecastPlan } from '../plan/preview.ts'
+import { listPlanQueries } from '../plan/refs.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Plan, StepId } from '../plan/step.ts'
-import { observe } from '../run/observe.ts'
+import { readFactsFromHosts } from '../run/observe.ts'
 import { createRedact } from '../run/redact.ts'
 import { openSessions, type World } from '../run/world.ts'
-import { virtualClock } from './clock.ts'
+import { createVirtualClock } from './clock.ts'
 import { connectTwin } from './connect.ts'
 import type { Estate } from './estate.ts'
-import { type Fault, faultKinds, sameAs } from './faults.ts'
-import { leaks } from './leaks.ts'
-import type { Performance, Stage } from './play.ts'
+import { type Fault, faultKinds, canonicalFault } from './faults.ts'
+import { findSecretLeaks } from './leaks.ts'
+import type { SimulatedRun, SimulationSetup } from './play.ts'
 import { createTrials } from './trials.ts'
 
 export interface Rehearsal {
@@ -39,7 +39,7 @@ export interface Rehearsal {
 /** Runs the plan once without faults, then once per remote call and fault kind, resuming after each fault. */
 export async function rehearse(
   plan: Plan,
-  stage: Stage,
+  stage: SimulationSetup,
   /** Selects the faults to inject. `calls` is the number of calls in the fault-free run. */
   shouldPlay: (fault: Fault, calls: number) => boolean = () => true,
   onCase?: () => void,
@@ -48,7 +48,7 @@ export async function rehearse(
   const stuck: { fault: Fault; step: StepId; why: string }[] = []
   const diverged: { fault: Fault; where: string }[] = []
   const leaking = new Set(whole.leaks)
-  if (leaks(whole.secrets, [], [canonical(plan)]).length > 0) leaking.add('the plan')
+  if (findSecretLeaks(whole.secrets, [], [canonicalJson(plan)]).length > 0) leaking.add('the plan')
   let cases = 0
   let played = 0
   let inDoubt = 0
@@ -59,7 +59,7 @@ export async function rehearse(
       if (!isWanted(fault)) continue
       cases += 1
       onCase?.()
-      if (sameAs(fault, whole.calls) !== fault && isWanted(sameAs(fault, whole.calls))) continue
+      if (canonicalFault(fault, whole.calls) !== fault && isWanted(canonicalFault(fault, whole.calls))) continue
       played += 1
       const { end, leaks } = await play([fault])
       for (const leak of leaks) leaking.add(leak)
@@ -69,23 +69,23 @@ export async function rehearse(
     }
   }
   const counts = { calls: whole.calls.count, cases, played, stuck, diverged, inDoubt, leaks: [...leaking] }
-  return { ...counts, ...(await faithful(plan, stage, whole)) }
+  return { ...counts, ...(await compareWithPreview(plan, stage, whole)) }
 }
 
-async function faithful(
+async function compareWithPreview(
   plan: Plan,
-  stage: Stage,
-  whole: Performance,
+  stage: SimulationSetup,
+  whole: SimulatedRun,
 ): Promise<Pick<Rehearsal, 'unfaithful' | 'unplanned'>> {
-  const { facts: before } = await look(plan, stage, stage.estate)
-  const { facts: after } = await look(plan, stage, whole.estate)
+  const { facts: before } = await observeSimulatedFacts(plan, stage, stage.estate)
+  const { facts: after } = await observeSimulatedFacts(plan, stage, whole.estate)
   const promised = new Map<string, Check>()
   // Skip temporary goals, which no longer apply once the steps they support are done.
-  const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => holds(check, after)))
+  const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => checkHolds(check, after)))
   for (const step of lasting)
-    for (const check of step.goal) promised.set(`${factKey(check)} ${canonical(check.is)}`, check)
-  const unfaithful = [...promised.values()].filter(check => !holds(check, after)).map(showCheck)
-  const will = new Map(preview(plan, before).map(outlook => [outlook.step, outlook.will]))
+    for (const check of step.goal) promised.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)
+  const unfaithful = [...promised.values()].filter(check => !checkHolds(check, after)).map(showCheck)
+  const will = new Map(forecastPlan(plan, before).map(outlook => [outlook.step, outlook.will]))
   const unplanned = plan.steps.flatMap(({ id, run }) => {
     const ran = whole.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
@@ -93,15 +93,15 @@ async function faithful(
     // A step with an uncertain forecast may be skipped, but if the step runs, its commands must match the plan.
     const runs = will.get(id) === 'run' || (will.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
-    if (canonical(ran) === canonical(planned)) return []
-    return [`${id}: planned ${canonical(planned)}, ran ${canonical(ran)}`]
+    if (canonicalJson(ran) === canonicalJson(planned)) return []
+    return [`${id}: planned ${canonicalJson(planned)}, ran ${canonicalJson(ran)}`]
   })
   return { unfaithful, unplanned }
 }
 
-async function look(plan: Plan, stage: Stage, estate: Estate) {
+async function observeSimulatedFacts(plan: Plan, stage: SimulationSetup, estate: Estate) {
   const copy = structuredClone(estate)
-  const clock = virtualClock(copy.clockMs)
+  const clock = createVirtualClock(copy.clockMs)
   const world: World = {
     hosts: plan.hosts,
     connect: connectTwin(copy, stage.models, clock),
@@ -112,5 +112,5 @@ async function look(plan: Plan, stage: Stage, estate: Estate) {
     clock,
     redact: createRedact(),
   }
-  return observe(asked(plan), world, openSessions(plan.hosts, world.connect))
+  return readFactsFromHosts(listPlanQueries(plan), world, openSessions(plan.hosts, world.connect))
 }

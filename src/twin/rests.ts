@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import { holds } from '../plan/check.ts'
+import { checkHolds } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import type { FactRef, Plan } from '../plan/step.ts'
-import { fold, type Run } from '../run/fold.ts'
+import { applyEvent, type Run } from '../run/fold.ts'
 import type { FactCache } from '../run/factCache.ts'
 import { type Estate, SETTLED_MS } from './estate.ts'
 
@@ -13,7 +13,7 @@ import { type Estate, SETTLED_MS } from './estate.ts'
  */
 
 /** The state of a simulation while no step or remote command is running. */
-export interface Moment {
+export interface IdleState {
   readonly estate: Estate
   readonly nowMs: number
   readonly run: Run
@@ -23,7 +23,7 @@ export interface Moment {
 }
 
 /** A snapshot from which a simulation can be continued any number of times. */
-export interface Rest {
+export interface Checkpoint {
   /** Number of remote calls made before this checkpoint. */
   readonly calls: number
   readonly nowMs: number
@@ -36,11 +36,11 @@ export interface Rest {
   readonly secrets: readonly string[]
 }
 
-export function restAt(
-  { estate, nowMs, run, knowledge: cache, secrets }: Moment & { readonly knowledge: FactCache },
+export function createCheckpoint(
+  { estate, nowMs, run, knowledge: cache, secrets }: IdleState & { readonly knowledge: FactCache },
   calls: number,
   asked: readonly FactRef[],
-): Rest {
+): Checkpoint {
   const refs = asked.filter(ref => cache.isFresh([ref]))
   return {
     calls,
@@ -57,12 +57,12 @@ export function restAt(
  * Hashes everything that the rest of a run depends on. Equal hashes imply the same outcome. Equivalent states may hash
  * differently, which only costs time.
  */
-export function likeness(plan: Plan, moment: Moment): string {
+export function hashIdleState(plan: Plan, moment: IdleState): string {
   const { estate, nowMs, knowledge: cache, secrets } = moment
-  const run = cache ? moment.run : begunAgain(moment.run)
+  const run = cache ? moment.run : asResumed(moment.run)
   const hosts = Object.entries(estate.hosts).map(([name, host]) => [
     name,
-    { ...host, jobs: Object.entries(host.jobs).filter(([job]) => mayBeAskedFor(job, run)) },
+    { ...host, jobs: Object.entries(host.jobs).filter(([job]) => isJobStillRelevant(job, run)) },
   ])
   const steps = plan.steps.flatMap(({ id }) => {
     const step = run.steps.get(id)
@@ -71,32 +71,32 @@ export function likeness(plan: Plan, moment: Moment): string {
     return [[id, state, attempt, ended, open, touched, sent, behind]]
   })
   return createHash('sha256')
-    .update(inItsOwnTime(JSON.stringify([hosts, estate.shared]), nowMs))
+    .update(makeTimestampsRelative(JSON.stringify([hosts, estate.shared]), nowMs))
     .update(JSON.stringify([steps, [...secrets].sort()]))
-    .update(cache ? weight(plan, run, cache) : '')
+    .update(cache ? knownStateKey(plan, run, cache) : '')
     .digest('base64')
 }
 
-function begunAgain(run: Run): Run {
+function asResumed(run: Run): Run {
   const { id, plan } = run
-  return fold(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
+  return applyEvent(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
 /** Serializes the cached facts that affect scheduling: which goals are known to be met, and the state of quorum members. */
-function weight(plan: Plan, run: Run, cache: FactCache): string {
+function knownStateKey(plan: Plan, run: Run, cache: FactCache): string {
   const cachedFacts = cache.latest()
   const goalsMet = plan.steps
     .filter(({ id }) => run.steps.get(id)?.state !== 'done')
-    .flatMap(({ goal }) => goal.map(check => Number(holds(check, cachedFacts) && cache.isFresh([check]))))
+    .flatMap(({ goal }) => goal.map(check => Number(checkHolds(check, cachedFacts) && cache.isFresh([check]))))
   const voters = plan.quorums.flatMap(quorum => quorum.voters.flatMap(({ member, up }) => [member, up]))
   return JSON.stringify([goalsMet.join(''), voters.map(ref => cachedFacts.get(factKey(ref)) ?? 'unknown')])
 }
 
-const JOB = /^[^.]+\.(.+)\.(\d+)\.\d+$/
+const JOB_NAME = /^[^.]+\.(.+)\.(\d+)\.\d+$/
 
 /** True if the run may still query this job, which holds only for current and future attempts of unfinished steps. */
-function mayBeAskedFor(job: string, run: Run): boolean {
-  const [, id, attempt] = JOB.exec(job) ?? []
+function isJobStillRelevant(job: string, run: Run): boolean {
+  const [, id, attempt] = JOB_NAME.exec(job) ?? []
   const step = id === undefined ? undefined : run.steps.get(id)
   if (step === undefined) return true
   if (step.state === 'done') return false
@@ -104,19 +104,19 @@ function mayBeAskedFor(job: string, run: Run): boolean {
 }
 
 /** Matches timestamp members in JSON: names that end in `Ms`, except durations such as `afterMs`. */
-const MOMENT = /(?<!fter)Ms":(\d+)/g
+const TIMESTAMP_MEMBER = /(?<!fter)Ms":(\d+)/g
 
 /** Replaces recent timestamps with their age, and old timestamps with their rank. */
-function inItsOwnTime(json: string, nowMs: number): string {
+function makeTimestampsRelative(json: string, nowMs: number): string {
   const isSettled = (atMs: number, before: string): boolean =>
     atMs <= nowMs - SETTLED_MS && !before.endsWith('From')
   const settled = new Set<number>()
-  for (const { 1: digits, index } of json.matchAll(MOMENT)) {
+  for (const { 1: digits, index } of json.matchAll(TIMESTAMP_MEMBER)) {
     const atMs = Number(digits)
     if (isSettled(atMs, json.slice(index - 4, index))) settled.add(atMs)
   }
   const places = new Map([...settled].sort((a, b) => a - b).map((atMs, place) => [atMs, place]))
-  return json.replace(MOMENT, (_, digits: string, index: number) => {
+  return json.replace(TIMESTAMP_MEMBER, (_, digits: string, index: number) => {
     const atMs = Number(digits)
     return isSettled(atMs, json.slice(index - 4, index))
       ? `Ms":"${String(places.get(atMs))}th"`

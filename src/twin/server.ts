@@ -2,7 +2,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type ssh2 from 'ssh2'
 import type { Host, HostName } from '../plan/step.ts'
 import type { Connect, Session } from '../hosts/session.ts'
-import { bootCommand } from '../hosts/login/sudo.ts'
+import { shellStartCommand } from '../hosts/login/sudo.ts'
 import { type Job, serveShell, type ShellOptions } from './shell.ts'
 
 export interface ServeOptions extends ShellOptions {
@@ -13,7 +13,7 @@ export interface ServeOptions extends ShellOptions {
   readonly address?: (host: HostName) => string
 }
 
-export interface Served {
+export interface TwinServers {
   readonly ports: { readonly [name: HostName]: number }
   /** The keys of all hosts, in known_hosts format. */
   readonly knownHosts: string
@@ -34,10 +34,10 @@ export async function serveTwin(
   connect: Connect,
   hosts: readonly Host[],
   options: ServeOptions = {},
-): Promise<Served> {
+): Promise<TwinServers> {
   const { default: lib } = await import('ssh2')
-  const client = keyPair(lib)
-  const allowed = parsed(lib, client.public)
+  const client = generateKeyPair(lib)
+  const allowed = parseKeyOrThrow(lib, client.public)
   const ports: { [name: HostName]: number } = {}
   const listeners: Server[] = []
   const sockets = new Map<HostName, Set<Socket>>()
@@ -45,7 +45,7 @@ export async function serveTwin(
   const addressOf = options.address ?? (() => '127.0.0.1')
 
   for (const host of hosts) {
-    const key = keyPair(lib)
+    const key = generateKeyPair(lib)
     const jobs = new Map<string, Job>()
     const open = new Set<Socket>()
     sockets.set(host.name, open)
@@ -70,7 +70,7 @@ export async function serveTwin(
     const port = (listener.address() as AddressInfo).port
     ports[host.name] = port
     listeners.push(listener)
-    const publicKey = parsed(lib, key.public)
+    const publicKey = parseKeyOrThrow(lib, key.public)
     knownHosts += `[${addressOf(host.name)}]:${String(port)} ${publicKey.type} ${publicKey.getPublicSSH().toString('base64')}\n`
   }
 
@@ -111,7 +111,7 @@ export async function serveTwin(
 }
 
 /** Retries because ssh2 occasionally generates a key that its own parser rejects. */
-export function keyPair(lib: typeof ssh2): { readonly private: string; readonly public: string } {
+export function generateKeyPair(lib: typeof ssh2): { readonly private: string; readonly public: string } {
   for (;;) {
     const pair = lib.utils.generateKeyPairSync('ed25519')
     const both = [lib.utils.parseKey(pair.public), lib.utils.parseKey(pair.private)]
@@ -119,7 +119,7 @@ export function keyPair(lib: typeof ssh2): { readonly private: string; readonly 
   }
 }
 
-function parsed(lib: typeof ssh2, key: string): ssh2.ParsedKey {
+function parseKeyOrThrow(lib: typeof ssh2, key: string): ssh2.ParsedKey {
   const result = lib.utils.parseKey(key)
   if (result instanceof Error) throw result
   return result
@@ -136,7 +136,7 @@ function serveConnection(
 ): void {
   // Drop the connection if the simulated host is down.
   session.catch(drop)
-  admit(connection, host, allowed)
+  acceptOnlyKey(connection, host, allowed)
   let sessions = 0
   connection.on('error', () => undefined)
   connection.on('session', (accept, reject) => {
@@ -150,7 +150,7 @@ function serveConnection(
       sessions -= 1
     })
     channelSession.on('exec', (acceptExec, rejectExec, { command }) => {
-      if (command === bootCommand(host.sudo)) serveShell(acceptExec(), host, session, jobs, options, drop)
+      if (command === shellStartCommand(host.sudo)) serveShell(acceptExec(), host, session, jobs, options, drop)
       else rejectExec()
     })
   })
@@ -159,7 +159,7 @@ function serveConnection(
   })
 }
 
-function admit(connection: ssh2.Connection, host: Host, allowed: ssh2.ParsedKey): void {
+function acceptOnlyKey(connection: ssh2.Connection, host: Host, allowed: ssh2.ParsedKey): void {
   connection.on('authentication', context => {
     if (context.method !== 'publickey' || context.username !== host.user) {
       context.reject(['publickey'])

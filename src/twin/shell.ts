@@ -1,21 +1,21 @@
 import type ssh2 from 'ssh2'
 import type { Exit } from '../plan/fact.ts'
 import type { Host, HostName } from '../plan/step.ts'
-import { type Fence, Fenced, FENCED_CODE, showLease } from '../hosts/agent/lease.ts'
-import { BASE_SCRIPT, RARE_SCRIPT } from '../hosts/agent/scripts.ts'
-import { mark } from '../hosts/protocol/scan.ts'
-import type { Line, Session } from '../hosts/session.ts'
-import { SUDO_WORDS } from '../hosts/login/sudo.ts'
-import { pathLook } from '../plan/pathLook.ts'
-import { callReader } from './readCalls.ts'
-import type { Call } from '../hosts/protocol/calls.ts'
-import { serveBatch } from './batch.ts'
+import { type Fence, Fenced, FENCED_CODE, formatLease } from '../hosts/agent/lease.ts'
+import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../hosts/agent/scripts.ts'
+import { formatMarker } from '../hosts/protocol/scan.ts'
+import type { CommandLine, Session } from '../hosts/session.ts'
+import { SUDO_MARKERS } from '../hosts/login/sudo.ts'
+import { buildPathProbe } from '../plan/pathLook.ts'
+import { createCallParser } from './readCalls.ts'
+import type { AgentCall } from '../hosts/protocol/calls.ts'
+import { createBatchInterpreter } from './batch.ts'
 
 export interface ShellOptions {
   /** The password that sudo accepts. If absent, any password is accepted. */
   readonly sudoPassword?: string
   /** Called before each call is handled. `drop()` closes the connection at that point. */
-  readonly onCall?: (host: HostName, call: Call, drop: () => void) => void
+  readonly onCall?: (host: HostName, call: AgentCall, drop: () => void) => void
 }
 
 /** A job started through this server. Jobs keep running after their connection closes. */
@@ -35,8 +35,8 @@ export function serveShell(
   drop: () => void,
 ): void {
   const decoder = new TextDecoder()
-  const read = callReader()
-  const batch = serveBatch()
+  const read = createCallParser()
+  const batch = createBatchInterpreter()
   let expected = typeof host.sudo === 'object' ? undefined : BASE_SCRIPT
   let text = ''
   let nonce = ''
@@ -57,8 +57,8 @@ export function serveShell(
   }
   const writeMarker = (...words: readonly string[]): void => {
     if (gone) return
-    channel.write(mark(nonce, words))
-    channel.stderr.write(mark(nonce, words))
+    channel.write(formatMarker(nonce, words))
+    channel.stderr.write(formatMarker(nonce, words))
   }
   const endCall = ({ id }: { readonly id: number }, ...status: readonly string[]): void => {
     writeMarker('e', String(id), ...status)
@@ -69,7 +69,7 @@ export function serveShell(
     if (stderr.length > 0) channel.stderr.write(stderr)
   }
 
-  const handleCall = async (call: Call): Promise<void> => {
+  const handleCall = async (call: AgentCall): Promise<void> => {
     const session = await connected
     // A `take` call writes its own start marker, once the channel is ready for raw bytes.
     if ('id' in call && call.call !== 'take') writeMarker('b', String(call.id))
@@ -79,7 +79,7 @@ export function serveShell(
         writeMarker('hello', '0')
         return
       case 'more':
-        if (!RARE_SCRIPT.includes(call.text)) stop('this is not the prelude of this version')
+        if (!ON_DEMAND_SCRIPTS.includes(call.text)) stop('this is not the prelude of this version')
         return
       case 'probe': {
         const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
@@ -90,7 +90,7 @@ export function serveShell(
       }
       case 'paths': {
         const lines = call.paths.map((path, i) => ({
-          argv: pathLook(i < call.files ? 'file' : 'path', path),
+          argv: buildPathProbe(i < call.files ? 'file' : 'path', path),
           env: {},
         }))
         const exits = await session.probe(lines, { timeoutMs: call.seconds * 1000 })
@@ -106,7 +106,7 @@ export function serveShell(
       }
       case 'job': {
         if (jobs.get(call.name)?.exit !== undefined || !jobs.has(call.name))
-          jobs.set(call.name, begin(session, call.name, call.line, call.seconds, fence))
+          jobs.set(call.name, startJob(session, call.name, call.line, call.seconds, fence))
         fence = undefined
         endCall(call, '0')
         return
@@ -114,15 +114,15 @@ export function serveShell(
       case 'follow': {
         const job = jobs.get(call.name)
         const limitMs = 1000 * call.delays.reduce((sum, delay) => sum + delay, 0)
-        if (job !== undefined) await settled(job.done, limitMs)
+        if (job !== undefined) await waitWithTimeout(job.done, limitMs)
         if (job?.failed instanceof Fenced) {
           jobs.delete(call.name)
           endCall(call, 'fenced')
           return
         }
         if (job?.failed !== undefined) throw job.failed
-        writeOutput(after(job?.exit?.stdout, call.out), after(job?.exit?.stderr, call.err))
-        endCall(call, ...state(job))
+        writeOutput(bytesFromOffset(job?.exit?.stdout, call.out), bytesFromOffset(job?.exit?.stderr, call.err))
+        endCall(call, ...jobStateWords(job))
         return
       }
       case 'open':
@@ -163,11 +163,11 @@ export function serveShell(
       case 'put':
       case 'over': {
         const run = async (
-          effect: Extract<Call, { call: 'effect' }>,
+          effect: Extract<AgentCall, { call: 'effect' }>,
           callFence: Fence | undefined,
         ): Promise<Exit> => {
           const job =
-            jobs.get(effect.name) ?? begin(session, effect.name, effect.line, effect.seconds, callFence)
+            jobs.get(effect.name) ?? startJob(session, effect.name, effect.line, effect.seconds, callFence)
           jobs.set(effect.name, job)
           await job.done
           if (job.failed instanceof Fenced) jobs.delete(effect.name)
@@ -175,7 +175,7 @@ export function serveShell(
           return job.exit ?? { code: undefined, stdout: '', stderr: '' }
         }
         const tell = (...words: readonly string[]): void => {
-          if (!gone) channel.write(mark(nonce, ['w', ...words]))
+          if (!gone) channel.write(formatMarker(nonce, ['w', ...words]))
         }
         const sayOut = (text: string): void => {
           writeOutput(text, '')
@@ -186,7 +186,7 @@ export function serveShell(
       }
       case 'lease': {
         const status = await session.lease?.(call.act)
-        writeOutput(status === undefined ? '' : showLease(status), status?.trouble ?? '')
+        writeOutput(status === undefined ? '' : formatLease(status), status?.trouble ?? '')
         endCall(call, status === undefined || status.trouble !== undefined ? '1' : '0')
         return
       }
@@ -243,11 +243,11 @@ export function serveShell(
       const password = text.slice(0, end)
       text = text.slice(end + 1)
       if (options.sudoPassword !== undefined && password !== options.sudoPassword) {
-        channel.stderr.write(`Sorry, try again.\n${SUDO_WORDS.prompt}`)
+        channel.stderr.write(`Sorry, try again.\n${SUDO_MARKERS.prompt}`)
         return
       }
       expected = BASE_SCRIPT
-      channel.write(`${SUDO_WORDS.ready}\n`)
+      channel.write(`${SUDO_MARKERS.ready}\n`)
     }
     if (expected !== '') {
       const length = Math.min(expected.length, text.length)
@@ -282,11 +282,11 @@ export function serveShell(
   channel.on('error', () => {
     gone = true
   })
-  if (expected === undefined) channel.stderr.write(SUDO_WORDS.prompt)
+  if (expected === undefined) channel.stderr.write(SUDO_MARKERS.prompt)
 }
 
 /** Starts a job. Output is sent only after the job ends, because streamed lines may differ from the final output. */
-function begin(session: Session, name: string, line: Line, seconds: number, fence: Fence | undefined): Job {
+function startJob(session: Session, name: string, line: CommandLine, seconds: number, fence: Fence | undefined): Job {
   const running = session.exec(line, {
     job: name,
     timeoutMs: seconds * 1000,
@@ -306,18 +306,18 @@ function begin(session: Session, name: string, line: Line, seconds: number, fenc
   return job
 }
 
-function state(job: Job | undefined): string[] {
+function jobStateWords(job: Job | undefined): string[] {
   if (job === undefined) return ['wait']
   if (job.exit === undefined) return ['run']
   if (job.exit.code === undefined) return ['gone']
   return [job.exit.timedOut ? 'late' : 'rc', String(job.exit.code)]
 }
 
-function after(text: string | undefined, from: number): Uint8Array {
+function bytesFromOffset(text: string | undefined, from: number): Uint8Array {
   return Buffer.from(text ?? '').subarray(from)
 }
 
-async function settled(promise: Promise<void>, limitMs: number): Promise<void> {
+async function waitWithTimeout(promise: Promise<void>, limitMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined
   await Promise.race([promise, new Promise<void>(resolve => (timer = setTimeout(resolve, limitMs)))])
   clearTimeout(timer)

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Estate } from './estate.ts'
 
 /** Creates a backup store inside the simulated state, so that backups are cloned and compared with that state. */
-export function simulatedStore(estate: Estate) {
+export function createSimulatedStore(estate: Estate) {
   const files = (): { [name: string]: string } => {
     estate.shared['store'] ??= {}
     return estate.shared['store'] as { [name: string]: string }
@@ -40,7 +40,7 @@ export function simulatedStore(estate: Estate) {
 }
 
 /** Reports an empty copy, because simulated registries contain no user images. */
-export function nothingToCopy() {
+export function simulateImageCopy() {
   const none = { repositories: 0, images: 0, same: 0, copied: 0, compared: 0, bytes: 0 }
   return Promise.resolve({ ...none, failed: [], broken: [], others: [] })
 }

@@ -1,55 +1,55 @@
-import { asked } from '../plan/refs.ts'
+import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan } from '../plan/step.ts'
 import type { TwinOptions } from './connect.ts'
-import { type End, endOf, judge, normal } from './ends.ts'
+import { type CaseOutcome, findStoppingPoint, classifyOutcome, normalizeEstate } from './ends.ts'
 import type { Fault } from './faults.ts'
-import type { Late } from './late.ts'
-import { leaks } from './leaks.ts'
-import { type Performance, playOn, type Stage } from './play.ts'
-import { likeness, type Rest, restAt } from './rests.ts'
+import type { TimeoutFault } from './late.ts'
+import { findSecretLeaks } from './leaks.ts'
+import { type SimulatedRun, simulateFromCheckpoint, type SimulationSetup } from './play.ts'
+import { hashIdleState, type Checkpoint, createCheckpoint } from './rests.ts'
 
 /** The faults of one test case. The first fault hits the initial run, and the second hits the resume. */
-export type Case = readonly (Fault | Late)[]
+export type FaultCase = readonly (Fault | TimeoutFault)[]
 
 export interface Trials {
   /** The result of the fault-free run. */
-  readonly whole: Performance
+  readonly whole: SimulatedRun
   /**
    * Simulates one case, from the last checkpoint before its first fault until the outcome is known. Returns only leaks
    * that earlier cases could not have reported.
    */
-  readonly play: (faults: Case) => Promise<{ readonly end: End; readonly leaks: readonly string[] }>
+  readonly play: (faults: FaultCase) => Promise<{ readonly end: CaseOutcome; readonly leaks: readonly string[] }>
 }
 
-interface Known {
-  readonly end: End
+interface KnownOutcome {
+  readonly end: CaseOutcome
   /** The secrets used until the end of the run. */
   readonly secrets: ReadonlySet<string>
 }
 
 /** Above this number of checkpoints, every second checkpoint is dropped to limit memory use. */
-const MOST_RESTS = 256
+const MAX_CHECKPOINTS = 256
 
 /** Runs the plan without faults and records checkpoints for the fault cases. Throws if that run fails. */
-export async function createTrials(plan: Plan, stage: Stage, twin: TwinOptions): Promise<Trials> {
-  const refs = asked(plan)
-  let checkpoints: Rest[] = []
+export async function createTrials(plan: Plan, stage: SimulationSetup, twin: TwinOptions): Promise<Trials> {
+  const refs = listPlanQueries(plan)
+  let checkpoints: Checkpoint[] = []
   const faultFreeHashes: string[] = []
-  const whole = await playOn(plan, stage, twin, [], {
+  const whole = await simulateFromCheckpoint(plan, stage, twin, [], {
     atRest(moment, { calls }) {
       const { knowledge: cache } = moment
-      if (cache) checkpoints.push(restAt({ ...moment, knowledge: cache }, calls, refs))
-      if (checkpoints.length > MOST_RESTS) checkpoints = checkpoints.filter((_, i) => i % 2 === 0)
-      faultFreeHashes.push(likeness(plan, moment))
+      if (cache) checkpoints.push(createCheckpoint({ ...moment, knowledge: cache }, calls, refs))
+      if (checkpoints.length > MAX_CHECKPOINTS) checkpoints = checkpoints.filter((_, i) => i % 2 === 0)
+      faultFreeHashes.push(hashIdleState(plan, moment))
       return false
     },
   })
   if (whole.run.outcome !== 'done') {
-    const { step, why } = endOf(whole)
+    const { step, why } = findStoppingPoint(whole)
     throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
-  const final = normal(whole.estate)
-  const outcomes = new Map<string, Known>(
+  const final = normalizeEstate(whole.estate)
+  const outcomes = new Map<string, KnownOutcome>(
     faultFreeHashes.map(likeness => [likeness, { end: { came: 'through' }, secrets: whole.secrets }]),
   )
   return {
@@ -58,15 +58,15 @@ export async function createTrials(plan: Plan, stage: Stage, twin: TwinOptions):
       const at = faults[0]?.at ?? 0
       const from = checkpoints.findLast(rest => rest.calls <= at)
       const passed: { readonly likeness: string; readonly part: number }[] = []
-      const found: { known?: Known } = {}
-      const result = await playOn(plan, stage, {}, faults, {
+      const found: { known?: KnownOutcome } = {}
+      const result = await simulateFromCheckpoint(plan, stage, {}, faults, {
         ...(from && { from }),
         atRest(moment, { isFree, part }) {
           if (!isFree) return false
-          const stateHash = likeness(plan, moment)
+          const stateHash = hashIdleState(plan, moment)
           const known = outcomes.get(stateHash)
           // Reuse a failed outcome only if no resume is left, because another resume could still succeed.
-          if (known && (isDone(known.end) || part === faults.length)) {
+          if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
           }
@@ -75,7 +75,7 @@ export async function createTrials(plan: Plan, stage: Stage, twin: TwinOptions):
         },
       })
       const { known } = found
-      const end = known?.end ?? judge(plan, final, result)
+      const end = known?.end ?? classifyOutcome(plan, final, result)
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { likeness, part } of passed)
         if (part === result.part) outcomes.set(likeness, { end, secrets })
@@ -86,14 +86,14 @@ export async function createTrials(plan: Plan, stage: Stage, twin: TwinOptions):
         end,
         leaks: [
           ...result.leaks,
-          ...leaks(later, result.events, result.argv),
-          ...leaks(fresh, whole.events, whole.argv),
+          ...findSecretLeaks(later, result.events, result.argv),
+          ...findSecretLeaks(fresh, whole.events, whole.argv),
         ],
       }
     },
   }
 }
 
-function isDone({ came }: End): boolean {
+function hasRunFinished({ came }: CaseOutcome): boolean {
   return came === 'through' || came === 'elsewhere'
 }

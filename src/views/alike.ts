@@ -1,15 +1,15 @@
-import { takesOf } from '../plan/pace.ts'
+import { estimateStepDuration } from '../plan/pace.ts'
 import type { HostName, Step } from '../plan/step.ts'
-import { fileChanges } from './fileChange.ts'
-import { condition } from './overview.ts'
-import { outlookOf, placeOf } from './places.ts'
+import { listFileChanges } from './fileChange.ts'
+import { describeRunCondition } from './overview.ts'
+import { findStepForecast, getStepPosition } from './places.ts'
 import type { PlanReport } from './text.ts'
 
 /** Up to this many equivalent items are listed individually. Larger groups are collapsed. */
-export const MOST_SINGLE = 5
+export const MAX_UNGROUPED = 5
 
 /** Groups adjacent items that match. Small groups are split back into single items. */
-export function together<T>(
+export function groupAdjacent<T>(
   items: readonly T[],
   matches: (a: T, b: T) => boolean,
 ): readonly (readonly T[])[] {
@@ -20,11 +20,11 @@ export function together<T>(
     if (group !== undefined && previous !== undefined && matches(previous, item)) group.push(item)
     else groups.push([item])
   }
-  return groups.flatMap(group => (group.length > MOST_SINGLE ? [group] : group.map(item => [item])))
+  return groups.flatMap(group => (group.length > MAX_UNGROUPED ? [group] : group.map(item => [item])))
 }
 
 /** Groups items by key, placing each group at its first item. Items of small groups stay single and in place. */
-export function gathered<T>(items: readonly T[], keyOf: (item: T) => string): readonly (readonly T[])[] {
+export function groupByKeyIfMany<T>(items: readonly T[], keyOf: (item: T) => string): readonly (readonly T[])[] {
   const groups = new Map<string, T[]>()
   const keyed = items.map(item => {
     const key = keyOf(item)
@@ -34,67 +34,67 @@ export function gathered<T>(items: readonly T[], keyOf: (item: T) => string): re
     return { one: item, group }
   })
   return keyed.flatMap(({ one: item, group }) =>
-    group.length <= MOST_SINGLE ? [[item]] : group[0] === item ? [group] : [],
+    group.length <= MAX_UNGROUPED ? [[item]] : group[0] === item ? [group] : [],
   )
 }
 
 /** Groups consecutive steps that do the same thing on different hosts. */
-export function alikeSteps(report: PlanReport, steps: readonly Step[]): readonly (readonly Step[])[] {
+export function groupEquivalentSteps(report: PlanReport, steps: readonly Step[]): readonly (readonly Step[])[] {
   const { plan } = report
-  return together(
+  return groupAdjacent(
     steps,
     (before, step) =>
-      placeOf(plan, step.id) === placeOf(plan, before.id) + 1 && isAlike(report, before, step),
+      getStepPosition(plan, step.id) === getStepPosition(plan, before.id) + 1 && areStepsEquivalent(report, before, step),
   )
 }
 
-const known = new WeakMap<PlanReport, Map<Step, string>>()
+const signatureCache = new WeakMap<PlanReport, Map<Step, string>>()
 
 /** Returns a host-independent key for everything displayed about a step. Steps with equal keys can be shown as one. */
-export function wordsOf(report: PlanReport, step: Step): string {
-  const signatures = known.get(report) ?? new Map<Step, string>()
-  known.set(report, signatures)
+export function getStepSignature(report: PlanReport, step: Step): string {
+  const signatures = signatureCache.get(report) ?? new Map<Step, string>()
+  signatureCache.set(report, signatures)
   const cached = signatures.get(step)
   if (cached !== undefined) return cached
-  const signature = wordsFor(report, step)
+  const signature = computeStepSignature(report, step)
   signatures.set(step, signature)
   return signature
 }
 
-function wordsFor(report: PlanReport, step: Step): string {
-  const why = condition(report, step)
+function computeStepSignature(report: PlanReport, step: Step): string {
+  const why = describeRunCondition(report, step)
   return JSON.stringify([
     step.kind,
     step.section,
-    titleOn(step),
-    outlookOf(report.outlooks, step.id)?.will,
+    replaceHostInTitle(step),
+    findStepForecast(report.outlooks, step.id)?.will,
     step.risk,
     step.opaque,
-    takesOf(step, report.paces).p50Seconds,
+    estimateStepDuration(step, report.paces).p50Seconds,
     // Ignore step numbers in the condition, which differ per host, but keep the run id in "owed since run …".
     why.startsWith('owed') ? why : why.replaceAll(/\d+/g, ''),
-    onAny(
+    maskStepHost(
       report,
       step,
       JSON.stringify(step.run, (key, value: unknown) =>
         key === 'host' && value === step.host ? 'HOST' : value,
       ),
     ),
-    report.present === undefined ? '' : changesOf(report, step),
+    report.present === undefined ? '' : serializeFileChanges(report, step),
   ])
 }
 
-export function isAlike(report: PlanReport, a: Step, b: Step): boolean {
-  return a.kind === b.kind && titleOn(a) === titleOn(b) && wordsOf(report, a) === wordsOf(report, b)
+export function areStepsEquivalent(report: PlanReport, a: Step, b: Step): boolean {
+  return a.kind === b.kind && replaceHostInTitle(a) === replaceHostInTitle(b) && getStepSignature(report, a) === getStepSignature(report, b)
 }
 
-function changesOf({ present = new Map() }: PlanReport, step: Step): string {
-  return JSON.stringify(fileChanges(step, present).map(({ path, diff, note }) => [path, diff, note]))
+function serializeFileChanges({ present = new Map() }: PlanReport, step: Step): string {
+  return JSON.stringify(listFileChanges(step, present).map(({ path, diff, note }) => [path, diff, note]))
 }
 
 /** Formats step numbers as '7', as the range '101-150', or as '101 …' if they are not consecutive. */
-export function numbersOf({ plan }: PlanReport, steps: readonly Step[]): string {
-  const numbers = steps.map(({ id }) => placeOf(plan, id))
+export function formatStepNumbers({ plan }: PlanReport, steps: readonly Step[]): string {
+  const numbers = steps.map(({ id }) => getStepPosition(plan, id))
   const [first = 0] = numbers
   const last = numbers.at(-1) ?? first
   return last === first
@@ -105,25 +105,25 @@ export function numbersOf({ plan }: PlanReport, steps: readonly Step[]): string 
 }
 
 /** Returns the title for a group of equivalent steps, such as 'Time service on w1 to w50'. */
-export function titleOfAll([step, ...others]: readonly Step[]): string {
+export function formatGroupTitle([step, ...others]: readonly Step[]): string {
   if (step === undefined) return ''
   return others.length === 0
     ? step.title
-    : titleOn(step, hostsNamed([step, ...others].map(({ host }) => host)))
+    : replaceHostInTitle(step, formatHostRanges([step, ...others].map(({ host }) => host)))
 }
 
 /**
  * Replaces the step's host in a text with a placeholder: 'site/ntp@w1' becomes 'site/ntp@HOST'. For drain steps, also
  * replaces the plain host name and address, which the load balancer uses.
  */
-export function onAny({ plan }: Pick<PlanReport, 'plan'>, { host, kind }: Step, text: string): string {
-  const masked = inPlaceOf(`@${host}`, '@HOST', text)
+export function maskStepHost({ plan }: Pick<PlanReport, 'plan'>, { host, kind }: Step, text: string): string {
+  const masked = replaceWholeWord(`@${host}`, '@HOST', text)
   if (kind !== DRAIN) return masked
-  return inPlaceOf(plan.hosts[host]?.address ?? host, 'ADDRESS', inPlaceOf(host, 'HOST', masked))
+  return replaceWholeWord(plan.hosts[host]?.address ?? host, 'ADDRESS', replaceWholeWord(host, 'HOST', masked))
 }
 
 /** Matches whole words only, so replacing w1 leaves w10 unchanged. */
-function inPlaceOf(name: string, replacement: string, text: string): string {
+function replaceWholeWord(name: string, replacement: string, text: string): string {
   return text.split(name).reduce((before, after) => {
     const isPart = /^[\w.-]/.test(after) || (!name.startsWith('@') && /[\w.-]$/.test(before))
     return `${before}${isPart ? name : replacement}${after}`
@@ -133,7 +133,7 @@ function inPlaceOf(name: string, replacement: string, text: string): string {
 const DRAIN = 'steps.drain'
 
 /** Replaces the host name in a step's title, or removes it if no replacement is given. */
-export function titleOn({ title, host, kind }: Step, replacement?: string): string {
+export function replaceHostInTitle({ title, host, kind }: Step, replacement?: string): string {
   // Drain titles have the host in the middle: 'Take w1 out of app on lb'.
   if (kind === DRAIN) return title.replace(` ${host} `, ` ${replacement ?? 'each host'} `)
   if (!title.endsWith(` on ${host}`)) return title
@@ -141,15 +141,15 @@ export function titleOn({ title, host, kind }: Step, replacement?: string): stri
 }
 
 /** Lists all hosts, shortening numbered sequences to ranges: 'db, w1 to w9'. */
-export function hostsNamed(hosts: readonly HostName[]): string {
+export function formatHostRanges(hosts: readonly HostName[]): string {
   const sorted = hosts
-    .map(partsOf)
+    .map(splitNumberedName)
     .sort((a, b) => (a.stem < b.stem ? -1 : a.stem > b.stem ? 1 : Number(a.digits) - Number(b.digits)))
-  const runs: Parts[][] = []
+  const runs: NumberedName[][] = []
   for (const host of sorted) {
     const run = runs.at(-1)
     const previous = run?.at(-1)
-    if (run !== undefined && previous !== undefined && follows(previous, host)) run.push(host)
+    if (run !== undefined && previous !== undefined && isNextInSequence(previous, host)) run.push(host)
     else runs.push([host])
   }
   return runs
@@ -160,19 +160,19 @@ export function hostsNamed(hosts: readonly HostName[]): string {
 }
 
 /** A host name split into its last number (`digits`) and the surrounding text (`stem`). */
-interface Parts {
+interface NumberedName {
   readonly name: HostName
   readonly stem: string
   readonly digits: string
 }
 
-function partsOf(name: HostName): Parts {
+function splitNumberedName(name: HostName): NumberedName {
   const [, before = name, digits = '', after = ''] = /^(.*?)(\d{1,9})(\D*)$/.exec(name) ?? []
   return { name, stem: `${before}#${after}`, digits }
 }
 
 /** Respects zero padding: w10 follows both w09 and w9, but w010 follows neither. */
-function follows(previous: Parts, { stem, digits }: Parts): boolean {
+function isNextInSequence(previous: NumberedName, { stem, digits }: NumberedName): boolean {
   if (stem !== previous.stem || digits === '') return false
   return digits === String(Number(previous.digits) + 1).padStart(previous.digits.length, '0')
 }

@@ -1,5 +1,5 @@
 import * as overview from './overview.ts'
-import { seenReport } from './seen.ts'
+import { escapeReportForDisplay } from './seen.ts'
 import type { PlanReport } from './text.ts'
 
 /** A finding or risk attached to a line of the playbook. */
@@ -17,23 +17,23 @@ export interface Annotation {
 }
 
 /** The position of each host in the playbook, as `file:line:column`. */
-export interface Places {
+export interface HostLocations {
   readonly [host: string]: string
 }
 
 /** Lists findings and risks, most severe first. Items without a location point to line 1 of the playbook. */
-export function annotations(rawReport: PlanReport, playbook: string, places: Places): readonly Annotation[] {
-  const report = seenReport(rawReport)
+export function buildAnnotations(rawReport: PlanReport, playbook: string, places: HostLocations): readonly Annotation[] {
+  const report = escapeReportForDisplay(rawReport)
   const rank = { error: 0, warning: 1, note: 2 }
   const found = report.findings.map(({ finding, place }): Annotation => {
-    const location = parsePlace(
+    const location = parseSourceLocation(
       place ?? (finding.host === undefined ? undefined : places[finding.host]),
       playbook,
     )
     const { code, severity, message, help } = finding
     return { code, severity, message, ...(help !== undefined && { help }), ...location }
   })
-  const risky = overview.riskRows(report).map((row): Annotation => {
+  const risky = overview.buildRiskRows(report).map((row): Annotation => {
     // A risky step is not a mistake in the playbook, so it is at most a warning.
     const severity = row.severity === 'note' ? 'note' : 'warning'
     return {
@@ -41,14 +41,14 @@ export function annotations(rawReport: PlanReport, playbook: string, places: Pla
       severity,
       message: `step ${row.number} ${row.step.id} (${row.step.title}): ${row.why}`,
       help: row.guard,
-      ...parsePlace(places[row.step.host], playbook),
+      ...parseSourceLocation(places[row.step.host], playbook),
       step: row.step.id,
     }
   })
   return [...found, ...risky].sort((a, b) => rank[a.severity] - rank[b.severity])
 }
 
-function parsePlace(
+function parseSourceLocation(
   place: string | undefined,
   playbook: string,
 ): { readonly file: string; readonly line: number; readonly column: number } {

@@ -2,27 +2,27 @@ import { factKey } from '../plan/fact.ts'
 import { quote } from '../plan/quote.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Command, FactRef, Host, Op, Step, Value } from '../plan/step.ts'
-import { replaceUnseen, visible, visibleLine } from '../plan/visible.ts'
+import { replaceInvisible, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { BASH_HEAD } from './bashHead.ts'
 import * as overview from './overview.ts'
-import { judgedByHand, type Questions } from './paper.ts'
-import { seenReport } from './seen.ts'
+import { getManualChecks, type FactDefinitions } from './paper.ts'
+import { escapeReportForDisplay } from './seen.ts'
 import type { PlanReport } from './text.ts'
 
 /**
  * Exports the plan as an interactive script that needs only bash and ssh. Secrets come from environment variables. The
  * operator confirms each check by eye. The script writes no journal, so `runbook apply` is preferable.
  */
-export function planBash(rawReport: PlanReport, facts: Questions): string {
-  const report = seenReport(rawReport)
-  const pending = overview.movingSteps(report)
+export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): string {
+  const report = escapeReportForDisplay(rawReport)
+  const pending = overview.listPendingSteps(report)
   // Use the unescaped host data, because the script logs in with it.
   const { hosts } = rawReport.plan
-  const variables = new Names(pending, hosts, facts)
+  const variables = new ShellVariables(pending, hosts, facts)
   return [
     '#!/usr/bin/env bash',
-    `# ${oneLine(report.plan.name)}: plan ${report.digest}`,
-    `# ${oneLine(overview.levelWords(report))}. Run it in the playbook's folder.`,
+    `# ${collapseNewlines(report.plan.name)}: plan ${report.digest}`,
+    `# ${collapseNewlines(overview.describePlanSource(report))}. Run it in the playbook's folder.`,
     'set -uo pipefail',
     // macOS ships bash 3.2, which lacks associative arrays.
     '[ "${BASH_VERSINFO[0]}" -ge 4 ] || { echo \'this needs bash 4 or later; on a Mac: brew install bash, and run it with that\' >&2; exit 1; }',
@@ -30,15 +30,15 @@ export function planBash(rawReport: PlanReport, facts: Questions): string {
     '# Secrets, by environment variable:',
     ...[...variables.secrets].map(
       ([reference, name]) =>
-        `: "\${${name}:?set it to the secret ${visibleLine(reference.replace(/["$`\\}]/g, '')).replaceAll('\\', '')}}"`,
+        `: "\${${name}:?set it to the secret ${escapeToOneLine(reference.replace(/["$`\\}]/g, '')).replaceAll('\\', '')}}"`,
     ),
     '',
     BASH_HEAD,
     '',
     "# host  user@address  port  jump host  how commands become root's",
-    ...Object.values(hosts).map(host => hostLine(host, variables)),
-    ...[...variables.files].map(([file, { name, sha256 }]) => `pinned ${name} ${exact(file)} ${sha256}`),
-    ...pending.flatMap(step => stepLines(report, step, variables, facts)),
+    ...Object.values(hosts).map(host => renderHostLine(host, variables)),
+    ...[...variables.files].map(([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`),
+    ...pending.flatMap(step => renderStepFunction(report, step, variables, facts)),
     '',
     "echo 'All steps are done.'",
     '',
@@ -46,12 +46,12 @@ export function planBash(rawReport: PlanReport, facts: Questions): string {
 }
 
 /** Assigns a shell variable to each secret, each file and each value that is looked up at run time. */
-class Names {
+class ShellVariables {
   readonly secrets = new Map<string, string>()
   readonly files = new Map<string, { readonly name: string; readonly sha256: string }>()
   readonly lates = new Map<string, string>()
 
-  constructor(steps: readonly Step[], hosts: { readonly [name: string]: Host }, facts: Questions) {
+  constructor(steps: readonly Step[], hosts: { readonly [name: string]: Host }, facts: FactDefinitions) {
     const visit = (value: unknown): void => {
       if (Array.isArray(value)) {
         value.forEach(visit)
@@ -92,31 +92,31 @@ class Names {
   }
 }
 
-function hostLine({ name, user, address, port, jump, sudo }: Host, variables: Names): string {
+function renderHostLine({ name, user, address, port, jump, sudo }: Host, variables: ShellVariables): string {
   const root = sudo === 'no' ? 'no' : sudo === 'nopasswd' ? 'nopasswd' : 'password'
   const password = typeof sudo === 'object' ? ` "$${variables.secret(sudo.secret)}"` : ''
-  return `host ${quote(name)} ${exact(`${user}@${address}`)} ${port} ${quote(jump ?? '')} ${root}${password}`
+  return `host ${quote(name)} ${quoteForBash(`${user}@${address}`)} ${port} ${quote(jump ?? '')} ${root}${password}`
 }
 
-function stepLines(report: PlanReport, step: Step, variables: Names, facts: Questions): readonly string[] {
-  const number = overview.numberOf(report, step)
-  const { goal, requires } = judgedByHand(step)
+function renderStepFunction(report: PlanReport, step: Step, variables: ShellVariables, facts: FactDefinitions): readonly string[] {
+  const number = overview.getStepNumber(report, step)
+  const { goal, requires } = getManualChecks(step)
   return [
     '',
-    `# ${number}. ${oneLine(step.title)} (${step.id}, risk: ${step.risk})`,
+    `# ${number}. ${collapseNewlines(step.title)} (${step.id}, risk: ${step.risk})`,
     `step_${number}() {`,
     ...[
       `title ${quote(`${number}. ${step.title}`)}`,
-      ...(step.given === undefined ? [] : [`${givenLine(step.given, variables, facts)} || return 0`]),
-      ...(goal.length === 0 ? [] : [`if ${and(goal, variables, facts, 'held', 0)}; then return 0; fi`]),
+      ...(step.given === undefined ? [] : [`${renderConditionPrompt(step.given, variables, facts)} || return 0`]),
+      ...(goal.length === 0 ? [] : [`if ${renderAllChecks(goal, variables, facts, 'held', 0)}; then return 0; fi`]),
       ...requires.map(
-        check => `${ask(check, variables, facts, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
+        check => `${renderCheckPrompt(check, variables, facts, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
       ),
       ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
-      ...step.run.flatMap(op => opLines(op, step, variables, facts)),
+      ...step.run.flatMap(op => renderOperation(op, step, variables, facts)),
       ...goal.map(
         check =>
-          `${ask(check, variables, facts, 'until', step.withinSeconds)} || stop ${quote(`${step.id} did not reach its goal`)}`,
+          `${renderCheckPrompt(check, variables, facts, 'until', step.withinSeconds)} || stop ${quote(`${step.id} did not reach its goal`)}`,
       ),
     ].map(line => `  ${line}`),
     '}',
@@ -124,12 +124,12 @@ function stepLines(report: PlanReport, step: Step, variables: Names, facts: Ques
   ]
 }
 
-function opLines(op: Op, step: Step, variables: Names, facts: Questions): readonly string[] {
-  if ('ask' in op) return [`agree ${quote(visible(op.ask))}`]
+function renderOperation(op: Op, step: Step, variables: ShellVariables, facts: FactDefinitions): readonly string[] {
+  if ('ask' in op) return [`agree ${quote(escapeForDisplay(op.ask))}`]
   if ('await' in op)
     return op.await.map(
       check =>
-        `${ask(check, variables, facts, 'until', op.withinSeconds)} || stop ${quote(`${step.id}: it did not come true in time`)}`,
+        `${renderCheckPrompt(check, variables, facts, 'until', op.withinSeconds)} || stop ${quote(`${step.id}: it did not come true in time`)}`,
     )
   // Bash cannot access the backup store or hold large files in variables, so the operator does these by hand.
   if ('store' in op || 'send' in op || 'copy' in op)
@@ -137,31 +137,31 @@ function opLines(op: Op, step: Step, variables: Names, facts: Questions): readon
   const on = quote(op.on ?? step.host)
   if ('write' in op)
     return [
-      ...lateLines([op.content], variables, facts),
-      `input=${word(op.content, variables)}`,
-      `put ${on} ${exact(op.write)} ${op.mode} || stop ${quote(`${step.id}: ${visibleLine(op.write)} could not be written`)}`,
+      ...renderRuntimeLookups([op.content], variables, facts),
+      `input=${renderBashValue(op.content, variables)}`,
+      `put ${on} ${quoteForBash(op.write)} ${op.mode} || stop ${quote(`${step.id}: ${escapeToOneLine(op.write)} could not be written`)}`,
     ]
   return [
-    ...lateLines(parts(op.exec), variables, facts),
-    ...callLines(op.exec, variables),
-    `on ${on} ${op.timeoutSeconds} ${exact(op.failsOn ?? '')} || stop ${quote(`${step.id}: a command failed on ${op.on ?? step.host}`)}`,
+    ...renderRuntimeLookups(listCommandValues(op.exec), variables, facts),
+    ...renderCommandVariables(op.exec, variables),
+    `on ${on} ${op.timeoutSeconds} ${quoteForBash(op.failsOn ?? '')} || stop ${quote(`${step.id}: a command failed on ${op.on ?? step.host}`)}`,
   ]
 }
 
 /** Sets the variables `words`, `vars` and `input`, which the script's `on` and `judge` functions read. */
-function callLines(command: Command, variables: Names): readonly string[] {
+function renderCommandVariables(command: Command, variables: ShellVariables): readonly string[] {
   const env = Object.entries(command.env ?? {}).map(
-    ([name, value]) => `${quote(name)} ${word(value, variables)}`,
+    ([name, value]) => `${quote(name)} ${renderBashValue(value, variables)}`,
   )
   return [
-    `words=(${command.argv.map(value => word(value, variables)).join(' ')})`,
+    `words=(${command.argv.map(value => renderBashValue(value, variables)).join(' ')})`,
     `vars=(${env.join(' ')})`,
-    `input=${command.stdin === undefined ? "''" : word(command.stdin, variables)}`,
+    `input=${command.stdin === undefined ? "''" : renderBashValue(command.stdin, variables)}`,
   ]
 }
 
 /** Renders the commands that look up values known only at run time, such as join tokens. */
-function lateLines(values: readonly Value[], variables: Names, facts: Questions): readonly string[] {
+function renderRuntimeLookups(values: readonly Value[], variables: ShellVariables, facts: FactDefinitions): readonly string[] {
   const found = new Map<string, { readonly fact: FactRef; readonly pick: string }>()
   const visit = (value: Value): void => {
     if (typeof value === 'string') return
@@ -175,43 +175,43 @@ function lateLines(values: readonly Value[], variables: Names, facts: Questions)
     if (definition === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
     const filter = definition.picks?.[pick] ?? ''
     return [
-      ...callLines(definition.probe(fact.args), variables),
+      ...renderCommandVariables(definition.probe(fact.args), variables),
       `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${definition.secret === true ? 'secret' : 'open'} ${quote(filter)}`,
     ]
   })
 }
 
-function ask(check: Check, variables: Names, facts: Questions, mode: string, seconds: number): string {
+function renderCheckPrompt(check: Check, variables: ShellVariables, facts: FactDefinitions, mode: string, seconds: number): string {
   const probe = facts.get(check.fact)?.probe(check.args)
   if (probe === undefined) return `stop ${quote(`no question is called ${check.fact}`)}`
-  const assignments = [...lateLines(parts(probe), variables, facts), ...callLines(probe, variables)].join(
+  const assignments = [...renderRuntimeLookups(listCommandValues(probe), variables, facts), ...renderCommandVariables(probe, variables)].join(
     '; ',
   )
   return `{ ${assignments}; judge ${mode} ${quote(check.host)} ${seconds} ${quote(showCheck(check))}; }`
 }
 
 /** Prints a fact about the host and asks the operator whether the step's condition holds. */
-function givenLine(
+function renderConditionPrompt(
   { ask: { fact, host, args }, condition }: NonNullable<Step['given']>,
-  variables: Names,
-  facts: Questions,
+  variables: ShellVariables,
+  facts: FactDefinitions,
 ): string {
   const probe = facts.get(fact)?.probe(args)
-  const assignments = probe === undefined ? '' : `${callLines(probe, variables).join('; ')}; `
+  const assignments = probe === undefined ? '' : `${renderCommandVariables(probe, variables).join('; ')}; `
   return `{ ${assignments}judge held ${quote(host)} 0 ${quote(condition)}; }`
 }
 
-function and(
+function renderAllChecks(
   checks: readonly Check[],
-  variables: Names,
-  facts: Questions,
+  variables: ShellVariables,
+  facts: FactDefinitions,
   mode: string,
   seconds: number,
 ): string {
-  return checks.map(check => ask(check, variables, facts, mode, seconds)).join(' && ')
+  return checks.map(check => renderCheckPrompt(check, variables, facts, mode, seconds)).join(' && ')
 }
 
-function parts(command: Command): readonly Value[] {
+function listCommandValues(command: Command): readonly Value[] {
   return [
     ...command.argv,
     ...Object.values(command.env ?? {}),
@@ -219,25 +219,25 @@ function parts(command: Command): readonly Value[] {
   ]
 }
 
-function word(value: Value, variables: Names): string {
-  if (typeof value === 'string') return exact(value)
+function renderBashValue(value: Value, variables: ShellVariables): string {
+  if (typeof value === 'string') return quoteForBash(value)
   if ('secret' in value) return `"$${variables.secret(value.secret)}"`
   if ('fact' in value) return `"$${variables.late(value.fact, value.pick)}"`
   if ('file' in value) return `"$${variables.file(value.file, value.sha256)}"`
-  if ('join' in value) return value.join.map(part => word(part, variables)).join('') || "''"
+  if ('join' in value) return value.join.map(part => renderBashValue(part, variables)).join('') || "''"
   if ('run' in value) return 'by-hand'
-  return `"$(json ${word(value.json, variables)})"`
+  return `"$(json ${renderBashValue(value.json, variables)})"`
 }
 
 /** Quotes text for bash. Invisible characters become hex escapes, so that a reader sees what the script really does. */
-function exact(text: string): string {
-  if (visible(text) === text) return quote(text)
-  const escaped = replaceUnseen(text.replace(/[\\']/g, '\\$&'), character =>
+function quoteForBash(text: string): string {
+  if (escapeForDisplay(text) === text) return quote(text)
+  const escaped = replaceInvisible(text.replace(/[\\']/g, '\\$&'), character =>
     [...Buffer.from(character)].map(byte => `\\x${byte.toString(16).padStart(2, '0')}`).join(''),
   )
   return `$'${escaped}'`
 }
 
-function oneLine(text: string): string {
+function collapseNewlines(text: string): string {
   return text.replace(/[\r\n]+/g, ' ')
 }

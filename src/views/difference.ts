@@ -1,40 +1,40 @@
 import { structuredPatch } from 'diff'
-import { canonical } from '../plan/canonical.ts'
-import { visibleJson } from '../plan/visible.ts'
-import { type ChangedStep, isSame, type PlanDifference } from '../plan/difference.ts'
+import { canonicalJson } from '../plan/canonical.ts'
+import { escapeInvisibleInJson } from '../plan/visible.ts'
+import { type ChangedStep, arePlansEqual, type PlanDifference } from '../plan/difference.ts'
 import { noPaint, type Paint } from './layout.ts'
 import { chooseFence } from './markdownText.ts'
 
-export function differenceText(diff: PlanDifference, paint: Paint = noPaint): string {
-  if (isSame(diff)) return `the same plan ${diff.to.slice(0, 12)}\n`
+export function renderPlanDiffText(diff: PlanDifference, paint: Paint = noPaint): string {
+  if (arePlansEqual(diff)) return `the same plan ${diff.to.slice(0, 12)}\n`
   const { added, removed, changed, unchanged, inputs } = diff
   return [
     paint.bold(
-      `plan ${diff.from.slice(0, 12)} -> ${diff.to.slice(0, 12)}: ${counts(diff)}, ${unchanged} the same`,
+      `plan ${diff.from.slice(0, 12)} -> ${diff.to.slice(0, 12)}: ${formatChangeCounts(diff)}, ${unchanged} the same`,
     ),
     ...(inputs.length === 0 ? [] : [`beside the steps: ${inputs.join(', ')}`]),
     ...removed.map(id => paint.red(`- ${id}`)),
     ...added.map(id => paint.green(`+ ${id}`)),
     ...changed.flatMap(change => [
       paint.yellow(`~ ${change.step}: ${change.members.join(', ')}`),
-      ...commandLines(change.commands).map(line => `    ${painted(line, paint)}`),
+      ...diffCommands(change.commands).map(line => `    ${colourDiffLine(line, paint)}`),
     ]),
   ]
     .join('\n')
     .concat('\n')
 }
 
-export function differenceMarkdown(diff: PlanDifference): string {
-  if (isSame(diff)) return `The same plan \`${diff.to.slice(0, 12)}\`.\n`
+export function renderPlanDiffMarkdown(diff: PlanDifference): string {
+  if (arePlansEqual(diff)) return `The same plan \`${diff.to.slice(0, 12)}\`.\n`
   const { added, removed, changed, unchanged, inputs } = diff
   return [
-    `#### Plan \`${diff.from.slice(0, 12)}\` → \`${diff.to.slice(0, 12)}\`: ${counts(diff)}, ${unchanged} the same`,
+    `#### Plan \`${diff.from.slice(0, 12)}\` → \`${diff.to.slice(0, 12)}\`: ${formatChangeCounts(diff)}, ${unchanged} the same`,
     ...(inputs.length === 0 ? [] : ['', `Beside the steps: ${inputs.join(', ')}.`]),
     '',
     ...removed.map(id => `- removed \`${id}\``),
     ...added.map(id => `- added \`${id}\``),
     ...changed.flatMap(change => {
-      const lines = commandLines(change.commands)
+      const lines = diffCommands(change.commands)
       const ticks = chooseFence(lines.join('\n'))
       return [
         `- changed \`${change.step}\`: ${change.members.join(', ')}`,
@@ -48,16 +48,16 @@ export function differenceMarkdown(diff: PlanDifference): string {
     .concat('\n')
 }
 
-export function differenceJson(diff: PlanDifference): string {
-  return `${visibleJson(canonical({ format: 'runbook.plan-diff/1', same: isSame(diff), ...diff }))}\n`
+export function renderPlanDiffJson(diff: PlanDifference): string {
+  return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.plan-diff/1', same: arePlansEqual(diff), ...diff }))}\n`
 }
 
-function counts({ added, removed, changed }: PlanDifference): string {
+function formatChangeCounts({ added, removed, changed }: PlanDifference): string {
   return `${added.length} added, ${removed.length} removed, ${changed.length} changed`
 }
 
 /** Shows only the changed lines with two lines of context, so that a small edit in a long script stands out. */
-function commandLines({ removed, added }: ChangedStep['commands']): readonly string[] {
+function diffCommands({ removed, added }: ChangedStep['commands']): readonly string[] {
   const text = (commands: readonly string[]): string => commands.map(command => `${command}\n`).join('')
   const { hunks } = structuredPatch('', '', text(removed), text(added), '', '', { context: 2 })
   return hunks.flatMap((hunk, i) => [
@@ -66,7 +66,7 @@ function commandLines({ removed, added }: ChangedStep['commands']): readonly str
   ])
 }
 
-function painted(line: string, paint: Paint): string {
+function colourDiffLine(line: string, paint: Paint): string {
   if (line.startsWith('-')) return paint.red(line)
   return line.startsWith('+') ? paint.green(line) : line
 }

@@ -2,17 +2,17 @@ import type { StatusRow } from '../catalog/product.ts'
 
 export const DAY_MS = 86_400_000
 /** Leaves enough time to get a new certificate signed or to buy a licence. */
-const SOON_DAYS = 30
+const EXPIRY_WARNING_DAYS = 30
 
 /** Marks a status row as degraded if its certificate or licence has expired or expires soon. */
-export function endsSoon(row: StatusRow, nowMs: number): StatusRow {
+export function flagUpcomingExpiry(row: StatusRow, nowMs: number): StatusRow {
   if (row.endsAt === undefined) return row
   const days = daysUntil(row.endsAt, nowMs)
-  if (days >= SOON_DAYS) return row
+  if (days >= EXPIRY_WARNING_DAYS) return row
   return {
     ...row,
     state: row.state === 'ok' ? 'degraded' : row.state,
-    detail: `${row.detail}: ${endWords(days)}`,
+    detail: `${row.detail}: ${describeExpiry(days)}`,
   }
 }
 
@@ -21,6 +21,6 @@ export function daysUntil(endsAt: string, nowMs: number): number {
   return Math.floor((Date.parse(endsAt) - nowMs) / DAY_MS)
 }
 
-export function endWords(days: number): string {
+export function describeExpiry(days: number): string {
   return days < 0 ? `ENDED ${-days} days ago` : `ends in ${days} days`
 }

@@ -1,23 +1,23 @@
-import { areBeside, placesOf } from '../plan/order.ts'
-import { type Paces, takesOf } from '../plan/pace.ts'
+import { canRunConcurrently, listExclusiveResources } from '../plan/order.ts'
+import { type Paces, estimateStepDuration } from '../plan/pace.ts'
 import type { Step, StepId } from '../plan/step.ts'
 
 /** Estimated total duration of a list of steps: the median and the 90th percentile. */
-export interface Estimate {
+export interface DurationEstimate {
   readonly p50Seconds: number
   readonly p90Seconds: number
 }
 
 /** A step on the critical path, the chain of steps that determines the total duration. */
-export interface OnPath {
+export interface CriticalStep {
   readonly step: Step
   readonly seconds: number
 }
 
 /** A step with its simulated end time and the step that it waited for. */
-interface Slot extends OnPath {
+interface ScheduledStep extends CriticalStep {
   readonly end: number
-  readonly after?: Slot
+  readonly after?: ScheduledStep
 }
 
 /**
@@ -25,17 +25,17 @@ interface Slot extends OnPath {
  * quorums is ignored, so the result is a lower bound.
  * @param paces step durations measured in earlier runs, which override the built-in estimates
  */
-export function estimate(steps: readonly Step[], paces?: Paces): Estimate {
+export function estimateDuration(steps: readonly Step[], paces?: Paces): DurationEstimate {
   return {
-    p50Seconds: lastSlot(steps, step => takesOf(step, paces).p50Seconds)?.end ?? 0,
-    p90Seconds: lastSlot(steps, step => takesOf(step, paces).p90Seconds)?.end ?? 0,
+    p50Seconds: scheduleSteps(steps, step => estimateStepDuration(step, paces).p50Seconds)?.end ?? 0,
+    p90Seconds: scheduleSteps(steps, step => estimateStepDuration(step, paces).p90Seconds)?.end ?? 0,
   }
 }
 
 /** Returns the critical path of the simulated schedule, in order, with median durations. */
-export function criticalPath(steps: readonly Step[], paces?: Paces): readonly OnPath[] {
-  const path: OnPath[] = []
-  let slot = lastSlot(steps, step => takesOf(step, paces).p50Seconds)
+export function estimateCriticalPath(steps: readonly Step[], paces?: Paces): readonly CriticalStep[] {
+  const path: CriticalStep[] = []
+  let slot = scheduleSteps(steps, step => estimateStepDuration(step, paces).p50Seconds)
   for (; slot !== undefined; slot = slot.after) {
     if (!slot.step.barrier) path.unshift({ step: slot.step, seconds: slot.seconds })
   }
@@ -43,17 +43,17 @@ export function criticalPath(steps: readonly Step[], paces?: Paces): readonly On
 }
 
 /** Simulates the schedule and returns the step that ends last, or undefined if there are no steps. */
-function lastSlot(steps: readonly Step[], getSeconds: (step: Step) => number): Slot | undefined {
-  const slots = new Map<StepId, Slot>()
-  const lastByPlace = new Map<string, Slot>()
-  let last: Slot | undefined
+function scheduleSteps(steps: readonly Step[], getSeconds: (step: Step) => number): ScheduledStep | undefined {
+  const slots = new Map<StepId, ScheduledStep>()
+  const lastByPlace = new Map<string, ScheduledStep>()
+  let last: ScheduledStep | undefined
   for (const step of steps) {
-    const places = placesOf(step)
-    const findBlocker = (place: string): Slot | undefined => {
+    const places = listExclusiveResources(step)
+    const findBlocker = (place: string): ScheduledStep | undefined => {
       const slot = lastByPlace.get(place)
-      return slot && areBeside(step, slot.step) ? undefined : slot
+      return slot && canRunConcurrently(step, slot.step) ? undefined : slot
     }
-    const after = latest(
+    const after = maxBy(
       [...step.needs.map(id => slots.get(id)), ...places.map(findBlocker)],
       ({ end }) => end,
     )
@@ -68,7 +68,7 @@ function lastSlot(steps: readonly Step[], getSeconds: (step: Step) => number): S
 }
 
 /** Ignores undefined items. On a tie, returns the first item. */
-export function latest<T>(items: readonly (T | undefined)[], getValue: (item: T) => number): T | undefined {
+export function maxBy<T>(items: readonly (T | undefined)[], getValue: (item: T) => number): T | undefined {
   let best: T | undefined
   for (const item of items)
     if (item !== undefined && (best === undefined || getValue(item) > getValue(best))) best = item

@@ -1,10 +1,10 @@
-import { canonical } from '../plan/canonical.ts'
+import { canonicalJson } from '../plan/canonical.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Failure } from '../run/event.ts'
-import { brief, duration } from './layout.ts'
+import { abbreviateCommand, formatDuration } from './layout.ts'
 
 /** Returns a one-line reason why a step failed. */
-export function failureLine(failure: Failure): string {
+export function describeFailure(failure: Failure): string {
   switch (failure.why) {
     case 'unreachable':
       return `${failure.host} cannot be reached: ${failure.detail}`
@@ -17,20 +17,20 @@ export function failureLine(failure: Failure): string {
     case 'diverged':
       return `not where the plan left it: ${failure.detail}`
     case 'goal-not-met':
-      return `every command ended well, yet after ${duration(failure.afterSeconds)} this is not so: ${showCheck(failure.check)}`
+      return `every command ended well, yet after ${formatDuration(failure.afterSeconds)} this is not so: ${showCheck(failure.check)}`
     case 'exit':
       return `exit code ${failure.code} on ${failure.host}`
     case 'fatal-line':
       return `${failure.host} printed an error although the exit code was 0: ${failure.line}`
     case 'timeout':
-      return `no end within ${duration(failure.afterSeconds)} on ${failure.host}`
+      return `no end within ${formatDuration(failure.afterSeconds)} on ${failure.host}`
     case 'in-doubt':
       return `nobody can say how it ended on ${failure.host}: ${failure.detail}`
   }
 }
 
 /** Returns the lines shown below the failure reason: a hint, the expected and actual state, or the command. */
-export function failureDetail(failure: Failure): readonly string[] {
+export function listFailureDetails(failure: Failure): readonly string[] {
   switch (failure.why) {
     case 'unreachable':
     case 'unobservable':
@@ -42,16 +42,16 @@ export function failureDetail(failure: Failure): readonly string[] {
       return [
         ...('reason' in failure ? [`because:  ${failure.reason}`] : []),
         `expected: ${showCheck(failure.check)}`,
-        `seen:     ${failure.seen === null ? 'nothing there' : canonical(failure.seen)}`,
+        `seen:     ${failure.seen === null ? 'nothing there' : canonicalJson(failure.seen)}`,
       ]
     case 'exit':
     case 'timeout':
     case 'fatal-line':
     case 'in-doubt':
-      return [`ran: ${brief(failure.shown)}`]
+      return [`ran: ${abbreviateCommand(failure.shown)}`]
   }
 }
 
-export function lastLines(failure: Failure): readonly string[] {
+export function getFailureOutputTail(failure: Failure): readonly string[] {
   return 'lastLines' in failure ? failure.lastLines.slice(-15) : []
 }

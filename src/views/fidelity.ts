@@ -1,13 +1,13 @@
-import { count } from './layout.ts'
+import { pluralize } from './layout.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 
 /** Reports how many planned steps ran as planned ('Plan fidelity 41/41'), followed by any deviations. */
-export function fidelityLine({ planned, asPlanned, unplanned, ifNeeded, repeated }: Fidelity): string {
+export function formatPlanFidelity({ planned, asPlanned, unplanned, ifNeeded, repeated }: Fidelity): string {
   const parts = [
     ...(planned > asPlanned ? [`${planned - asPlanned} not run`] : []),
     ...(unplanned.length > 0 ? [`${unplanned.length} not in the plan`] : []),
     ...(ifNeeded.spared > 0
-      ? [`${count(ifNeeded.spared, 'step')} planned for if still needed, and not needed`]
+      ? [`${pluralize(ifNeeded.spared, 'step')} planned for if still needed, and not needed`]
       : []),
     ...(repeated > 0 ? [`${repeated} begun again`] : []),
   ]

@@ -2,9 +2,9 @@ import { createTwoFilesPatch } from 'diff'
 import { isObject } from '../plan/check.ts'
 import { showValue } from '../plan/show.ts'
 import type { Check, Op, Step, Value } from '../plan/step.ts'
-import { visible } from '../plan/visible.ts'
-import { count } from './layout.ts'
-import { hiddenChanges, masked, maskedBefore } from './masked.ts'
+import { escapeForDisplay } from '../plan/visible.ts'
+import { pluralize } from './layout.ts'
+import { countHiddenChanges, maskSecrets, maskOldText } from './masked.ts'
 
 /** The change that a step makes to one file on a host. */
 export interface FileChange {
@@ -24,57 +24,57 @@ export interface FileChange {
  * Current file contents by `host:path`. Null means the file does not exist; a missing key means it was not read. For
  * steps that edit or copy a file, the key is the step id and the value is only the diff.
  */
-export type Present = ReadonlyMap<string, string | null>
+export type CurrentFiles = ReadonlyMap<string, string | null>
 
 /** Lists the files that a step writes or edits. Secret references are not resolved, so diffs cannot reveal them. */
-export function fileChanges(step: Step, present: Present): readonly FileChange[] {
+export function listFileChanges(step: Step, present: CurrentFiles): readonly FileChange[] {
   return [
-    ...step.run.flatMap(op => ('write' in op ? [fileChange(step, op, present)] : [])),
-    ...edits(step, present),
+    ...step.run.flatMap(op => ('write' in op ? [describeFileWrite(step, op, present)] : [])),
+    ...listLineEdits(step, present),
   ]
 }
 
-export function editedFile({ goal }: Step): Check | undefined {
+export function findLineEditCheck({ goal }: Step): Check | undefined {
   return goal.find(({ fact }) => fact === 'step.line')
 }
 
-function edits(step: Step, present: Present): readonly FileChange[] {
-  const edited = editedFile(step)
+function listLineEdits(step: Step, present: CurrentFiles): readonly FileChange[] {
+  const edited = findLineEditCheck(step)
   const diff = present.get(step.id)
   const path = isObject(edited?.args) ? edited.args['path'] : undefined
   if (edited === undefined || typeof path !== 'string' || typeof diff !== 'string') return []
-  return [{ step: step.id, host: edited.host, path, ...counted(diff) }]
+  return [{ step: step.id, host: edited.host, path, ...countDiffLines(diff) }]
 }
 
 /** Shows three lines of context, or none if only the owner may read the file. */
-export function editDiff(path: string, before: string | null, after: string, isOwnerOnly: boolean): string {
-  const old = maskedBefore(before ?? '', after, isOwnerOnly)
-  return diffOf(path, before === null, old, after, isOwnerOnly ? 0 : 3).diff
+export function diffEditedFile(path: string, before: string | null, after: string, isOwnerOnly: boolean): string {
+  const old = maskOldText(before ?? '', after, isOwnerOnly)
+  return buildUnifiedDiff(path, before === null, old, after, isOwnerOnly ? 0 : 3).diff
 }
 
-function fileChange(step: Step, op: Extract<Op, { write: string }>, present: Present): FileChange {
+function describeFileWrite(step: Step, op: Extract<Op, { write: string }>, present: CurrentFiles): FileChange {
   const host = op.on ?? step.host
   const path = op.replaces ?? op.write
   const target = { step: step.id, host, path, mode: op.mode }
-  if (isPrivate(op.mode) && hasSecret(op.content))
+  if (isOwnerOnlyMode(op.mode) && hasSecret(op.content))
     return { ...target, added: 0, removed: 0, diff: '', note: 'its content is secret and not shown' }
   if (typeof op.content === 'object' && 'file' in op.content)
     return {
       ...target,
-      ...counted(present.get(step.id) ?? ''),
-      note: visible(`copy of ${showValue(op.content)}`),
+      ...countDiffLines(present.get(step.id) ?? ''),
+      note: escapeForDisplay(`copy of ${showValue(op.content)}`),
     }
   const before = present.get(`${host}:${path}`)
   const after = showValue(op.content)
-  if (last?.path !== path || last.before !== before || last.after !== after)
-    last = { path, before, after, patch: patchOf(path, before, after) }
-  return { ...target, ...last.patch }
+  if (lastPatch?.path !== path || lastPatch.before !== before || lastPatch.after !== after)
+    lastPatch = { path, before, after, patch: buildPatch(path, before, after) }
+  return { ...target, ...lastPatch.patch }
 }
 
 type Patch = Pick<FileChange, 'added' | 'removed' | 'diff' | 'note'>
 
 /** Caches the last diff, because consecutive hosts often receive the same file. */
-let last:
+let lastPatch:
   | {
       readonly path: string
       readonly before: string | null | undefined
@@ -83,28 +83,28 @@ let last:
     }
   | undefined
 
-function patchOf(path: string, before: string | null | undefined, after: string): Patch {
-  const old = maskedBefore(before ?? '', after)
-  return { ...diffOf(path, before === null || before === undefined, old, after, 3), ...noteOf(before, old) }
+function buildPatch(path: string, before: string | null | undefined, after: string): Patch {
+  const old = maskOldText(before ?? '', after)
+  return { ...buildUnifiedDiff(path, before === null || before === undefined, old, after, 3), ...buildDiffNote(before, old) }
 }
 
-function diffOf(path: string, isNew: boolean, old: string, after: string, context: number): Counted {
+function buildUnifiedDiff(path: string, isNew: boolean, old: string, after: string, context: number): CountedDiff {
   const patch = createTwoFilesPatch(
     isNew ? '/dev/null' : `a${path}`,
     `b${path}`,
     old,
-    masked(after),
+    maskSecrets(after),
     '',
     '',
     { context },
   )
   const lines = patch.split('\n').slice(1).join('\n')
-  return counted(lines.includes('\n@@') ? visible(lines.trimEnd()) : '')
+  return countDiffLines(lines.includes('\n@@') ? escapeForDisplay(lines.trimEnd()) : '')
 }
 
-type Counted = Pick<FileChange, 'added' | 'removed' | 'diff'>
+type CountedDiff = Pick<FileChange, 'added' | 'removed' | 'diff'>
 
-function counted(diff: string): Counted {
+function countDiffLines(diff: string): CountedDiff {
   const body = diff.split('\n').slice(2)
   return {
     added: body.filter(line => line.startsWith('+')).length,
@@ -113,19 +113,19 @@ function counted(diff: string): Counted {
   }
 }
 
-function noteOf(before: string | null | undefined, old: string): Pick<FileChange, 'note'> {
+function buildDiffNote(before: string | null | undefined, old: string): Pick<FileChange, 'note'> {
   if (before === undefined) return { note: 'what is there was not read, so all of it is shown as new' }
-  const { values, lines } = hiddenChanges(old)
+  const { values, lines } = countHiddenChanges(old)
   const notes = [
-    ...(values === 0 ? [] : [`${count(values, 'hidden value')} ${values === 1 ? 'differs' : 'differ'}`]),
+    ...(values === 0 ? [] : [`${pluralize(values, 'hidden value')} ${values === 1 ? 'differs' : 'differ'}`]),
     ...(lines === 0
       ? []
-      : [`${count(lines, 'line')} that only the owner may read ${lines === 1 ? 'goes' : 'go'}`]),
+      : [`${pluralize(lines, 'line')} that only the owner may read ${lines === 1 ? 'goes' : 'go'}`]),
   ]
   return notes.length === 0 ? {} : { note: notes.join(', ') }
 }
 
-export function isPrivate(mode: string): boolean {
+export function isOwnerOnlyMode(mode: string): boolean {
   return !/[4-7]/.test(mode.slice(-2))
 }
 

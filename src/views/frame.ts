@@ -1,7 +1,7 @@
-import { count, cut, duration, type Paint } from './layout.ts'
+import { pluralize, truncate, formatDuration, type Paint } from './layout.ts'
 
 /** The state of one step in the progress display. */
-export interface Row {
+export interface ProgressRow {
   readonly title: string
   readonly host: string
   readonly section: string
@@ -24,7 +24,7 @@ export interface Glyphs {
   readonly spin: readonly string[]
 }
 
-export const unicode: Glyphs = {
+export const unicodeGlyphs: Glyphs = {
   done: '✔',
   failed: '✖',
   waiting: '·',
@@ -34,7 +34,7 @@ export const unicode: Glyphs = {
   spin: ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'],
 }
 /** Fallback for terminals without Unicode support. */
-export const ascii: Glyphs = {
+export const asciiGlyphs: Glyphs = {
   done: 'v',
   failed: 'X',
   waiting: '.',
@@ -60,10 +60,10 @@ export interface FrameOptions {
 }
 
 /** Renders a progress bar, one line per section, and the running or failed steps with their latest output. */
-export function frame(rows: readonly Row[], options: FrameOptions): readonly string[] {
+export function renderProgressFrame(rows: readonly ProgressRow[], options: FrameOptions): readonly string[] {
   const height = Math.max(3, options.rows - 1)
   // Try decreasing levels of detail until the frame fits the terminal.
-  const levels: readonly Form[] = [
+  const levels: readonly DetailLevel[] = [
     { tail: 3, sections: 'all' },
     { tail: 1, sections: 'all' },
     { tail: 1, sections: 'some' },
@@ -71,36 +71,36 @@ export function frame(rows: readonly Row[], options: FrameOptions): readonly str
     { tail: 0, sections: 'none' },
   ]
   for (const level of levels) {
-    const lines = draw(rows, level, options)
+    const lines = renderAtDetailLevel(rows, level, options)
     if (lines.length <= height) return lines
   }
-  const lines = draw(rows, { tail: 0, sections: 'none' }, options)
+  const lines = renderAtDetailLevel(rows, { tail: 0, sections: 'none' }, options)
   return [...lines.slice(0, height - 1), options.paint.dim(`  and ${lines.length - height + 1} more`)]
 }
 
-interface Form {
+interface DetailLevel {
   readonly tail: number
   readonly sections: 'all' | 'some' | 'none'
 }
 
-function draw(rows: readonly Row[], level: Form, options: FrameOptions): readonly string[] {
+function renderAtDetailLevel(rows: readonly ProgressRow[], level: DetailLevel, options: FrameOptions): readonly string[] {
   const { glyphs, paint, columns } = options
   const sections = [...new Set(rows.map(row => row.section))].map(name => ({
     name,
     inside: rows.filter(row => row.section === name),
   }))
-  const past = sections.filter(({ inside }) => inside.every(ended))
+  const past = sections.filter(({ inside }) => inside.every(isFinished))
   const future = sections.filter(({ inside }) => inside.every(row => row.state === 'waiting'))
   const widest = Math.max(0, ...sections.map(({ name }) => name.length))
-  const line = (sign: string, name: string, inside: readonly Row[]): string =>
-    cut(
-      `${sign} ${name.padEnd(Math.min(widest, 40))}  ${inside.filter(ended).length}/${inside.length}`,
+  const line = (sign: string, name: string, inside: readonly ProgressRow[]): string =>
+    truncate(
+      `${sign} ${name.padEnd(Math.min(widest, 40))}  ${inside.filter(isFinished).length}/${inside.length}`,
       columns - 1,
     )
-  const lines: string[] = [header(rows, options)]
-  if (options.said !== undefined) lines.push(paint.yellow(cut(options.said, columns - 1)))
+  const lines: string[] = [renderProgressBar(rows, options)]
+  if (options.said !== undefined) lines.push(paint.yellow(truncate(options.said, columns - 1)))
   if (level.sections !== 'all' && past.length > 0)
-    lines.push(paint.green(`${glyphs.done} ${count(past.length, 'section')} done`))
+    lines.push(paint.green(`${glyphs.done} ${pluralize(past.length, 'section')} done`))
   for (const section of sections) {
     const { name, inside } = section
     const isPast = past.includes(section)
@@ -113,49 +113,49 @@ function draw(rows: readonly Row[], level: Form, options: FrameOptions): readonl
       lines.push(colour(line(sign, name, inside)))
     }
     for (const row of inside)
-      if (row.state === 'running' || row.state === 'failed') lines.push(...rowLines(row, level, options))
+      if (row.state === 'running' || row.state === 'failed') lines.push(...renderStepRow(row, level, options))
   }
   if (level.sections !== 'all' && future.length > 0)
-    lines.push(paint.dim(`${glyphs.waiting} ${count(future.length, 'section')} to come`))
+    lines.push(paint.dim(`${glyphs.waiting} ${pluralize(future.length, 'section')} to come`))
   return lines
 }
 
-function header(rows: readonly Row[], options: FrameOptions): string {
+function renderProgressBar(rows: readonly ProgressRow[], options: FrameOptions): string {
   const { glyphs, paint, columns } = options
-  const finished = rows.filter(ended).length
+  const finished = rows.filter(isFinished).length
   const barWidth = Math.max(0, Math.min(20, columns - 50))
   const filled = rows.length === 0 ? barWidth : Math.floor((finished / rows.length) * barWidth)
   const bar = barWidth === 0 ? '' : `${glyphs.full.repeat(filled)}${glyphs.empty.repeat(barWidth - filled)} `
   const left =
-    options.leftSeconds === undefined ? '' : `, about ${duration(Math.round(options.leftSeconds))} left`
+    options.leftSeconds === undefined ? '' : `, about ${formatDuration(Math.round(options.leftSeconds))} left`
   return paint.bold(
-    cut(
-      `${bar}${finished}/${rows.length} ${options.name}, ${duration(seconds(options.sinceMs, options.nowMs))}${left}`,
+    truncate(
+      `${bar}${finished}/${rows.length} ${options.name}, ${formatDuration(wholeSecondsBetween(options.sinceMs, options.nowMs))}${left}`,
       columns - 1,
     ),
   )
 }
 
-function rowLines(row: Row, level: Form, options: FrameOptions): readonly string[] {
+function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptions): readonly string[] {
   const { glyphs, paint, columns, nowMs } = options
   const spin = glyphs.spin[Math.floor(nowMs / 100) % glyphs.spin.length] ?? ''
   const failed = row.state === 'failed'
-  const time = row.sinceMs === undefined || failed ? '' : `  ${duration(seconds(row.sinceMs, nowMs))}`
+  const time = row.sinceMs === undefined || failed ? '' : `  ${formatDuration(wholeSecondsBetween(row.sinceMs, nowMs))}`
   const end = `  ${row.host}${time}`
-  const head = `  ${failed ? glyphs.failed : spin} ${cut(row.title, Math.max(10, columns - 5 - end.length))}${end}`
+  const head = `  ${failed ? glyphs.failed : spin} ${truncate(row.title, Math.max(10, columns - 5 - end.length))}${end}`
   const below = row.note === undefined ? row.tail : [...row.tail, row.note]
   const tail =
     level.tail === 0
       ? []
-      : below.slice(-level.tail).map(text => paint.dim(cut(`    ${glyphs.bar} ${text}`, columns - 1)))
-  return [(failed ? paint.red : paint.cyan)(cut(head, columns - 1)), ...tail]
+      : below.slice(-level.tail).map(text => paint.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
+  return [(failed ? paint.red : paint.cyan)(truncate(head, columns - 1)), ...tail]
 }
 
-function ended(row: Row): boolean {
+function isFinished(row: ProgressRow): boolean {
   return row.state === 'done' || row.state === 'already'
 }
 
 /** Rounds down to whole seconds to keep the display from flickering. */
-function seconds(fromMs: number, toMs: number): number {
+function wholeSecondsBetween(fromMs: number, toMs: number): number {
   return Math.max(0, Math.floor((toMs - fromMs) / 1000))
 }

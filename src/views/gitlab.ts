@@ -1,8 +1,8 @@
-import { actions } from './overview.ts'
+import { countActions } from './overview.ts'
 import type { PlanReport } from './text.ts'
 
 /** Renders the `artifacts:reports:terraform` file, from which GitLab shows change counts in a merge request. */
-export function planGitlab(report: PlanReport): string {
-  const { create, update, delete: remove } = actions(report)
+export function renderPlanGitlab(report: PlanReport): string {
+  const { create, update, delete: remove } = countActions(report)
   return `${JSON.stringify({ create, update, delete: remove })}\n`
 }

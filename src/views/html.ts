@@ -1,54 +1,54 @@
-import { takesOf } from '../plan/pace.ts'
-import { isLost } from '../plan/quorum.ts'
+import { estimateStepDuration } from '../plan/pace.ts'
+import { isMajorityLost } from '../plan/quorum.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Host, Step } from '../plan/step.ts'
-import { fileChanges } from './fileChange.ts'
-import { about, count, roughly } from './layout.ts'
-import { numbersOf, titleOfAll } from './alike.ts'
-import { alikeRisks } from './alikeRisks.ts'
+import { listFileChanges } from './fileChange.ts'
+import { formatApproxDuration, pluralize, formatMinutes } from './layout.ts'
+import { formatStepNumbers, formatGroupTitle } from './alike.ts'
+import { groupRiskRows } from './alikeRisks.ts'
 import * as overview from './overview.ts'
-import { cell, share, spareWords } from './marginWords.ts'
+import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './marginWords.ts'
 import { escapeMarkup, renderHtmlTable } from './markup.ts'
-import { owedLines } from './owed.ts'
-import { seenReport } from './seen.ts'
-import { counts, type PlanReport } from './text.ts'
-import { nameOf, unknownsOf, whenKnown } from './unknowns.ts'
+import { describeDeferredWork } from './owed.ts'
+import { escapeReportForDisplay } from './seen.ts'
+import { countForecasts, type PlanReport } from './text.ts'
+import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
 
 /** Renders the plan as a self-contained HTML page without scripts or external resources, in light and dark mode. */
-export function planHtml(rawReport: PlanReport, playbook: string): string {
-  const report = seenReport(rawReport)
-  const { run, depend, hold } = counts(report.outlooks)
-  const { create, update, delete: remove } = overview.actions(report)
-  const { p50Seconds, p90Seconds } = overview.estimateOf(report)
-  const lowest = overview.lowestMargin(report)
-  const title = `${report.plan.name}: ${run + depend === 0 ? overview.idleWords(report) : `${create} add, ${update} change, ${remove} remove`}`
+export function renderPlanHtml(rawReport: PlanReport, playbook: string): string {
+  const report = escapeReportForDisplay(rawReport)
+  const { run, depend, hold } = countForecasts(report.outlooks)
+  const { create, update, delete: remove } = overview.countActions(report)
+  const { p50Seconds, p90Seconds } = overview.estimatePlanDuration(report)
+  const lowest = overview.findLowestMargin(report)
+  const title = `${report.plan.name}: ${run + depend === 0 ? overview.describeIdlePlan(report) : `${create} add, ${update} change, ${remove} remove`}`
   return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escape(`runbook plan, ${title}`)}</title>
+<title>${escapeHtml(`runbook plan, ${title}`)}</title>
 <style>${STYLE}</style>
 </head>
 <body>
 <header>
-<h1>${escape(title)}</h1>
+<h1>${escapeHtml(title)}</h1>
 <p>${[
-    overview.movingWords(report),
+    overview.describePendingCounts(report),
     `${hold} already hold`,
-    `${about(p50Seconds)} (slow: ${roughly(p90Seconds)})${overview.learntWords(report)}`,
+    `${formatApproxDuration(p50Seconds)} (slow: ${formatMinutes(p90Seconds)})${overview.describeEstimateHistory(report)}`,
     lowest === undefined
       ? 'no quorum is brought nearer to loss'
-      : `lowest margin ${lowest.name} ${share(lowest.margin)}, ${spareWords(lowest.margin)}`,
-    `${count(overview.pointsOfNoReturn(report).length, 'point')} of no return`,
-    `${overview.opaqueCount(report)} opaque`,
+      : `lowest margin ${lowest.name} ${formatMembersUp(lowest.margin)}, ${describeSpareMembers(lowest.margin)}`,
+    `${pluralize(overview.listIrreversibleSteps(report).length, 'point')} of no return`,
+    `${overview.countOpaqueSteps(report)} opaque`,
   ]
-    .map(escape)
+    .map(escapeHtml)
     .join(' · ')}</p>
-<p class="dim">${escape(playbook)} · plan <code>${report.digest}</code> · ${escape(overview.levelWords(report))}</p>
+<p class="dim">${escapeHtml(playbook)} · plan <code>${report.digest}</code> · ${escapeHtml(overview.describePlanSource(report))}</p>
 </header>
-${[findings(report), risks(report), timeline(report), topology(report), byHost(report), inOrder(report), later(report), owed(report)].filter(part => part !== '').join('\n')}
+${[renderFindings(report), renderRisks(report), renderQuorumTimeline(report), renderHostDiagram(report), renderStepsByHost(report), renderExecutionOrder(report), renderRuntimeValues(report), renderDeferredWork(report)].filter(part => part !== '').join('\n')}
 </body>
 </html>
 `
@@ -68,39 +68,39 @@ svg rect{fill:var(--panel);stroke:var(--line)}svg .moves{fill:var(--move)}svg .z
 @media (max-width:40rem){svg{max-width:none}body{padding:1rem}}
 @media print{details::details-content{content-visibility:visible;display:block;height:auto}body{max-width:none;padding:0}article,tr,svg{break-inside:avoid}h2,h3{break-after:avoid}}`
 
-function owed(report: PlanReport): string {
-  return owedLines(report)
-    .map(line => `<p>${escape(line)}</p>`)
+function renderDeferredWork(report: PlanReport): string {
+  return describeDeferredWork(report)
+    .map(line => `<p>${escapeHtml(line)}</p>`)
     .join('\n')
 }
 
-function findings({ findings: placedFindings }: PlanReport): string {
+function renderFindings({ findings: placedFindings }: PlanReport): string {
   if (placedFindings.length === 0) return ''
-  return section(
+  return renderSection(
     `Findings (${placedFindings.length})`,
     renderHtmlTable(
       ['code', 'what', 'where', 'help'],
       placedFindings.map(({ finding, place }) => [
-        `<span class="${finding.severity}">${finding.severity} ${escape(finding.code)}</span>`,
-        escape(finding.message),
-        escape([finding.host, place].filter(part => part !== undefined).join(', ')),
-        escape(finding.help ?? ''),
+        `<span class="${finding.severity}">${finding.severity} ${escapeHtml(finding.code)}</span>`,
+        escapeHtml(finding.message),
+        escapeHtml([finding.host, place].filter(part => part !== undefined).join(', ')),
+        escapeHtml(finding.help ?? ''),
       ]),
     ),
   )
 }
 
-function risks(report: PlanReport): string {
-  const rows = alikeRisks(report)
+function renderRisks(report: PlanReport): string {
+  const rows = groupRiskRows(report)
   if (rows.length === 0) return ''
-  return section(
-    `Risks (${overview.riskRows(report).length})`,
+  return renderSection(
+    `Risks (${overview.buildRiskRows(report).length})`,
     renderHtmlTable(
       ['step', 'why', 'guard'],
       rows.map(({ steps, severity, why, guard }) => [
-        linkAll(report, steps),
-        `<span class="${severity}">${escape(why)}</span>`,
-        escape(guard),
+        linkToStepGroup(report, steps),
+        `<span class="${severity}">${escapeHtml(why)}</span>`,
+        escapeHtml(guard),
       ]),
       'steps',
     ),
@@ -108,31 +108,31 @@ function risks(report: PlanReport): string {
 }
 
 /** Links to the first step of a group. For several steps, appends their number range and shared title. */
-function linkAll(report: PlanReport, steps: readonly Step[]): string {
+function linkToStepGroup(report: PlanReport, steps: readonly Step[]): string {
   const [first] = steps
   if (first === undefined) return ''
-  const number = overview.numberOf(report, first)
-  const rest = numbersOf(report, steps).slice(String(number).length).replace('-', ' to ')
+  const number = overview.getStepNumber(report, first)
+  const rest = formatStepNumbers(report, steps).slice(String(number).length).replace('-', ' to ')
   return steps.length === 1
-    ? link(first, number)
-    : `${link(first, number)}${rest}: ${escape(titleOfAll(steps))}`
+    ? linkToStep(first, number)
+    : `${linkToStep(first, number)}${rest}: ${escapeHtml(formatGroupTitle(steps))}`
 }
 
-function timeline(report: PlanReport): string {
-  const rows = overview.timelineRows(report)
+function renderQuorumTimeline(report: PlanReport): string {
+  const rows = overview.buildQuorumTimeline(report)
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (rows.length === 0) return ''
-  return section(
+  return renderSection(
     'Quorum timeline',
     `${renderHtmlTable(
-      ['after step', ...names.map(escape)],
+      ['after step', ...names.map(escapeHtml)],
       rows.map(row => [
-        escape(row.label),
+        escapeHtml(row.label),
         ...names.map(name => {
           const after = row.after[name]
-          const shown = escape(cell(row.low[name], after))
+          const shown = escapeHtml(formatQuorumCell(row.low[name], after))
           return after !== undefined && after.members > 1 && after.spare <= 0
-            ? `<strong class="${isLost(after) ? 'error' : 'warning'}">${shown}</strong>`
+            ? `<strong class="${isMajorityLost(after) ? 'error' : 'warning'}">${shown}</strong>`
             : shown
         }),
       ]),
@@ -144,7 +144,7 @@ function timeline(report: PlanReport): string {
 const box = { width: 190, height: 58, gap: 14, head: 26 }
 
 /** Draws one column per site, or per first role if there are no sites. Hosts with pending steps are highlighted. */
-function topology(report: PlanReport): string {
+function renderHostDiagram(report: PlanReport): string {
   const hosts = Object.values(report.plan.hosts)
   const columns = new Map<string, Host[]>()
   const hasSites = hosts.some(host => host.site !== undefined)
@@ -158,62 +158,62 @@ function topology(report: PlanReport): string {
     if (column === undefined) columns.set(name, [host])
     else column.push(host)
   }
-  const pendingByHost = overview.stepsByHost(report)
+  const pendingByHost = overview.groupPendingStepsByHost(report)
   const tallest = Math.max(0, ...[...columns.values()].map(column => column.length))
   const width = columns.size * (box.width + 3 * box.gap)
   const height = box.head + tallest * (box.height + box.gap) + box.gap
   const drawn = [...columns].map(([name, column], i) => {
     const left = i * (box.width + 3 * box.gap) + box.gap / 2
-    const zone = `<rect class="zone" x="${left}" y="1" width="${box.width + 2 * box.gap}" height="${height - 2}" rx="6"/><text x="${left + box.gap}" y="18">${escape(name)}</text>`
+    const zone = `<rect class="zone" x="${left}" y="1" width="${box.width + 2 * box.gap}" height="${height - 2}" rx="6"/><text x="${left + box.gap}" y="18">${escapeHtml(name)}</text>`
     const boxes = column.map((host, j) => {
       const [x, y] = [left + box.gap, box.head + j * (box.height + box.gap)]
       const steps = pendingByHost.get(host.name)?.length ?? 0
-      return `<rect${steps > 0 ? ' class="moves"' : ''} x="${x}" y="${y}" width="${box.width}" height="${box.height}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escape(short(host.name, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escape(short(`${host.address} ${host.roles.join(', ')}`, 29))}</text><text class="small" x="${x + 8}" y="${y + 50}">${steps === 0 ? 'stays as it is' : count(steps, 'step')}</text>`
+      return `<rect${steps > 0 ? ' class="moves"' : ''} x="${x}" y="${y}" width="${box.width}" height="${box.height}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escapeHtml(truncateLabel(host.name, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escapeHtml(truncateLabel(`${host.address} ${host.roles.join(', ')}`, 29))}</text><text class="small" x="${x + 8}" y="${y + 50}">${steps === 0 ? 'stays as it is' : pluralize(steps, 'step')}</text>`
     })
     return zone + boxes.join('')
   })
-  return section(
+  return renderSection(
     'Hosts',
-    `<div class="scroll"><svg role="img" aria-label="${escape(`${count(hosts.length, 'host')}, ${pendingByHost.size} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
+    `<div class="scroll"><svg role="img" aria-label="${escapeHtml(`${pluralize(hosts.length, 'host')}, ${pendingByHost.size} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
   )
 }
 
-function byHost(report: PlanReport): string {
-  const pendingByHost = overview.stepsByHost(report)
+function renderStepsByHost(report: PlanReport): string {
+  const pendingByHost = overview.groupPendingStepsByHost(report)
   if (pendingByHost.size === 0) return ''
   const blocks = [...pendingByHost].map(
     ([host, steps]) =>
-      `<details><summary>${escape(host)} (${escape(report.plan.hosts[host]?.address ?? '')}): ${count(steps.length, 'step')}</summary>${steps.map(step => stepHtml(report, step)).join('')}</details>`,
+      `<details><summary>${escapeHtml(host)} (${escapeHtml(report.plan.hosts[host]?.address ?? '')}): ${pluralize(steps.length, 'step')}</summary>${steps.map(step => renderStep(report, step)).join('')}</details>`,
   )
-  return section('Steps by host', blocks.join('\n'))
+  return renderSection('Steps by host', blocks.join('\n'))
 }
 
-function stepHtml(report: PlanReport, step: Step): string {
-  const files = fileChanges(step, report.present ?? new Map())
-  const needed = overview.condition(report, step)
-  return `<article id="${anchor(step)}"><h3>${overview.numberOf(report, step)} ${escape(step.title)}${step.risk === 'none' ? '' : ` <span class="${step.risk}">${step.risk}</span>`}</h3>
-<p class="dim"><code>${escape(step.id)}</code>${step.needs.length === 0 ? '' : ` after ${overview.needsWords(report, step, id => `<code>${escape(id)}</code>`, escape)}`}, ${about(takesOf(step, report.paces).p50Seconds)}${only(needed)}</p>
-${step.run.map(op => `<pre>${escape(showOp(op))}</pre>`).join('')}${files
+function renderStep(report: PlanReport, step: Step): string {
+  const files = listFileChanges(step, report.present ?? new Map())
+  const needed = overview.describeRunCondition(report, step)
+  return `<article id="${getStepAnchor(step)}"><h3>${overview.getStepNumber(report, step)} ${escapeHtml(step.title)}${step.risk === 'none' ? '' : ` <span class="${step.risk}">${step.risk}</span>`}</h3>
+<p class="dim"><code>${escapeHtml(step.id)}</code>${step.needs.length === 0 ? '' : ` after ${overview.formatDependencies(report, step, id => `<code>${escapeHtml(id)}</code>`, escapeHtml)}`}, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}${renderCondition(needed)}</p>
+${step.run.map(op => `<pre>${escapeHtml(showOp(op))}</pre>`).join('')}${files
     .map(
       file =>
-        `<p><code>${escape(file.path)}</code>${file.note === undefined ? '' : ` (${escape(file.note)})`}</p>${file.diff === '' ? '' : `<pre>${file.diff.split('\n').map(diffLine).join('\n')}</pre>`}`,
+        `<p><code>${escapeHtml(file.path)}</code>${file.note === undefined ? '' : ` (${escapeHtml(file.note)})`}</p>${file.diff === '' ? '' : `<pre>${file.diff.split('\n').map(renderDiffLine).join('\n')}</pre>`}`,
     )
     .join(
       '',
-    )}${step.goal.length === 0 ? '' : `<p>Done when <code>${escape(step.goal.map(showCheck).join(' and '))}</code></p>`}</article>`
+    )}${step.goal.length === 0 ? '' : `<p>Done when <code>${escapeHtml(step.goal.map(showCheck).join(' and '))}</code></p>`}</article>`
 }
 
-function inOrder(report: PlanReport): string {
-  const pending = overview.movingSteps(report)
+function renderExecutionOrder(report: PlanReport): string {
+  const pending = overview.listPendingSteps(report)
   if (pending.length === 0) return ''
-  return section(
+  return renderSection(
     'In order',
     renderHtmlTable(
       ['step', 'host', 'about', 'risk'],
       pending.map(step => [
-        `${link(step, overview.numberOf(report, step))} ${escape(step.title)}${only(overview.condition(report, step))}`,
-        escape(step.host),
-        roughly(takesOf(step, report.paces).p50Seconds),
+        `${linkToStep(step, overview.getStepNumber(report, step))} ${escapeHtml(step.title)}${renderCondition(overview.describeRunCondition(report, step))}`,
+        escapeHtml(step.host),
+        formatMinutes(estimateStepDuration(step, report.paces).p50Seconds),
         `<span class="${step.risk}">${step.risk}</span>`,
       ]),
       'steps order',
@@ -221,41 +221,41 @@ function inOrder(report: PlanReport): string {
   )
 }
 
-function later(report: PlanReport): string {
-  const unknowns = unknownsOf(report)
+function renderRuntimeValues(report: PlanReport): string {
+  const unknowns = listRuntimeValues(report)
   if (unknowns.length === 0) return ''
   const rows = unknowns.map(unknown => [
-    `<code>${escape(nameOf(unknown))}</code>`,
-    `${escape(whenKnown(report, unknown))} <code>${escape(unknown.step)}</code>`,
+    `<code>${escapeHtml(formatRuntimeValueName(unknown))}</code>`,
+    `${escapeHtml(describeWhenKnown(report, unknown))} <code>${escapeHtml(unknown.step)}</code>`,
   ])
-  return section(`Known only later (${unknowns.length})`, renderHtmlTable(['value', 'known'], rows))
+  return renderSection(`Known only later (${unknowns.length})`, renderHtmlTable(['value', 'known'], rows))
 }
 
-function only(condition: string): string {
-  return condition === '' ? '' : `, <strong>${escape(condition)}</strong>`
+function renderCondition(condition: string): string {
+  return condition === '' ? '' : `, <strong>${escapeHtml(condition)}</strong>`
 }
 
-function section(title: string, body: string): string {
-  return `<section><h2>${escape(title)}</h2>${body}</section>`
+function renderSection(title: string, body: string): string {
+  return `<section><h2>${escapeHtml(title)}</h2>${body}</section>`
 }
 
-function link(step: Step, number: number): string {
-  return `<a href="#${anchor(step)}">${number} <code>${escape(step.id)}</code></a>`
+function linkToStep(step: Step, number: number): string {
+  return `<a href="#${getStepAnchor(step)}">${number} <code>${escapeHtml(step.id)}</code></a>`
 }
 
-function anchor(step: Step): string {
+function getStepAnchor(step: Step): string {
   return `step-${encodeURIComponent(step.id)}`
 }
 
-function diffLine(line: string): string {
-  if (line.startsWith('+')) return `<ins>${escape(line)}</ins>`
-  return line.startsWith('-') ? `<del>${escape(line)}</del>` : escape(line)
+function renderDiffLine(line: string): string {
+  if (line.startsWith('+')) return `<ins>${escapeHtml(line)}</ins>`
+  return line.startsWith('-') ? `<del>${escapeHtml(line)}</del>` : escapeHtml(line)
 }
 
-function short(text: string, maxLength: number): string {
+function truncateLabel(text: string, maxLength: number): string {
   return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
 }
 
-function escape(text: string): string {
+function escapeHtml(text: string): string {
   return escapeMarkup(text).replaceAll("'", '&#39;')
 }

@@ -9,21 +9,21 @@ export interface Paint {
   readonly cyan: (text: string) => string
 }
 
-const same = (text: string): string => text
+const identity = (text: string): string => text
 
 /** Plain output: no colours, 80 columns. */
 export const noPaint: Paint = {
   columns: 80,
-  bold: same,
-  dim: same,
-  red: same,
-  yellow: same,
-  green: same,
-  cyan: same,
+  bold: identity,
+  dim: identity,
+  red: identity,
+  yellow: identity,
+  green: identity,
+  cyan: identity,
 }
 
 /** Formats seconds as '45s', '2m 05s' or '1h 02m'. Values below ten seconds keep one decimal. */
-export function duration(seconds: number): string {
+export function formatDuration(seconds: number): string {
   if (seconds < 9.95) return `${(Math.round(seconds * 10) / 10).toString()}s`
   const whole = Math.round(seconds)
   if (whole < 60) return `${whole}s`
@@ -33,7 +33,7 @@ export function duration(seconds: number): string {
 }
 
 /** Formats an estimate in whole minutes: 'under 1 min', '23 min', '2 h 05 min'. */
-export function roughly(seconds: number): string {
+export function formatMinutes(seconds: number): string {
   const minutes = Math.round(seconds / 60)
   if (minutes < 1) return 'under 1 min'
   if (minutes < 60) return `${minutes} min`
@@ -41,21 +41,21 @@ export function roughly(seconds: number): string {
 }
 
 /** Formats an estimate as 'about 23 min' or 'under 1 min'. */
-export function about(seconds: number): string {
-  const rounded = roughly(seconds)
+export function formatApproxDuration(seconds: number): string {
+  const rounded = formatMinutes(seconds)
   return rounded.startsWith('under') ? rounded : `about ${rounded}`
 }
 
-export function count(number: number, noun: string, plural = `${noun}s`): string {
+export function pluralize(number: number, noun: string, plural = `${noun}s`): string {
   return `${number} ${number === 1 ? noun : plural}`
 }
 
-export function ofHost(host: string, message: string): string {
+export function prefixWithHost(host: string, message: string): string {
   return message.startsWith(host) ? message : `${host}: ${message}`
 }
 
 /** Wraps at spaces and never splits a word. The first line keeps its indentation; later lines get `hangingIndent`. */
-export function wrap(text: string, width: number, hangingIndent = ''): readonly string[] {
+export function wrapText(text: string, width: number, hangingIndent = ''): readonly string[] {
   const indentation = /^ */.exec(text)?.[0] ?? ''
   const lines: string[] = []
   let line = indentation
@@ -75,7 +75,7 @@ export function wrap(text: string, width: number, hangingIndent = ''): readonly 
 export function wrapCommand(command: string, width: number): readonly string[] {
   const lines: string[] = []
   let line = ''
-  for (const word of words(command)) {
+  for (const word of splitShellWords(command)) {
     const [first = '', ...rest] = word.split('\n')
     if (line.trim() !== '' && line.length + 1 + first.length > width - 2) {
       lines.push(`${line} \\`)
@@ -90,7 +90,7 @@ export function wrapCommand(command: string, width: number): readonly string[] {
 }
 
 /** Shortens a command to one line by replacing each multi-line argument with its line count. */
-export function brief(command: string): string {
+export function abbreviateCommand(command: string): string {
   return foldScripts(command, () => '')
 }
 
@@ -99,7 +99,7 @@ export function brief(command: string): string {
  * @param findReference returns the reference for a script, or undefined to keep the script
  */
 export function foldScripts(command: string, findReference: (script: string) => string | undefined): string {
-  return words(command)
+  return splitShellWords(command)
     .map(word => {
       const reference = word.includes('\n') ? findReference(word) : undefined
       return reference === undefined ? word : `'(${word.split('\n').length} lines${reference})'`
@@ -108,7 +108,7 @@ export function foldScripts(command: string, findReference: (script: string) => 
 }
 
 /** Splits at spaces outside quotes. The quotes are kept. */
-function words(command: string): readonly string[] {
+function splitShellWords(command: string): readonly string[] {
   const result: string[] = []
   let word = ''
   let quote = ''
@@ -125,13 +125,13 @@ function words(command: string): readonly string[] {
   return [...result, word]
 }
 
-export function cut(text: string, width: number): string {
+export function truncate(text: string, width: number): string {
   if (text.length <= width) return text
   return width <= 3 ? text.slice(0, Math.max(0, width)) : `${text.slice(0, width - 3)}...`
 }
 
 /** Pads the cells of each row so that the columns line up, two spaces apart. */
-export function table(rows: readonly (readonly string[])[]): readonly string[] {
+export function alignColumns(rows: readonly (readonly string[])[]): readonly string[] {
   const widths: number[] = []
   for (const row of rows)
     for (const [i, cell] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, cell.length)

@@ -1,8 +1,8 @@
-import type { Outlook } from '../plan/preview.ts'
-import { wrap } from './layout.ts'
+import type { StepForecast } from '../plan/preview.ts'
+import { wrapText } from './layout.ts'
 
 /** Explains the `?` marker in a plan, listing only the meanings that occur in this plan. */
-export function legend(outlooks: readonly Outlook[], width: number): readonly string[] {
+export function renderLegend(outlooks: readonly StepForecast[], width: number): readonly string[] {
   const uncertain = outlooks.filter(({ will }) => will === 'depend')
   const ifNeeded = uncertain.filter(({ after }) => after !== undefined).length
   const ifDue = uncertain.filter(({ because }) => because !== undefined).length
@@ -27,5 +27,5 @@ export function legend(outlooks: readonly Outlook[], width: number): readonly st
         ]
       : []),
   ]
-  return lines.length === 0 ? [] : ['', ...lines.flatMap(line => wrap(`? = ${line}`, width))]
+  return lines.length === 0 ? [] : ['', ...lines.flatMap(line => wrapText(`? = ${line}`, width))]
 }

@@ -1,24 +1,24 @@
 import { factKey } from '../plan/fact.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
-import type { Event, How } from '../run/event.ts'
-import { failureLine } from './failure.ts'
-import { brief, count, duration } from './layout.ts'
-import { seenPlan } from './seen.ts'
+import type { Event, StepResult } from '../run/event.ts'
+import { describeFailure } from './failure.ts'
+import { abbreviateCommand, pluralize, formatDuration } from './layout.ts'
+import { escapePlanForDisplay } from './seen.ts'
 import type { View } from './view.ts'
-import { type Subjects, waitingWords } from './waiting.ts'
+import { type FactDescriptions, describeWait } from './waiting.ts'
 
 /** A step that is silent for this long gets a heartbeat line, because CI systems kill silent jobs. */
 const HEARTBEAT_MS = 30_000
 
-const doneWords: { readonly [how in How]: string } = {
+const doneLabels: { readonly [how in StepResult]: string } = {
   changed: 'done',
   already: 'already so',
   assumed: 'taken as done',
 }
 
 /** Logs one plain line per event, for CI: no colours and no redrawing. Times are UTC. */
-export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Subjects = new Map()): View {
-  const plan = seenPlan(rawPlan)
+export function createLogView(rawPlan: Plan, write: (text: string) => void, subjects: FactDescriptions = new Map()): View {
+  const plan = escapePlanForDisplay(rawPlan)
   const steps = new Map(plan.steps.map((step, i) => [step.id, { step, position: i + 1 }]))
   const hostWidth = Math.min(24, Math.max(4, ...plan.steps.map(step => step.host.length)))
   const digits = String(plan.steps.length).length
@@ -43,7 +43,7 @@ export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Su
   const took = (event: Event, id: StepId): string => {
     const active = running.get(id)
     running.delete(id)
-    return active === undefined ? '' : ` (${duration((Date.parse(event.at) - active.sinceMs) / 1000)})`
+    return active === undefined ? '' : ` (${formatDuration((Date.parse(event.at) - active.sinceMs) / 1000)})`
   }
 
   return {
@@ -53,12 +53,12 @@ export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Su
           return line(
             event.at,
             '',
-            `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}: ${event.name}, ${count(event.steps, 'step')}`,
+            `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`,
           )
         case 'sent-ahead':
           return event.steps.length === 1
             ? undefined
-            : line(event.at, event.host, `${count(event.steps.length, 'step')} in one message`)
+            : line(event.at, event.host, `${pluralize(event.steps.length, 'step')} in one message`)
         case 'came-back':
           return
         case 'step-started': {
@@ -73,7 +73,7 @@ export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Su
           )
         }
         case 'op-started':
-          return logStep(event, event.step, () => `$ ${brief(event.shown)}`)
+          return logStep(event, event.step, () => `$ ${abbreviateCommand(event.shown)}`)
         case 'output':
           return logStep(event, event.step, () => `| ${event.line}`)
         case 'op-ended':
@@ -83,7 +83,7 @@ export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Su
           if (active === undefined) return
           const before = active.awaited
           active.awaited = factKey(event.for)
-          active.waitsFor = waitingWords(event.for, event.seen, subjects)
+          active.waitsFor = describeWait(event.for, event.seen, subjects)
           // Log only when the awaited fact changes. Changes in its value are frequent and appear in the next heartbeat.
           return before === active.awaited
             ? undefined
@@ -97,14 +97,14 @@ export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Su
           return logStep(
             event,
             event.step,
-            (position, title) => `${position} ${doneWords[event.how]}: ${title}${took(event, event.step)}`,
+            (position, title) => `${position} ${doneLabels[event.how]}: ${title}${took(event, event.step)}`,
           )
         case 'step-failed':
           return logStep(
             event,
             event.step,
             (position, title) =>
-              `${position} FAILED: ${title}${took(event, event.step)}: ${failureLine(event.failure)}`,
+              `${position} FAILED: ${title}${took(event, event.step)}: ${describeFailure(event.failure)}`,
           )
         case 'run-ended':
           return line(event.at, '', `run ended: ${event.outcome}`)
@@ -121,7 +121,7 @@ export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Su
         line(
           new Date(nowMs).toISOString(),
           active.step.host,
-          `still at it: ${active.step.title} (${duration((nowMs - active.sinceMs) / 1000)}${waiting})`,
+          `still at it: ${active.step.title} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`,
         )
       }
     },

@@ -1,107 +1,107 @@
-import { takesOf } from '../plan/pace.ts'
+import { estimateStepDuration } from '../plan/pace.ts'
 import { showOp } from '../plan/show.ts'
 import type { HostName, Step } from '../plan/step.ts'
-import { alikeSteps, gathered, hostsNamed, numbersOf, onAny, titleOn, wordsOf } from './alike.ts'
-import { type FileChange, fileChanges } from './fileChange.ts'
-import { count, roughly } from './layout.ts'
-import type { Degree } from './markdown.ts'
-import { code, details, fence, text } from './markdownText.ts'
+import { groupEquivalentSteps, groupByKeyIfMany, formatHostRanges, formatStepNumbers, maskStepHost, replaceHostInTitle, getStepSignature } from './alike.ts'
+import { type FileChange, listFileChanges } from './fileChange.ts'
+import { pluralize, formatMinutes } from './layout.ts'
+import type { AbridgeLevel } from './markdown.ts'
+import { renderInlineCode, renderCollapsible, renderCodeBlock, escapeMarkdown } from './markdownText.ts'
 import * as overview from './overview.ts'
-import { laterTurns } from './turns.ts'
+import { findLaterBatches } from './turns.ts'
 import type { PlanReport } from './text.ts'
 
 /** Renders a collapsible block of steps per host. `degree` controls whether commands and diffs are included. */
-export function hosts(report: PlanReport, degree: Degree): readonly string[] {
-  const pendingByHost = overview.stepsByHost(report)
+export function renderHostSections(report: PlanReport, degree: AbridgeLevel): readonly string[] {
+  const pendingByHost = overview.groupPendingStepsByHost(report)
   const idle = Object.keys(report.plan.hosts).filter(host => !pendingByHost.has(host))
   return [
     '',
-    ...gathered([...pendingByHost], ([, steps]) =>
-      steps.map(step => wordsOf(report, step)).join('\n'),
-    ).flatMap(group => hostBlock(report, group, degree)),
+    ...groupByKeyIfMany([...pendingByHost], ([, steps]) =>
+      steps.map(step => getStepSignature(report, step)).join('\n'),
+    ).flatMap(group => renderHostGroup(report, group, degree)),
     ...(idle.length === 0
       ? []
       : degree >= 1
-        ? [`${count(idle.length, 'host')} unchanged.`]
-        : details(`${count(idle.length, 'host')} unchanged`, [idle.map(text).join(' ')])),
+        ? [`${pluralize(idle.length, 'host')} unchanged.`]
+        : renderCollapsible(`${pluralize(idle.length, 'host')} unchanged`, [idle.map(escapeMarkdown).join(' ')])),
   ]
 }
 
 /** @param group one host with its steps, or several hosts with equivalent steps */
-function hostBlock(
+function renderHostGroup(
   report: PlanReport,
   group: readonly (readonly [HostName, readonly Step[]])[],
-  degree: Degree,
+  degree: AbridgeLevel,
 ): readonly string[] {
   const [[host, steps] = ['', []]] = group
   const irreversible = steps.filter(step => step.risk === 'irreversible').length
   const name =
     group.length === 1
-      ? `${text(host)} (${text(report.plan.hosts[host]?.address ?? '')})`
-      : `${text(hostsNamed(group.map(([member]) => member)))}, ${group.length} hosts alike`
-  return details(
-    `${name}: ${count(steps.length, 'step')}${irreversible > 0 ? `, ${irreversible} irreversible` : ''}`,
+      ? `${escapeMarkdown(host)} (${escapeMarkdown(report.plan.hosts[host]?.address ?? '')})`
+      : `${escapeMarkdown(formatHostRanges(group.map(([member]) => member)))}, ${group.length} hosts alike`
+  return renderCollapsible(
+    `${name}: ${pluralize(steps.length, 'step')}${irreversible > 0 ? `, ${irreversible} irreversible` : ''}`,
     steps.flatMap((step, i) => {
-      if (group.length === 1) return stepBlock(report, step, degree)
+      if (group.length === 1) return renderStep(report, step, degree)
       const equivalent = group.flatMap(([, memberSteps]) => memberSteps[i] ?? [])
-      return stepBlock(report, step, degree, equivalent).map(line => onAny(report, step, line))
+      return renderStep(report, step, degree, equivalent).map(line => maskStepHost(report, step, line))
     }),
   )
 }
 
-function stepBlock(
+function renderStep(
   report: PlanReport,
   step: Step,
-  degree: Degree,
+  degree: AbridgeLevel,
   equivalent: readonly Step[] = [step],
 ): readonly string[] {
-  const needed = overview.condition(report, step, equivalent.slice(1))
-  const stepTitle = equivalent.length === 1 ? step.title : titleOn(step, 'each')
-  const title = `**${numbersOf(report, equivalent)}** \`${step.id}\` ${text(stepTitle)}${needed === '' ? '' : `, _${text(needed)}_`}`
-  if (degree >= 3) return [`- ${title}: ${count(step.run.length, 'op')}`]
-  const files = fileChanges(step, report.present ?? new Map())
+  const needed = overview.describeRunCondition(report, step, equivalent.slice(1))
+  const stepTitle = equivalent.length === 1 ? step.title : replaceHostInTitle(step, 'each')
+  const title = `**${formatStepNumbers(report, equivalent)}** \`${step.id}\` ${escapeMarkdown(stepTitle)}${needed === '' ? '' : `, _${escapeMarkdown(needed)}_`}`
+  if (degree >= 3) return [`- ${title}: ${pluralize(step.run.length, 'op')}`]
+  const files = listFileChanges(step, report.present ?? new Map())
   return [
-    `${title}${step.needs.length === 0 ? '' : ` (after ${overview.needsWords(report, step, id => `\`${id}\``, text)})`}`,
-    ...(step.run.length === 0 ? [] : fence('sh', step.run.map(showOp).join('\n'))),
-    ...files.flatMap(file => fileBlock(equivalent.length === 1 ? file : { ...file, host: 'each' }, degree)),
+    `${title}${step.needs.length === 0 ? '' : ` (after ${overview.formatDependencies(report, step, id => `\`${id}\``, escapeMarkdown)})`}`,
+    ...(step.run.length === 0 ? [] : renderCodeBlock('sh', step.run.map(showOp).join('\n'))),
+    ...files.flatMap(file => renderFileChange(equivalent.length === 1 ? file : { ...file, host: 'each' }, degree)),
     '',
   ]
 }
 
-function fileBlock(file: FileChange, degree: Degree): readonly string[] {
-  const name = `${code(file.path)} on ${text(file.host)}`
-  const note = file.note === undefined ? '' : ` (${text(file.note)})`
+function renderFileChange(file: FileChange, degree: AbridgeLevel): readonly string[] {
+  const name = `${renderInlineCode(file.path)} on ${escapeMarkdown(file.host)}`
+  const note = file.note === undefined ? '' : ` (${escapeMarkdown(file.note)})`
   if (file.diff === '') return [`${name}${note === '' ? ': text unchanged' : note}`]
   if (degree >= 2) return [`${name} +${file.added} −${file.removed}${note}`]
-  return [`${name}${note}`, ...fence('diff', file.diff)]
+  return [`${name}${note}`, ...renderCodeBlock('diff', file.diff)]
 }
 
-export function wholeList(report: PlanReport): readonly string[] {
-  const pending = overview.movingSteps(report)
-  const turns = laterTurns(report, pending)
+export function renderOrderedStepList(report: PlanReport): readonly string[] {
+  const pending = overview.listPendingSteps(report)
+  const turns = findLaterBatches(report, pending)
   const later = new Set(turns.flatMap(turn => turn.steps))
-  const groups = alikeSteps(
+  const groups = groupEquivalentSteps(
     report,
     pending.filter(step => !later.has(step)),
   )
   if (groups.length === 0) return []
   const isFolded = turns.length > 0 || groups.some(steps => steps.length > 1)
   return [
-    ...details(
+    ...renderCollapsible(
       'Whole ordered list',
       groups.flatMap(steps => {
         const [step, ...others] = steps
         if (step === undefined) return []
-        const needed = overview.condition(report, step, others)
-        const name = others.length === 0 ? `\`${step.id}\` ${text(step.title)}` : text(titleOn(step))
-        const hosts = hostsNamed(steps.map(({ host }) => host))
+        const needed = overview.describeRunCondition(report, step, others)
+        const name = others.length === 0 ? `\`${step.id}\` ${escapeMarkdown(step.title)}` : escapeMarkdown(replaceHostInTitle(step))
+        const hosts = formatHostRanges(steps.map(({ host }) => host))
         // A range such as "3-7." is not a valid Markdown list marker, so use bullets if any steps are grouped.
-        const marker = isFolded ? `- ${numbersOf(report, steps)}:` : `${numbersOf(report, steps)}.`
+        const marker = isFolded ? `- ${formatStepNumbers(report, steps)}:` : `${formatStepNumbers(report, steps)}.`
         return [
-          `${marker} ${name}, on ${text(hosts)}, ${roughly(takesOf(step, report.paces).p50Seconds)}${needed === '' ? '' : `, ${text(needed)}`}`,
+          `${marker} ${name}, on ${escapeMarkdown(hosts)}, ${formatMinutes(estimateStepDuration(step, report.paces).p50Seconds)}${needed === '' ? '' : `, ${escapeMarkdown(needed)}`}`,
           ...turns
             .filter(({ after }) => steps.includes(after))
-            .map(turn => `- ${numbersOf(report, turn.steps)}: ${text(turn.words)}`),
+            .map(turn => `- ${formatStepNumbers(report, turn.steps)}: ${escapeMarkdown(turn.words)}`),
         ]
       }),
     ),

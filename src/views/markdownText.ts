@@ -1,6 +1,6 @@
-import { visibleLine } from '../plan/visible.ts'
+import { escapeToOneLine } from '../plan/visible.ts'
 
-export function details(summary: string, body: readonly string[]): readonly string[] {
+export function renderCollapsible(summary: string, body: readonly string[]): readonly string[] {
   return [`<details><summary>${summary}</summary>`, '', ...body, '', '</details>']
 }
 
@@ -12,20 +12,20 @@ export function chooseFence(content: string): string {
   return '`'.repeat(Math.max(3, longestBacktickRun(content) + 1))
 }
 
-export function fence(language: string, body: string): readonly string[] {
+export function renderCodeBlock(language: string, body: string): readonly string[] {
   const ticks = chooseFence(body)
   return [`${ticks}${language}`, body, ticks]
 }
 
-export function code(content: string): string {
-  const line = visibleLine(content)
+export function renderInlineCode(content: string): string {
+  const line = escapeToOneLine(content)
   const longest = longestBacktickRun(line)
   const ticks = '`'.repeat(longest + 1)
   return longest === 0 ? `${ticks}${line}${ticks}` : `${ticks} ${line} ${ticks}`
 }
 
 /** Prevents text from creating links, HTML tags or @mentions. A zero-width space after each @ defuses mentions. */
-export function text(content: string): string {
+export function escapeMarkdown(content: string): string {
   return content
     .replace(/[\r\n]+/g, ' ')
     .replaceAll('&', '&amp;')

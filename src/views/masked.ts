@@ -4,13 +4,13 @@ import { SECRET_WORDS } from '../plan/secretNames.ts'
 
 const HIDDEN = '(hidden)'
 /** Replaces a secret in the old text whose value changes in the new text. */
-const OTHER = '(hidden, differs)'
+const HIDDEN_CHANGED = '(hidden, differs)'
 /** Replaces a removed line of a file that only its owner may read. */
 const HIDDEN_LINE = '(hidden line)'
 
 const VALUE = String.raw`("(?:[^"\\\n]|\\.)*"|"[^"\n]*"|'(?:[^'\n]|'')*'|[^\s,;#"'][^\s,;"']*)`
 /** Separates a name from its value. The value may be on the next line, unless that line is a key, list item or comment. */
-const IS = String.raw`["']?(?:[ \t]*[:=](?!//)(?:[ \t]*|\s*\n[ \t]*(?!["'\w.-]+[ \t]*:(?:\s|$)|[-#]))|[ \t]+)`
+const SEPARATOR = String.raw`["']?(?:[ \t]*[:=](?!//)(?:[ \t]*|\s*\n[ \t]*(?!["'\w.-]+[ \t]*:(?:\s|$)|[-#]))|[ \t]+)`
 const NAMES = [
   SECRET_WORDS,
   String.raw`requirepass|masterauth|auth_pass|bindpw|rootpw|stats +auth +[^\s:]+`,
@@ -19,7 +19,7 @@ const NAMES = [
 const KEY = String.raw`[\w.-]{0,60}(?:${SECRET_WORDS})(?:(?<!token)s|[_-]?(?:base|hash|data|value|\d+))?`
 
 /** Each pattern captures a prefix and the secret value that follows it. */
-const patterns: readonly RegExp[] = [
+const secretPatterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)(\s[^]*?)(?=-----END |$(?![^]))/g,
   /(\bauthorization["']?(?:[ \t]*[:=,]|[ \t])(?:[ \t]*(?:\[[ \t]*)?|\s*\n[ \t]*-[ \t]+)["']?(?:(?:basic|bearer|digest|token|apikey|negotiate)[ \t]+)?)([^\s,;"'\]]+)/gi,
   // In YAML an unquoted value goes on to the end of its line, and a block begins on the next line.
@@ -31,7 +31,7 @@ const patterns: readonly RegExp[] = [
     String.raw`((?:[_.-](?:pass|key|key[_-]base)|\bpass|\bpsk)["']?[ \t]*[:=](?!=)[ \t]*(?!["']?[/~]))${VALUE}`,
     'gi',
   ),
-  new RegExp(`((?:${NAMES})${IS})${VALUE}`, 'gi'),
+  new RegExp(`((?:${NAMES})${SEPARATOR})${VALUE}`, 'gi'),
   new RegExp(String.raw`((?<![a-z])auth["']?[ \t]*[:=][ \t]*)${VALUE}`, 'gi'),
   // The AUTH command of Redis and SMTP. Case-sensitive, because lowercase `auth` starts a line in PAM files.
   new RegExp(String.raw`((?<!\w)AUTH[ \t]+(?:(?:PLAIN|LOGIN|XOAUTH2)[ \t]+)?)${VALUE}`, 'g'),
@@ -41,15 +41,15 @@ const patterns: readonly RegExp[] = [
 ]
 
 /** Hides values that look like secrets, for example passwords written into a file by hand. */
-export function masked(text: string): string {
-  return hide(text, () => HIDDEN)
+export function maskSecrets(text: string): string {
+  return replaceSecrets(text, () => HIDDEN)
 }
 
-function hide(text: string, getReplacement: (value: string) => string): string {
-  return patterns.reduce(
+function replaceSecrets(text: string, getReplacement: (value: string) => string): string {
+  return secretPatterns.reduce(
     (result, pattern) =>
       result.replace(pattern, (whole: string, name: string, value: string, offset: number) =>
-        isOpen(result.slice(result.lastIndexOf('\n', offset) + 1, offset), name, value)
+        isFalsePositive(result.slice(result.lastIndexOf('\n', offset) + 1, offset), name, value)
           ? whole
           : name + getReplacement(value),
       ),
@@ -58,16 +58,16 @@ function hide(text: string, getReplacement: (value: string) => string): string {
 }
 
 /** Values that need no hiding: common keywords, references to secrets, and already hidden values. */
-const OPEN =
+const NON_SECRET_VALUE =
   /^["']?(\(hidden\b|secret:\/\/|fact:\/\/|(\$\{\{|\}\}|[{[(|>]|\{\}|\[\]|yes|no|on|off|true|false|null|none|basic|digest)["']?$)/i
 /** Source names in nsswitch.conf, as in `passwd: files`. */
 const NAME_SERVICE = /^(files|compat|db|dns|nis|nisplus|ldap|sss|systemd|winbind|hesiod|altfiles|extrausers)$/
 const PAM_CONTROL = /^(required|requisite|sufficient|optional|include|substack|\[.*)$/
 
 /** Recognises matches that are not secrets, such as NOPASSWD in sudoers, `passwd:` in nsswitch.conf and PAM rules. */
-function isOpen(before: string, name: string, whole: string): boolean {
+function isFalsePositive(before: string, name: string, whole: string): boolean {
   const value = /^["']/.test(whole) ? whole : whole.replace(/\s[^]*/, '') || whole
-  if (OPEN.test(value)) return true
+  if (NON_SECRET_VALUE.test(value)) return true
   const key = before + name
   if (/(^|[\s:,)=])(NO)?PASSWD:\s*$/.test(key) && /=/.test(before)) return true
   if (/^\s*passwd:\s*$/.test(key)) return NAME_SERVICE.test(value)
@@ -78,40 +78,40 @@ function isOpen(before: string, name: string, whole: string): boolean {
  * Masks the old side of a diff. Secrets are compared by hash first, so that a changed secret can be marked as changed.
  * @param isPrivate if true, lines that the new text does not contain are hidden completely
  */
-export function maskedBefore(before: string, after: string, isPrivate = false): string {
-  const marked = (text: string): readonly string[] => hide(text, markOf).split('\n')
+export function maskOldText(before: string, after: string, isPrivate = false): string {
+  const marked = (text: string): readonly string[] => replaceSecrets(text, toHashMarker).split('\n')
   const [old, next] = [marked(before), marked(after)]
   const changes = diffArrays([...old], [...next])
   const added = changes.flatMap(change => (change.added ? change.value : []))
-  const maskedAddedLines = new Set(added.map(unmarked))
-  const marks = new Set(added.flatMap(line => line.match(MARK) ?? []))
+  const maskedAddedLines = new Set(added.map(removeHashMarkers))
+  const marks = new Set(added.flatMap(line => line.match(HASH_MARKER) ?? []))
   return changes
     .flatMap(({ added: isNew, removed, value }) => {
       if (isNew) return []
-      if (!removed) return value.map(unmarked)
+      if (!removed) return value.map(removeHashMarkers)
       return value.map(line => {
         if (isPrivate) return line === '' ? line : HIDDEN_LINE
         // Without a marker, this masked line would look identical to an added line.
-        const looksUnchanged = maskedAddedLines.has(unmarked(line))
-        return line.replace(MARK, mark =>
-          looksUnchanged || (marks.size > 0 && !marks.has(mark)) ? OTHER : HIDDEN,
+        const looksUnchanged = maskedAddedLines.has(removeHashMarkers(line))
+        return line.replace(HASH_MARKER, mark =>
+          looksUnchanged || (marks.size > 0 && !marks.has(mark)) ? HIDDEN_CHANGED : HIDDEN,
         )
       })
     })
     .join('\n')
 }
 
-export function hiddenChanges(before: string): { readonly values: number; readonly lines: number } {
-  return { values: before.split(OTHER).length - 1, lines: before.split(HIDDEN_LINE).length - 1 }
+export function countHiddenChanges(before: string): { readonly values: number; readonly lines: number } {
+  return { values: before.split(HIDDEN_CHANGED).length - 1, lines: before.split(HIDDEN_LINE).length - 1 }
 }
 
-const MARK = /\(hidden #[0-9a-f]{64}\)/g
+const HASH_MARKER = /\(hidden #[0-9a-f]{64}\)/g
 
 /** Lets secrets be compared for equality. The marker is never displayed or stored. */
-function markOf(value: string): string {
+function toHashMarker(value: string): string {
   return `(hidden #${createHash('sha256').update(value).digest('hex')})`
 }
 
-function unmarked(line: string): string {
-  return line.replace(MARK, HIDDEN)
+function removeHashMarkers(line: string): string {
+  return line.replace(HASH_MARKER, HIDDEN)
 }

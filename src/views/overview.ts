@@ -1,16 +1,16 @@
-import { type Action, actionOf } from '../plan/action.ts'
+import { type ChangeType, classifyChange } from '../plan/action.ts'
 import { isObject } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
-import { besidesNotes, OWED_FACT } from '../plan/owed.ts'
-import { missing } from '../plan/only.ts'
+import { stripNoteHandling, OWED_FACT } from '../plan/owed.ts'
+import { listMissingHosts } from '../plan/only.ts'
 import { quote } from '../plan/quote.ts'
-import { isLost, type Margin, margins } from '../plan/quorum.ts'
-import { rehearsedWords } from '../plan/rehearsed.ts'
+import { isMajorityLost, type Margin, computeMargins } from '../plan/quorum.ts'
+import { summarizeRehearsal } from '../plan/rehearsed.ts'
 import type { HostName, Step, StepId } from '../plan/step.ts'
-import type { Outlook } from '../plan/preview.ts'
-import { criticalPath, type Estimate, estimate, type OnPath } from './estimate.ts'
-import { count } from './layout.ts'
-import { outlookOf, placeOf } from './places.ts'
+import type { StepForecast } from '../plan/preview.ts'
+import { estimateCriticalPath, type DurationEstimate, estimateDuration, type CriticalStep } from './estimate.ts'
+import { pluralize } from './layout.ts'
+import { findStepForecast, getStepPosition } from './places.ts'
 import type { PlanReport } from './text.ts'
 
 /** A risky step with the reason for the risk and the safeguard against it. */
@@ -31,10 +31,10 @@ export interface TimelineRow {
 }
 
 /** Longer lists of steps are shown as a range from first to last. */
-const MOST_NAMED = 3
+const MAX_LISTED_STEPS = 3
 
 /** Returns the steps that will or may run, in order. */
-export function movingSteps(report: PlanReport): readonly Step[] {
+export function listPendingSteps(report: PlanReport): readonly Step[] {
   const held = new Set(
     report.outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step),
   )
@@ -42,7 +42,7 @@ export function movingSteps(report: PlanReport): readonly Step[] {
 }
 
 /** Returns the headline for a plan without pending steps. A plan with errors is reported as refused, not as unchanged. */
-export function idleWords({ findings }: PlanReport): string {
+export function describeIdlePlan({ findings }: PlanReport): string {
   const refused = findings
     .filter(({ finding }) => finding.severity === 'error')
     .map(({ finding }) => finding.code)
@@ -50,30 +50,30 @@ export function idleWords({ findings }: PlanReport): string {
 }
 
 /** Counts the pending steps whose time estimate is based on earlier runs. */
-export function learntCount(report: PlanReport): number {
-  return movingSteps(report).filter(step => Object.hasOwn(report.paces ?? {}, step.kind)).length
+export function countStepsWithHistory(report: PlanReport): number {
+  return listPendingSteps(report).filter(step => Object.hasOwn(report.paces ?? {}, step.kind)).length
 }
 
-export function learntWords(report: PlanReport): string {
-  const withHistory = learntCount(report)
+export function describeEstimateHistory(report: PlanReport): string {
+  const withHistory = countStepsWithHistory(report)
   return withHistory === 0 ? '' : `, ${withHistory} of the steps by earlier runs here`
 }
 
-export function estimateOf(report: PlanReport): Estimate {
-  return estimate(timedSteps(report), report.paces)
+export function estimatePlanDuration(report: PlanReport): DurationEstimate {
+  return estimateDuration(listStepsToSchedule(report), report.paces)
 }
 
-export function criticalPathOf(report: PlanReport): readonly OnPath[] {
-  return criticalPath(timedSteps(report), report.paces)
+export function getPlanCriticalPath(report: PlanReport): readonly CriticalStep[] {
+  return estimateCriticalPath(listStepsToSchedule(report), report.paces)
 }
 
-function timedSteps(report: PlanReport): readonly Step[] {
-  const pending = new Set(movingSteps(report))
+function listStepsToSchedule(report: PlanReport): readonly Step[] {
+  const pending = new Set(listPendingSteps(report))
   return report.plan.steps.filter(step => pending.has(step) || step.barrier)
 }
 
 /** Lists a step's dependencies. Ordinary steps appear by id, barriers by title. */
-export function needsWords(
+export function formatDependencies(
   { plan }: PlanReport,
   { needs }: Step,
   formatId: (id: string) => string,
@@ -81,25 +81,25 @@ export function needsWords(
 ): string {
   return needs
     .map(id => {
-      const dependency = plan.steps[placeOf(plan, id) - 1]
+      const dependency = plan.steps[getStepPosition(plan, id) - 1]
       return dependency?.barrier ? formatTitle(dependency.title) : formatId(id)
     })
     .join(', ')
 }
 
-export function actions(report: PlanReport): { readonly [action in Action]: number } {
+export function countActions(report: PlanReport): { readonly [action in ChangeType]: number } {
   const total = { create: 0, update: 0, delete: 0 }
-  for (const step of movingSteps(report)) total[actionOf(step, report.facts)] += 1
+  for (const step of listPendingSteps(report)) total[classifyChange(step, report.facts)] += 1
   return total
 }
 
 /** Counts the pending opaque steps, which always run because they have no check for being done. */
-export function opaqueCount(report: PlanReport): number {
-  return movingSteps(report).filter(step => step.opaque === true).length
+export function countOpaqueSteps(report: PlanReport): number {
+  return listPendingSteps(report).filter(step => step.opaque === true).length
 }
 
 /** Counts the steps that run only if their goal has not been reached on its own by then. */
-export function ifNeededCount(report: PlanReport): number {
+export function countIfNeededSteps(report: PlanReport): number {
   return report.outlooks.filter(outlook => outlook.after !== undefined).length
 }
 
@@ -108,51 +108,51 @@ export function ifNeededCount(report: PlanReport): number {
  * Returns '' for an unconditional step.
  * @param grouped other steps that are displayed together with this one
  */
-export function condition(report: PlanReport, step: Step, grouped: readonly Step[] = []): string {
-  const { will, after, changedBy, because, knownAfter } = outlookOfAll(report, [step, ...grouped])
-  const sourceSteps = knownAfter === undefined ? '' : stepsNamed(report, knownAfter)
+export function describeRunCondition(report: PlanReport, step: Step, grouped: readonly Step[] = []): string {
+  const { will, after, changedBy, because, knownAfter } = mergeStepForecasts(report, [step, ...grouped])
+  const sourceSteps = knownAfter === undefined ? '' : formatStepList(report, knownAfter)
   if (step.given !== undefined && will !== 'hold' && will !== 'run')
     return `only if ${step.given.condition}${sourceSteps === '' ? '' : `, known after ${sourceSteps}`}`
-  const since = will === 'hold' ? undefined : owedSince(step, report.facts)
+  const since = will === 'hold' ? undefined : findRunThatDeferred(step, report.facts)
   if (since !== undefined) return since === '' ? 'owed since an earlier run' : `owed since run ${since}`
   if (because !== undefined) {
     // Returning a drained host to its load balancer needs no explanation.
-    if (step.kind !== 'steps.drain') return becauseWords(report, because, will === 'run')
-    return will === 'run' ? '' : `only if ${stepsNamed(report, because)} runs`
+    if (step.kind !== 'steps.drain') return describeTriggeringSteps(report, because, will === 'run')
+    return will === 'run' ? '' : `only if ${formatStepList(report, because)} runs`
   }
-  if (after !== undefined) return `only if still needed after ${stepsNamed(report, after)}`
+  if (after !== undefined) return `only if still needed after ${formatStepList(report, after)}`
   if (will === 'depend' && sourceSteps !== '') return `only if it does not hold after ${sourceSteps}`
-  return changedBy === undefined ? '' : `only if it no longer holds after ${stepsNamed(report, changedBy)}`
+  return changedBy === undefined ? '' : `only if it no longer holds after ${formatStepList(report, changedBy)}`
 }
 
 /** Returns the first step's forecast, extended with the earlier steps that any step of the group depends on. */
-function outlookOfAll({ outlooks }: PlanReport, steps: readonly Step[]): Partial<Outlook> {
+function mergeStepForecasts({ outlooks }: PlanReport, steps: readonly Step[]): Partial<StepForecast> {
   const [first = {}, ...more] = steps.map(
-    ({ id }) => outlookOf(outlooks, id) ?? {},
-  ) as readonly Partial<Outlook>[]
+    ({ id }) => findStepForecast(outlooks, id) ?? {},
+  ) as readonly Partial<StepForecast>[]
   if (more.length === 0) return first
-  const merge = (key: 'after' | 'changedBy' | 'because' | 'knownAfter'): Partial<Outlook> =>
+  const merge = (key: 'after' | 'changedBy' | 'because' | 'knownAfter'): Partial<StepForecast> =>
     first[key] === undefined
       ? {}
       : { [key]: [...new Set([first, ...more].flatMap(outlook => outlook[key] ?? []))] }
   return { ...first, ...merge('after'), ...merge('changedBy'), ...merge('because'), ...merge('knownAfter') }
 }
 
-function becauseWords(report: PlanReport, causes: readonly StepId[], isSure: boolean): string {
+function describeTriggeringSteps(report: PlanReport, causes: readonly StepId[], isSure: boolean): string {
   const change = causes.length === 1 ? 'changes' : 'change'
-  if (!isSure) return `only if ${stepsNamed(report, causes)} ${change} something`
+  if (!isSure) return `only if ${formatStepList(report, causes)} ${change} something`
   const titles = causes.map(id => {
-    const cause = report.plan.steps[placeOf(report.plan, id) - 1]
+    const cause = report.plan.steps[getStepPosition(report.plan, id) - 1]
     return cause?.title.replace(` on ${cause.host}`, '')
   })
   const [title = 'something', ...others] = new Set(titles)
   const subject = others.length > 0 ? 'something' : title
-  return `because ${stepsNamed(report, causes)} ${change} ${subject}`
+  return `because ${formatStepList(report, causes)} ${change} ${subject}`
 }
 
 /** Returns the id of the run that left this step pending: '' if the id is unknown, undefined if no run did. */
-function owedSince({ goal, run }: Step, facts: Facts): string | undefined {
-  if (run.every(op => 'exec' in op && besidesNotes(op.exec) === undefined)) return undefined
+function findRunThatDeferred({ goal, run }: Step, facts: Facts): string | undefined {
+  if (run.every(op => 'exec' in op && stripNoteHandling(op.exec) === undefined)) return undefined
   const notes = goal.flatMap(check => {
     const value = check.fact === OWED_FACT ? facts.get(factKey(check)) : undefined
     return isObject(value) ? Object.values(value) : []
@@ -161,15 +161,15 @@ function owedSince({ goal, run }: Step, facts: Facts): string | undefined {
 }
 
 /** Formats step numbers as 'step 5', 'steps 5 and 7' or 'steps 5 to 12'. */
-function stepsNamed({ plan }: PlanReport, ids: readonly StepId[]): string {
+function formatStepList({ plan }: PlanReport, ids: readonly StepId[]): string {
   const numbers = ids
-    .map(id => placeOf(plan, id))
+    .map(id => getStepPosition(plan, id))
     .sort((a, b) => a - b)
     .map(String)
   const last = numbers.at(-1) ?? ''
   const [first = ''] = numbers
   const named =
-    numbers.length > MOST_NAMED
+    numbers.length > MAX_LISTED_STEPS
       ? `${first} to ${last}`
       : numbers.length > 1
         ? `${numbers.slice(0, -1).join(', ')} and ${last}`
@@ -178,41 +178,41 @@ function stepsNamed({ plan }: PlanReport, ids: readonly StepId[]): string {
 }
 
 /** Returns a text such as '12 steps, 1 more only if still needed and 2 that may run'. */
-export function movingWords(report: PlanReport): string {
-  const countWith = (will: Outlook['will']): number =>
+export function describePendingCounts(report: PlanReport): string {
+  const countWith = (will: StepForecast['will']): number =>
     report.outlooks.filter(outlook => outlook.will === will).length
-  const ifNeeded = ifNeededCount(report)
+  const ifNeeded = countIfNeededSteps(report)
   const uncertain = countWith('depend') - ifNeeded
   return [
-    count(countWith('run'), 'step'),
+    pluralize(countWith('run'), 'step'),
     ...(ifNeeded > 0 ? [`, ${ifNeeded} more only if still needed`] : []),
     ...(uncertain > 0 ? [` and ${uncertain} that may run`] : []),
   ].join('')
 }
 
 /** Summarises a plan without pending steps, including steps skipped because hosts were excluded. */
-export function restWords({ plan }: PlanReport): string {
+export function describeSatisfiedSteps({ plan }: PlanReport): string {
   const hold = plan.steps.length
   const undone = plan.without?.left.length ?? 0
   if (undone === 0) return `all ${hold} steps already hold`
-  const lost = missing(plan)
+  const lost = listMissingHosts(plan)
   return `${hold} steps already hold, ${undone} left undone${lost.length === 0 ? '' : ` without ${lost.join(', ')}`}`
 }
 
-export function askedCount({ plan }: PlanReport): number {
+export function countQueriedHosts({ plan }: PlanReport): number {
   return Object.keys(plan.hosts).length - (plan.without?.hosts.length ?? 0)
 }
 
-export function numberOf(report: PlanReport, step: Step): number {
-  return placeOf(report.plan, step.id)
+export function getStepNumber(report: PlanReport, step: Step): number {
+  return getStepPosition(report.plan, step.id)
 }
 
 /** Lists the risky steps, most severe first. */
-export function riskRows(report: PlanReport): readonly RiskRow[] {
+export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
   const rank = { error: 0, warning: 1, note: 2 }
-  return movingSteps(report)
+  return listPendingSteps(report)
     .flatMap((step): RiskRow[] => {
-      const number = numberOf(report, step)
+      const number = getStepNumber(report, step)
       const undo = step.undo === undefined ? 'nothing undoes it' : 'can be undone'
       const guard =
         step.requires.length === 0
@@ -222,7 +222,7 @@ export function riskRows(report: PlanReport): readonly RiskRow[] {
           : `begins only after ${step.requires.length === 1 ? 'its condition' : `${step.requires.length} conditions`} held`
       if (step.risk === 'irreversible')
         return [{ step, number, severity: 'error', why: `irreversible, ${undo}`, guard }]
-      const low = thinnest(report, step)
+      const low = describeQuorumRisk(report, step)
       if (step.risk === 'interrupts')
         return [
           {
@@ -242,39 +242,39 @@ export function riskRows(report: PlanReport): readonly RiskRow[] {
 }
 
 /** Describes how a step reduces a quorum to no spare members or below its majority, if it does. */
-function thinnest(report: PlanReport, step: Step): string | undefined {
-  const at = numberOf(report, step) - 1
+function describeQuorumRisk(report: PlanReport, step: Step): string | undefined {
+  const at = getStepNumber(report, step) - 1
   const outlook = report.outlooks[at]
-  const before = report.outlooks[at - 1]?.margins ?? margins(report.plan.quorums, report.facts)
+  const before = report.outlooks[at - 1]?.margins ?? computeMargins(report.plan.quorums, report.facts)
   for (const [name, low] of Object.entries(outlook?.lowest ?? {})) {
     const was = before[name]
     if (was === undefined || was.members === 0 || low.spare >= was.spare || low.spare > 0) continue
     return low.spare < 0
-      ? `${name} ${isLost(low) ? 'loses' : 'may lose'} its majority`
+      ? `${name} ${isMajorityLost(low) ? 'loses' : 'may lose'} its majority`
       : `${name} has no spare member (${low.up}/${low.members})`
   }
   return undefined
 }
 
 /** Returns a row for the current state and one per step that changes a quorum. Empty if the plan has no quorums. */
-export function timelineRows(report: PlanReport): readonly TimelineRow[] {
+export function buildQuorumTimeline(report: PlanReport): readonly TimelineRow[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (names.length === 0) return []
-  let before = margins(report.plan.quorums, report.facts)
+  let before = computeMargins(report.plan.quorums, report.facts)
   const rows: TimelineRow[] = [{ label: 'now', low: before, after: before }]
   for (const outlook of report.outlooks) {
     const hasMoved = names.some(
       name =>
-        differs(before[name], outlook.margins[name]) || differs(outlook.margins[name], outlook.lowest[name]),
+        haveDifferentCounts(before[name], outlook.margins[name]) || haveDifferentCounts(outlook.margins[name], outlook.lowest[name]),
     )
-    if (hasMoved && outlook.will !== 'hold') rows.push(row(report, outlook))
+    if (hasMoved && outlook.will !== 'hold') rows.push(buildTimelineRow(report, outlook))
     before = outlook.margins
   }
   return rows
 }
 
-function row(report: PlanReport, outlook: Outlook): TimelineRow {
-  const number = placeOf(report.plan, outlook.step)
+function buildTimelineRow(report: PlanReport, outlook: StepForecast): TimelineRow {
+  const number = getStepPosition(report.plan, outlook.step)
   return {
     label: number === 0 ? outlook.step : `${number} ${outlook.step}`,
     low: outlook.lowest,
@@ -282,15 +282,15 @@ function row(report: PlanReport, outlook: Outlook): TimelineRow {
   }
 }
 
-function differs(a: Margin | undefined, b: Margin | undefined): boolean {
+function haveDifferentCounts(a: Margin | undefined, b: Margin | undefined): boolean {
   return a?.up !== b?.up || a?.members !== b?.members
 }
 
 /** Finds the existing quorum that comes closest to losing its majority while the plan runs. */
-export function lowestMargin(
+export function findLowestMargin(
   report: PlanReport,
 ): { readonly name: string; readonly margin: Margin } | undefined {
-  const now = margins(report.plan.quorums, report.facts)
+  const now = computeMargins(report.plan.quorums, report.facts)
   let lowest: { readonly name: string; readonly margin: Margin } | undefined
   for (const outlook of report.outlooks) {
     if (outlook.will === 'hold') continue
@@ -302,30 +302,30 @@ export function lowestMargin(
   return lowest
 }
 
-export function pointsOfNoReturn(report: PlanReport): readonly Step[] {
-  return movingSteps(report).filter(step => step.risk === 'irreversible' && step.undo === undefined)
+export function listIrreversibleSteps(report: PlanReport): readonly Step[] {
+  return listPendingSteps(report).filter(step => step.risk === 'irreversible' && step.undo === undefined)
 }
 
 /** Keeps the plan's host order and omits hosts without pending steps. */
-export function stepsByHost(report: PlanReport): ReadonlyMap<HostName, readonly Step[]> {
+export function groupPendingStepsByHost(report: PlanReport): ReadonlyMap<HostName, readonly Step[]> {
   const byHost = new Map(Object.keys(report.plan.hosts).map((host): [HostName, Step[]] => [host, []]))
-  for (const step of movingSteps(report)) byHost.get(step.host)?.push(step)
+  for (const step of listPendingSteps(report)) byHost.get(step.host)?.push(step)
   return new Map([...byHost].filter(([, steps]) => steps.length > 0))
 }
 
 /** Describes where the host data came from (live, snapshot or offline) and any rehearsal result. */
-export function levelWords(report: PlanReport): string {
-  const rehearsed = report.rehearsed === undefined ? '' : `; ${rehearsedWords(report.rehearsed)}`
-  return `${chosenWords(report)}${askedWords(report)}${rehearsed}`
+export function describePlanSource(report: PlanReport): string {
+  const rehearsed = report.rehearsed === undefined ? '' : `; ${summarizeRehearsal(report.rehearsed)}`
+  return `${formatOnlyFlag(report)}${describeHostDataSource(report)}${rehearsed}`
 }
 
 /** Returns a prefix such as '--only w1,Release, ' for a partial plan, else ''. */
-export function chosenWords({ plan: { only } }: PlanReport): string {
+export function formatOnlyFlag({ plan: { only } }: PlanReport): string {
   return only === undefined ? '' : `--only ${quote(only.chosen.join(','))}, `
 }
 
-function askedWords(report: PlanReport): string {
-  const hosts = askedCount(report)
+function describeHostDataSource(report: PlanReport): string {
+  const hosts = countQueriedHosts(report)
   if (report.level === 'offline')
     return `offline plan: no host was asked, all are taken as ${report.after === undefined ? 'bare' : `${report.after} leaves them`}`
   if (report.level === 'snapshot')

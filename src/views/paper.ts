@@ -1,26 +1,26 @@
 import type { Fact } from '../plan/fact.ts'
-import { takesOf } from '../plan/pace.ts'
+import { estimateStepDuration } from '../plan/pace.ts'
 import { showCheck, showCommand, showOp } from '../plan/show.ts'
 import type { Check, Step } from '../plan/step.ts'
 import * as overview from './overview.ts'
-import { about, count } from './layout.ts'
+import { formatApproxDuration, pluralize } from './layout.ts'
 import { chooseFence } from './markdownText.ts'
 import { renderMarkdownTable } from './markup.ts'
-import { seenReport } from './seen.ts'
+import { escapeReportForDisplay } from './seen.ts'
 import type { PlanReport } from './text.ts'
 
 /** Fact definitions by name. They provide the commands that an operator runs to check a step by hand. */
-export type Questions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
+export type FactDefinitions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
 
 /** Renders the plan as a Markdown checklist for manual execution, with preconditions, commands and checks per step. */
-export function planPaper(rawReport: PlanReport, facts: Questions): string {
-  const report = seenReport(rawReport)
-  const pending = overview.movingSteps(report)
+export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinitions): string {
+  const report = escapeReportForDisplay(rawReport)
+  const pending = overview.listPendingSteps(report)
   const hosts = Object.values(report.plan.hosts)
   return [
     `# ${report.plan.name}: runbook on paper`,
     '',
-    `Plan \`${report.digest}\`. ${overview.levelWords(report)}. ${count(pending.length, 'step')}.`,
+    `Plan \`${report.digest}\`. ${overview.describePlanSource(report)}. ${pluralize(pending.length, 'step')}.`,
     '',
     'Do the steps in this order, one at a time. Look first: a step whose end already holds is done. Stop when something is not',
     'as it says. `secret://…` is a secret to fetch from where it is kept; `fact://…` is what the question of that name answers.',
@@ -36,7 +36,7 @@ export function planPaper(rawReport: PlanReport, facts: Questions): string {
         roles.join(', '),
       ]),
     ),
-    ...pending.flatMap(step => stepPaper(report, step, facts)),
+    ...pending.flatMap(step => renderManualStep(report, step, facts)),
   ]
     .join('\n')
     .concat('\n')
@@ -46,26 +46,26 @@ export function planPaper(rawReport: PlanReport, facts: Questions): string {
  * Omits the internal 'step.decided' check, which blocks steps for hosts that were not inspected. If the goal contains
  * that check, the real goal is unknown and is omitted too.
  */
-export function judgedByHand({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
+export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }
 }
 
-function stepPaper(report: PlanReport, step: Step, facts: Questions): readonly string[] {
+function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions): readonly string[] {
   const needed = overview
-    .condition(report, step)
+    .describeRunCondition(report, step)
     .replace(/^only /, '')
     .replace(/^owed/, 'as it is owed')
-  const { goal, requires } = judgedByHand(step)
+  const { goal, requires } = getManualChecks(step)
   return [
     '',
-    `## ${overview.numberOf(report, step)}. ${step.title}`,
+    `## ${overview.getStepNumber(report, step)}. ${step.title}`,
     '',
-    `On **${step.host}**, ${about(takesOf(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. \`${step.id}\``,
+    `On **${step.host}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. \`${step.id}\``,
     ...(step.needs.length === 0
       ? []
       : [
-          `After ${overview.needsWords(
+          `After ${overview.formatDependencies(
             report,
             step,
             id => `\`${id}\``,
@@ -73,22 +73,22 @@ function stepPaper(report: PlanReport, step: Step, facts: Questions): readonly s
           )}.`,
         ]),
     ...(needed === '' ? [] : [`Needed ${needed}${goal.length === 0 ? '' : ': look at its end first'}.`]),
-    ...checks('Begin only when', requires, facts),
+    ...renderChecklist('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {
       const on = 'await' in op || 'ask' in op ? step.host : (op.on ?? step.host)
-      const instruction = 'write' in op ? `${showOp(op)}, content:\n${contentOf(op.content)}` : showOp(op)
+      const instruction = 'write' in op ? `${showOp(op)}, content:\n${formatFileContent(op.content)}` : showOp(op)
       return [`- [ ] on ${on}`, '', ...renderIndentedCode(instruction), '']
     }),
-    ...checks('Done when', goal, facts),
+    ...renderChecklist('Done when', goal, facts),
   ]
 }
 
-function contentOf(value: Parameters<typeof showCommand>[0]['argv'][number]): string {
+function formatFileContent(value: Parameters<typeof showCommand>[0]['argv'][number]): string {
   return showCommand({ argv: [], stdin: value }).replace(/^ ?<<< /, '')
 }
 
-function checks(title: string, items: readonly Check[], facts: Questions): readonly string[] {
+function renderChecklist(title: string, items: readonly Check[], facts: FactDefinitions): readonly string[] {
   if (items.length === 0) return []
   return [
     '',

@@ -7,14 +7,14 @@ import {
   type SimpleRenderer,
 } from 'listr2'
 import type { Plan, Step, StepId } from '../plan/step.ts'
-import type { Event, How } from '../run/event.ts'
-import { estimate } from './estimate.ts'
-import { failureLine } from './failure.ts'
-import { ascii, frame, type Row, unicode } from './frame.ts'
+import type { Event, StepResult } from '../run/event.ts'
+import { estimateDuration } from './estimate.ts'
+import { describeFailure } from './failure.ts'
+import { asciiGlyphs, renderProgressFrame, type ProgressRow, unicodeGlyphs } from './frame.ts'
 import type { Paint } from './layout.ts'
-import { seenPlan } from './seen.ts'
+import { escapePlanForDisplay } from './seen.ts'
 import type { View } from './view.ts'
-import { type Subjects, waitingWords } from './waiting.ts'
+import { type FactDescriptions, describeWait } from './waiting.ts'
 
 export interface Terminal {
   /** The stream for the progress display, normally stderr. */
@@ -25,26 +25,26 @@ export interface Terminal {
 
 /** Limits redrawing to ten frames per second, however much the hosts print. */
 const REDRAW_MS = 100
-const TAIL = 3
+const TAIL_LINES = 3
 
 type AnyTask = ListrTaskObject<unknown, typeof ListrRenderer, typeof SimpleRenderer>
 
 /** Per-step display state that listr2 tasks do not hold. */
-interface Extra {
+interface StepProgress {
   readonly step: Step
   sinceMs?: number
   tail: string[]
   note?: string
-  how?: How
+  how?: StepResult
 }
 
-interface Gate<T> {
+interface Deferred<T> {
   readonly promise: Promise<T>
   readonly resolve: (value: T) => void
 }
-type Ending = { readonly how: How } | { readonly failure: string } | 'never begun'
+type Ending = { readonly how: StepResult } | { readonly failure: string } | 'never begun'
 
-function gate<T>(): Gate<T> {
+function createDeferred<T>(): Deferred<T> {
   let resolve: (value: T) => void = () => {}
   const promise = new Promise<T>(settle => (resolve = settle))
   return { promise, resolve }
@@ -55,16 +55,16 @@ function gate<T>(): Gate<T> {
  * signal handling.
  * @param past events of the run being resumed, whose finished steps are shown as done
  */
-export function progress(
+export function createProgressView(
   rawPlan: Plan,
   terminal: Terminal,
   past: readonly Event[] = [],
-  subjects: Subjects = new Map(),
+  subjects: FactDescriptions = new Map(),
 ): View {
-  const plan = seenPlan(rawPlan)
-  const progressByStep = new Map<StepId, Extra>(plan.steps.map(step => [step.id, { step, tail: [] }]))
-  const begun = new Map(plan.steps.map(step => [step.id, gate<boolean>()]))
-  const ended = new Map(plan.steps.map(step => [step.id, gate<Ending>()]))
+  const plan = escapePlanForDisplay(rawPlan)
+  const progressByStep = new Map<StepId, StepProgress>(plan.steps.map(step => [step.id, { step, tail: [] }]))
+  const begun = new Map(plan.steps.map(step => [step.id, createDeferred<boolean>()]))
+  const ended = new Map(plan.steps.map(step => [step.id, createDeferred<Ending>()]))
   const screen = createScreen(terminal)
   let nowMs = 0
   let sinceMs: number | undefined
@@ -84,16 +84,16 @@ export function progress(
     render(): void {
       screen.begin()
       draw = () => {
-        const rows = this.tasks.map((task, i) => rowOf(task, progressByStep.get(plan.steps[i]?.id ?? '')))
+        const rows = this.tasks.map((task, i) => toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? '')))
         screen.draw(size =>
-          frame(rows, {
+          renderProgressFrame(rows, {
             ...size,
             name: plan.name,
             nowMs,
             sinceMs: sinceMs ?? nowMs,
             ...estimateRemaining(),
             ...(notice === undefined ? {} : { said: notice }),
-            glyphs: terminal.unicode ? unicode : ascii,
+            glyphs: terminal.unicode ? unicodeGlyphs : asciiGlyphs,
             paint: terminal.paint,
           }),
         )
@@ -116,7 +116,7 @@ export function progress(
         takes: { p50Seconds: Math.max(1, step.takes.p50Seconds - spent), p90Seconds: step.takes.p90Seconds },
       }
     })
-    return { leftSeconds: estimate(remaining).p50Seconds }
+    return { leftSeconds: estimateDuration(remaining).p50Seconds }
   }
 
   const list = new Listr<unknown, typeof ListrRenderer, typeof SimpleRenderer>(
@@ -148,7 +148,7 @@ export function progress(
   for (const event of past) {
     if (event.kind !== 'step-done') continue
     const stepProgress = progressByStep.get(event.step)
-    if (stepProgress !== undefined) note(stepProgress, event, subjects)
+    if (stepProgress !== undefined) applyStepEvent(stepProgress, event, subjects)
     finish(event.step, { how: event.how })
   }
   return {
@@ -158,10 +158,10 @@ export function progress(
       if (!('step' in event)) return
       const stepProgress = progressByStep.get(event.step)
       if (stepProgress === undefined) return
-      note(stepProgress, event, subjects)
+      applyStepEvent(stepProgress, event, subjects)
       if (event.kind === 'step-started') begun.get(event.step)?.resolve(true)
       if (event.kind === 'step-done') finish(event.step, { how: event.how })
-      if (event.kind === 'step-failed') finish(event.step, { failure: failureLine(event.failure) })
+      if (event.kind === 'step-failed') finish(event.step, { failure: describeFailure(event.failure) })
     },
     tick(ms) {
       nowMs = Math.max(nowMs, ms)
@@ -183,20 +183,20 @@ export function progress(
   }
 }
 
-function note(stepProgress: Extra, event: Event, subjects: Subjects): void {
+function applyStepEvent(stepProgress: StepProgress, event: Event, subjects: FactDescriptions): void {
   switch (event.kind) {
     case 'step-started':
       stepProgress.sinceMs ??= Date.parse(event.at)
       return
     case 'output':
-      stepProgress.tail = [...stepProgress.tail, event.line].slice(-TAIL)
+      stepProgress.tail = [...stepProgress.tail, event.line].slice(-TAIL_LINES)
       delete stepProgress.note
       return
     case 'waiting':
-      stepProgress.note = waitingWords(event.for, event.seen, subjects)
+      stepProgress.note = describeWait(event.for, event.seen, subjects)
       return
     case 'step-failed':
-      stepProgress.note = failureLine(event.failure)
+      stepProgress.note = describeFailure(event.failure)
       return
     case 'step-done':
       stepProgress.how = event.how
@@ -206,7 +206,7 @@ function note(stepProgress: Extra, event: Event, subjects: Subjects): void {
   }
 }
 
-function rowOf(task: AnyTask, stepProgress: Extra | undefined): Row {
+function toProgressRow(task: AnyTask, stepProgress: StepProgress | undefined): ProgressRow {
   const state = task.isCompleted()
     ? stepProgress?.how === 'already'
       ? 'already'

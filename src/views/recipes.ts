@@ -1,4 +1,4 @@
-import { noPaint, ofHost, type Paint, wrap } from './layout.ts'
+import { noPaint, prefixWithHost, type Paint, wrapText } from './layout.ts'
 
 /** All recovery recipes, and which of them match the state of the hosts. */
 export interface RecipeList {
@@ -17,7 +17,7 @@ export interface RecipeList {
 }
 
 /** Lists all recovery recipes, marks those that match, and prints the procedure of each matching recipe. */
-export function recipeList({ name, recipes, fits, silent }: RecipeList, paint: Paint = noPaint): string {
+export function renderRecipeList({ name, recipes, fits, silent }: RecipeList, paint: Paint = noPaint): string {
   const longest = Math.max(...recipes.map(recipe => recipe.name.length))
   return [
     `${paint.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
@@ -31,15 +31,15 @@ export function recipeList({ name, recipes, fits, silent }: RecipeList, paint: P
       .flatMap(recipe => [
         '',
         paint.bold(recipe.title),
-        ...wrap(`  ${recipe.when}`, paint.columns, '  '),
-        ...recipe.ladder.flatMap((rung, i) => wrap(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
+        ...wrapText(`  ${recipe.when}`, paint.columns, '  '),
+        ...recipe.ladder.flatMap((rung, i) => wrapText(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
       ]),
     ...(silent.length === 0
       ? []
       : [
           '',
           paint.bold('Could not be asked, and so taken for lost here'),
-          ...silent.flatMap(entry => wrap(`  ${ofHost(entry.host, entry.message)}`, paint.columns, '    ')),
+          ...silent.flatMap(entry => wrapText(`  ${prefixWithHost(entry.host, entry.message)}`, paint.columns, '    ')),
         ]),
   ]
     .join('\n')

@@ -1,27 +1,27 @@
-import { numbersOf, titleOfAll } from './alike.ts'
-import { alikeRisky } from './alikeRisks.ts'
-import { movingSteps } from './overview.ts'
-import { type Paint, table } from './layout.ts'
+import { formatStepNumbers, formatGroupTitle } from './alike.ts'
+import { groupRiskySteps } from './alikeRisks.ts'
+import { listPendingSteps } from './overview.ts'
+import { type Paint, alignColumns } from './layout.ts'
 import type { PlanReport } from './text.ts'
 
 /** Lists the risky steps. If the table is too wide, its last column moves to a separate line. */
-export function riskLines(report: PlanReport, paint: Paint): readonly string[] {
-  const risky = movingSteps(report).filter(step => step.risk !== 'none')
+export function renderRiskTable(report: PlanReport, paint: Paint): readonly string[] {
+  const risky = listPendingSteps(report).filter(step => step.risk !== 'none')
   if (risky.length === 0) return []
-  const groups = alikeRisky(report, risky)
+  const groups = groupRiskySteps(report, risky)
   const undoLabels = groups.map(([step]) =>
     step?.undo === undefined ? 'nothing undoes it' : 'can be undone',
   )
   const rows = groups.map(steps => [
     `  ${steps[0]?.risk ?? ''}`,
-    numbersOf(report, steps),
-    steps.length === 1 ? (steps[0]?.id ?? '') : titleOfAll(steps),
+    formatStepNumbers(report, steps),
+    steps.length === 1 ? (steps[0]?.id ?? '') : formatGroupTitle(steps),
   ])
-  const fullTable = table(rows.map((row, i) => [...row, undoLabels[i] ?? '']))
+  const fullTable = alignColumns(rows.map((row, i) => [...row, undoLabels[i] ?? '']))
   const fits = fullTable.every(line => line.length <= paint.columns)
   const lines = fits
     ? fullTable.map(line => [line])
-    : table(rows).map((line, i) => [line, `      ${undoLabels[i] ?? ''}`])
+    : alignColumns(rows).map((line, i) => [line, `      ${undoLabels[i] ?? ''}`])
   const painted = lines.flatMap((groupLines, i) =>
     groupLines.map(line => (groups[i]?.[0]?.risk === 'irreversible' ? paint.red(line) : paint.yellow(line))),
   )

@@ -1,18 +1,18 @@
 import { digest } from '../plan/canonical.ts'
-import { type Annotation, annotations, type Places } from './annotation.ts'
-import { levelWords } from './overview.ts'
+import { type Annotation, buildAnnotations, type HostLocations } from './annotation.ts'
+import { describePlanSource } from './overview.ts'
 import type { PlanReport } from './text.ts'
 
 /** Source locations and tool version for reports that link back to the playbook. */
-export interface Origin {
+export interface ReportOrigin {
   readonly playbook: string
-  readonly places: Places
+  readonly places: HostLocations
   readonly tool: string
 }
 
 /** Renders SARIF 2.1.0 for code scanning, with one result per finding or risk. */
-export function planSarif(report: PlanReport, { playbook, places, tool }: Origin): string {
-  const results = annotations(report, playbook, places)
+export function renderPlanSarif(report: PlanReport, { playbook, places, tool }: ReportOrigin): string {
+  const results = buildAnnotations(report, playbook, places)
   const rules = [...new Map(results.map(annotation => [annotation.code, annotation])).values()].sort((a, b) =>
     a.code < b.code ? -1 : 1,
   )
@@ -36,15 +36,15 @@ export function planSarif(report: PlanReport, { playbook, places, tool }: Origin
           },
         },
         columnKind: 'utf16CodeUnits',
-        properties: { plan: report.digest, level: levelWords(report) },
-        results: results.map(annotation => result(annotation, rules, occurrences)),
+        properties: { plan: report.digest, level: describePlanSource(report) },
+        results: results.map(annotation => buildSarifResult(annotation, rules, occurrences)),
       },
     ],
   }
   return `${JSON.stringify(document, null, 1)}\n`
 }
 
-function result(
+function buildSarifResult(
   annotation: Annotation,
   rules: readonly Annotation[],
   occurrences: Map<string, number>,
@@ -63,7 +63,7 @@ function result(
     locations: [
       {
         physicalLocation: {
-          artifactLocation: { uri: uriOf(annotation.file) },
+          artifactLocation: { uri: pathToUri(annotation.file) },
           region: { startLine: annotation.line, startColumn: annotation.column },
         },
       },
@@ -77,6 +77,6 @@ function result(
   }
 }
 
-function uriOf(file: string): string {
+function pathToUri(file: string): string {
   return file.split(/[\\/]/).map(encodeURIComponent).join('/')
 }

@@ -1,45 +1,45 @@
-import { visibleInside, visibleLine } from '../plan/visible.ts'
-import type { Only, Plan, Step } from '../plan/step.ts'
+import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
+import type { PlanSelection, Plan, Step } from '../plan/step.ts'
 import type { PlanReport } from './text.ts'
 
 /**
  * Escapes invisible characters in a plan's titles, names and reasons. Commands and files are escaped later, when they
  * are formatted. The result is for display only and must never be executed.
  */
-export function seenPlan(plan: Plan): Plan {
+export function escapePlanForDisplay(plan: Plan): Plan {
   return {
     ...plan,
-    name: visibleLine(plan.name),
-    hosts: visibleInside(plan.hosts),
+    name: escapeToOneLine(plan.name),
+    hosts: escapeStringsDeep(plan.hosts),
     quorums: plan.quorums.map(quorum =>
-      quorum.mayBreak === undefined ? quorum : { ...quorum, mayBreak: visibleInside(quorum.mayBreak) },
+      quorum.mayBreak === undefined ? quorum : { ...quorum, mayBreak: escapeStringsDeep(quorum.mayBreak) },
     ),
-    steps: plan.steps.map(seenStep),
-    ...(plan.only && { only: seenOnly(plan.only) }),
+    steps: plan.steps.map(escapeStepLabels),
+    ...(plan.only && { only: escapeSelection(plan.only) }),
   }
 }
 
 /** Escapes only the display names, because the other fields are used to look up steps. */
-function seenOnly({ chosen, hosts, follow }: Only): Only {
+function escapeSelection({ chosen, hosts, follow }: PlanSelection): PlanSelection {
   return {
-    chosen: chosen.map(visibleLine),
+    chosen: chosen.map(escapeToOneLine),
     hosts,
-    follow: follow.map(follower => ({ ...follower, name: visibleLine(follower.name) })),
+    follow: follow.map(follower => ({ ...follower, name: escapeToOneLine(follower.name) })),
   }
 }
 
-function seenStep(step: Step): Step {
-  const [title, section] = [visibleLine(step.title), visibleLine(step.section)]
+function escapeStepLabels(step: Step): Step {
+  const [title, section] = [escapeToOneLine(step.title), escapeToOneLine(step.section)]
   return title === step.title && section === step.section ? step : { ...step, title, section }
 }
 
-export function seenReport(report: PlanReport): PlanReport {
+export function escapeReportForDisplay(report: PlanReport): PlanReport {
   const { after, rehearsed } = report
   return {
     ...report,
-    plan: seenPlan(report.plan),
-    findings: visibleInside(report.findings),
-    ...(after !== undefined && { after: visibleLine(after) }),
-    ...(rehearsed !== undefined && { rehearsed: visibleInside(rehearsed) }),
+    plan: escapePlanForDisplay(report.plan),
+    findings: escapeStringsDeep(report.findings),
+    ...(after !== undefined && { after: escapeToOneLine(after) }),
+    ...(rehearsed !== undefined && { rehearsed: escapeStringsDeep(rehearsed) }),
   }
 }

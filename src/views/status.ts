@@ -1,10 +1,10 @@
 import type { ProductHealth, StatusRow } from '../catalog/product.ts'
-import { canonical } from '../plan/canonical.ts'
+import { canonicalJson } from '../plan/canonical.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Margin } from '../plan/quorum.ts'
-import { visibleInside, visibleJson } from '../plan/visible.ts'
-import { count, cut, noPaint, ofHost, type Paint, table, wrap } from './layout.ts'
-import { share, spareWords } from './marginWords.ts'
+import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
+import { pluralize, truncate, noPaint, prefixWithHost, type Paint, alignColumns, wrapText } from './layout.ts'
+import { formatMembersUp, describeSpareMembers } from './marginWords.ts'
 
 /** The current state of a cluster, as shown by `runbook status`. */
 export interface StatusReport {
@@ -49,12 +49,12 @@ export interface OverdueDrill {
 }
 
 /** State of the whole cluster. 'lost' means that a quorum has definitely lost its majority. */
-export type Overall = StatusRow['state'] | 'lost'
+export type OverallState = StatusRow['state'] | 'lost'
 
-const MOST_SHOWN = 20
+const MAX_LISTED = 20
 
 /** Returns the worst state of all products, rows, quorums and findings. */
-export function overall(report: Omit<StatusReport, 'next'>): Overall {
+export function getOverallState(report: Omit<StatusReport, 'next'>): OverallState {
   const { health, rows, quorums, findings, unreachable } = report
   if (health.some(product => product.state === 'lost')) return 'lost'
   const states = [
@@ -69,23 +69,23 @@ export function overall(report: Omit<StatusReport, 'next'>): Overall {
 }
 
 /** Renders the status for the terminal. Problems come first, because `--watch` may only have room for the first lines. */
-export function statusText(rawReport: StatusReport, paint: Paint = noPaint): string {
-  const report = visibleInside(rawReport)
-  const state = overall(report)
+export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint): string {
+  const report = escapeStringsDeep(rawReport)
+  const state = getOverallState(report)
   return [
-    `${paint.bold(report.name)}: ${stateColour(state, paint)(state)}`,
-    ...runLines(report, paint),
+    `${paint.bold(report.name)}: ${getStateColour(state, paint)(state)}`,
+    ...renderLockingRun(report, paint),
     ...Object.entries(report.unreachable).flatMap(([host, reason], i) => [
       ...(i === 0 ? ['', paint.bold('Could not be asked')] : []),
-      ...wrap(`  ${ofHost(host, reason)}`, paint.columns, '    '),
+      ...wrapText(`  ${prefixWithHost(host, reason)}`, paint.columns, '    '),
     ]),
-    ...verdicts(report.health, paint),
-    ...quorumLines(report.quorums, paint),
-    ...rowLines(report.rows, paint),
-    ...driftLines(report.drift, paint),
-    ...findingLines(report.findings, paint),
-    ...drillLines(report.overdue ?? [], paint),
-    ...recipes(report.health, paint),
+    ...renderProductHealth(report.health, paint),
+    ...renderQuorums(report.quorums, paint),
+    ...renderStatusRows(report.rows, paint),
+    ...renderDrift(report.drift, paint),
+    ...renderFindings(report.findings, paint),
+    ...renderOverdueDrills(report.overdue ?? [], paint),
+    ...renderRecoveryAdvice(report.health, paint),
     ...(report.recipes ?? []).flatMap((name, i) => [
       ...(i === 0 ? ['', paint.bold('Recipe that fits')] : []),
       `  ${name}`,
@@ -96,40 +96,40 @@ export function statusText(rawReport: StatusReport, paint: Paint = noPaint): str
 }
 
 /** Renders the status as a single line, for output that cannot be redrawn. */
-export function statusLine(rawReport: StatusReport): string {
-  const report = visibleInside(rawReport)
+export function renderStatusLine(rawReport: StatusReport): string {
+  const report = escapeStringsDeep(rawReport)
   const verdicts = report.health.map(product => `${product.product} ${product.verdict.join(' and ')}`)
-  const margins = Object.entries(report.quorums).map(([name, margin]) => `${name} ${share(margin)}`)
-  const drift = report.drift.length === 0 ? [] : [count(report.drift.length, 'change') + ' to the playbook']
-  return [`${report.at} ${report.name}: ${overall(report)}`, ...verdicts, ...margins, ...drift].join('; ')
+  const margins = Object.entries(report.quorums).map(([name, margin]) => `${name} ${formatMembersUp(margin)}`)
+  const drift = report.drift.length === 0 ? [] : [pluralize(report.drift.length, 'change') + ' to the playbook']
+  return [`${report.at} ${report.name}: ${getOverallState(report)}`, ...verdicts, ...margins, ...drift].join('; ')
 }
 
-export function statusDocument(report: StatusReport): string {
-  return `${visibleJson(canonical({ format: 'runbook.status/1', state: overall(report), ...report }))}\n`
+export function renderStatusJson(report: StatusReport): string {
+  return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.status/1', state: getOverallState(report), ...report }))}\n`
 }
 
-function runLines({ run }: StatusReport, paint: Paint): readonly string[] {
+function renderLockingRun({ run }: StatusReport, paint: Paint): readonly string[] {
   if (run === undefined) return []
   const text = run.interrupted
     ? `Run ${run.id} (${run.by}, ${run.since}) broke off and still holds the hosts. Resume it, or give it up with \`runbook abandon ${run.id}\`.`
     : `Run ${run.id} (${run.by}, ${run.since}) is at work, so what follows may be its doing.`
-  return ['', ...wrap(text, paint.columns, '')]
+  return ['', ...wrapText(text, paint.columns, '')]
 }
 
-function stateColour(state: Overall | ProductHealth['state'], paint: Paint): (text: string) => string {
+function getStateColour(state: OverallState | ProductHealth['state'], paint: Paint): (text: string) => string {
   if (state === 'ok' || state === 'healthy') return paint.green
   if (state === 'absent') return paint.dim
   return state === 'degraded' ? paint.yellow : paint.red
 }
 
-function verdicts(health: readonly ProductHealth[], paint: Paint): readonly string[] {
+function renderProductHealth(health: readonly ProductHealth[], paint: Paint): readonly string[] {
   if (health.length === 0) return []
-  const lines = table([
+  const lines = alignColumns([
     ['PRODUCT', 'VERDICT', 'VERSION', 'ALLOWED NOW'],
     ...health.map(({ product, verdict, versions, wanted, allows }) => [
       product,
       verdict.join(', '),
-      versionWords(versions, wanted),
+      formatVersions(versions, wanted),
       allows?.join(', ') ?? '',
     ]),
   ])
@@ -140,27 +140,27 @@ function verdicts(health: readonly ProductHealth[], paint: Paint): readonly stri
       const product = health[i - 1]
       if (product === undefined) return [paint.dim(line)]
       const word = product.verdict.join(', ')
-      return wrap(line, paint.columns, indent).map((part, j) =>
-        j === 0 ? part.replace(word, stateColour(product.state, paint)(word)) : part,
+      return wrapText(line, paint.columns, indent).map((part, j) =>
+        j === 0 ? part.replace(word, getStateColour(product.state, paint)(word)) : part,
       )
     }),
   ]
 }
 
-function versionWords(versions: readonly string[], wanted: string): string {
+function formatVersions(versions: readonly string[], wanted: string): string {
   if (versions.length === 0) return `wants ${wanted}`
   const mixed = versions.length > 1 ? ' (mixed)' : ''
   const isWanted = versions.every(version => version === wanted || version.startsWith(`${wanted}.`))
   return `${versions.join(', ')}${mixed}${isWanted ? '' : `, wants ${wanted}`}`
 }
 
-function rowLines(unsortedRows: readonly StatusRow[], paint: Paint): readonly string[] {
+function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): readonly string[] {
   const rows = [
     ...unsortedRows.filter(row => row.state !== 'ok'),
     ...unsortedRows.filter(row => row.state === 'ok'),
   ]
   const colour = { ok: paint.green, degraded: paint.yellow, absent: paint.dim, unknown: paint.red }
-  const heads = table([
+  const heads = alignColumns([
     ['STATE', 'ITEM', 'HOST', 'DETAIL'],
     ...rows.map(row => [row.state, row.item, row.host ?? '', '']),
   ])
@@ -171,78 +171,78 @@ function rowLines(unsortedRows: readonly StatusRow[], paint: Paint): readonly st
     ...heads.flatMap((line, i) => {
       const row = rows[i - 1]
       if (row === undefined) return [paint.dim(line)]
-      const whole = wrap(`${line.padEnd(indent)}${row.detail}`, paint.columns, hang)
+      const whole = wrapText(`${line.padEnd(indent)}${row.detail}`, paint.columns, hang)
       return whole.map((part, j) => (j === 0 ? part.replace(row.state, colour[row.state](row.state)) : part))
     }),
   ]
 }
 
-function quorumLines(quorums: StatusReport['quorums'], paint: Paint): readonly string[] {
+function renderQuorums(quorums: StatusReport['quorums'], paint: Paint): readonly string[] {
   const lines = Object.entries(quorums).map(([name, margin]) => [
     '',
     name,
-    `${share(margin)} up`,
-    spareWords(margin),
+    `${formatMembersUp(margin)} up`,
+    describeSpareMembers(margin),
   ])
-  return lines.length === 0 ? [] : ['', paint.bold('Quorums'), ...table(lines)]
+  return lines.length === 0 ? [] : ['', paint.bold('Quorums'), ...alignColumns(lines)]
 }
 
-function driftLines(drift: StatusReport['drift'], paint: Paint): readonly string[] {
+function renderDrift(drift: StatusReport['drift'], paint: Paint): readonly string[] {
   if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, all is as the playbook says`]
   const sure = drift.filter(step => step.will === 'run').length
   const parts = [
-    count(sure, 'change'),
+    pluralize(sure, 'change'),
     ...(sure < drift.length ? [`${drift.length - sure} that could not be seen`] : []),
   ]
   return [
     '',
     `${paint.bold('Drift')}: ${parts.join(', ')}`,
     ...drift
-      .slice(0, MOST_SHOWN)
+      .slice(0, MAX_LISTED)
       .map(({ step, title, will }) =>
-        cut(`  ${will === 'run' ? '+' : '?'} ${title}  [${step}]`, paint.columns),
+        truncate(`  ${will === 'run' ? '+' : '?'} ${title}  [${step}]`, paint.columns),
       ),
-    ...(drift.length > MOST_SHOWN ? [`  ... and ${drift.length - MOST_SHOWN} more`] : []),
+    ...(drift.length > MAX_LISTED ? [`  ... and ${drift.length - MAX_LISTED} more`] : []),
   ]
 }
 
-function findingLines(findings: StatusReport['findings'], paint: Paint): readonly string[] {
+function renderFindings(findings: StatusReport['findings'], paint: Paint): readonly string[] {
   if (findings.length === 0) return []
   const colour = { error: paint.red, warning: paint.yellow, note: paint.cyan }
   return [
     '',
     paint.bold(`Findings (${findings.length})`),
     ...findings.flatMap(finding => [
-      ...wrap(`  ${finding.severity} ${finding.code}: ${finding.message}`, paint.columns, '    ').map(
+      ...wrapText(`  ${finding.severity} ${finding.code}: ${finding.message}`, paint.columns, '    ').map(
         (line, i) =>
           i === 0 ? line.replace(finding.severity, colour[finding.severity](finding.severity)) : line,
       ),
-      ...(finding.help === undefined ? [] : wrap(`    = help: ${finding.help}`, paint.columns, '      ')),
+      ...(finding.help === undefined ? [] : wrapText(`    = help: ${finding.help}`, paint.columns, '      ')),
     ]),
   ]
 }
 
-function drillLines(drills: readonly OverdueDrill[], paint: Paint): readonly string[] {
+function renderOverdueDrills(drills: readonly OverdueDrill[], paint: Paint): readonly string[] {
   if (drills.length === 0) return []
   return [
     '',
     paint.bold(`Drills overdue (${drills.length})`),
     ...drills
-      .slice(0, MOST_SHOWN)
+      .slice(0, MAX_LISTED)
       .map(({ drill, everyDays, days }) =>
-        cut(
+        truncate(
           `  ${drill}: ${days === undefined ? 'never' : `${days} days ago`}, every ${everyDays} days`,
           paint.columns,
         ),
       ),
-    ...(drills.length > MOST_SHOWN ? [`  ... and ${drills.length - MOST_SHOWN} more`] : []),
+    ...(drills.length > MAX_LISTED ? [`  ... and ${drills.length - MAX_LISTED} more`] : []),
   ]
 }
 
-function recipes(health: readonly ProductHealth[], paint: Paint): readonly string[] {
+function renderRecoveryAdvice(health: readonly ProductHealth[], paint: Paint): readonly string[] {
   return health.flatMap(({ product, recipe }) =>
     recipe === undefined
       ? []
-      : ['', paint.bold(`What to do about ${product}`), ...wrap(`  ${recipe}`, paint.columns, '  ')],
+      : ['', paint.bold(`What to do about ${product}`), ...wrapText(`  ${recipe}`, paint.columns, '  ')],
   )
 }

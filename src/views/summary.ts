@@ -1,15 +1,15 @@
-import { missing } from '../plan/only.ts'
-import { isLost, type Margin } from '../plan/quorum.ts'
+import { listMissingHosts } from '../plan/only.ts'
+import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 import type { Plan, Step } from '../plan/step.ts'
-import type { Failure, How } from '../run/event.ts'
+import type { Failure, StepResult } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 import type { Run, StepRun } from '../run/fold.ts'
-import { spentLine } from './criticalPath.ts'
-import { fidelityLine } from './fidelity.ts'
-import { failureDetail, failureLine, lastLines } from './failure.ts'
-import { count, duration, noPaint, type Paint, table, wrap } from './layout.ts'
-import { isUntold, share, spareWords } from './marginWords.ts'
-import { seenPlan } from './seen.ts'
+import { describeTimeSpent } from './criticalPath.ts'
+import { formatPlanFidelity } from './fidelity.ts'
+import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
+import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
+import { isMajorityUnknown, formatMembersUp, describeSpareMembers } from './marginWords.ts'
+import { escapePlanForDisplay } from './seen.ts'
 
 /** Data for the summary that is printed when a run ends. */
 export interface RunReport {
@@ -27,7 +27,7 @@ export interface RunReport {
 }
 
 /** Counts the steps of a run by outcome. */
-export function tallySteps(run: Run): { readonly [how in How | 'failed' | 'in-doubt' | 'left']: number } {
+export function tallySteps(run: Run): { readonly [how in StepResult | 'failed' | 'in-doubt' | 'left']: number } {
   const tally = { changed: 0, already: 0, assumed: 0, failed: 0, 'in-doubt': 0, left: 0 }
   for (const step of run.steps.values()) {
     if (step.state === 'done') tally[step.how ?? 'changed'] += 1
@@ -38,8 +38,8 @@ export function tallySteps(run: Run): { readonly [how in How | 'failed' | 'in-do
 }
 
 /** Summarises a finished run: changes, failures, the state of the quorums and the next command. */
-export function summaryText(rawReport: RunReport, paint: Paint = noPaint): string {
-  const report = { ...rawReport, plan: seenPlan(rawReport.plan) }
+export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
+  const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan } = report
   const broken = plan.steps.flatMap(step => {
     const state = run.steps.get(step.id)
@@ -48,30 +48,30 @@ export function summaryText(rawReport: RunReport, paint: Paint = noPaint): strin
       : []
   })
   return [
-    ...headline(report, paint),
-    ...(report.fidelity === undefined ? [] : [fidelityLine(report.fidelity)]),
-    ...spentLines(report, paint),
-    ...broken.flatMap(failed => failureBlock(failed.step, failed.state, failed.failure, report, paint)),
+    ...renderHeadline(report, paint),
+    ...(report.fidelity === undefined ? [] : [formatPlanFidelity(report.fidelity)]),
+    ...renderTimeSpent(report, paint),
+    ...broken.flatMap(failed => renderFailure(failed.step, failed.state, failed.failure, report, paint)),
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
     ),
-    ...leftOutLines(plan, paint),
-    ...overrideLines(plan),
-    ...(run.outcome === 'done' ? [] : safety(report, paint)),
+    ...renderExcludedHosts(plan, paint),
+    ...renderQuorumOverrides(plan),
+    ...(run.outcome === 'done' ? [] : renderQuorumSafety(report, paint)),
     ...(report.next === '' ? [] : [`next: ${paint.bold(report.next)}`]),
   ]
     .join('\n')
     .concat('\n')
 }
 
-function spentLines({ plan, run, tookSeconds }: RunReport, paint: Paint): readonly string[] {
-  const line = run.outcome === 'done' ? spentLine(plan, run, tookSeconds) : undefined
-  return line === undefined ? [] : wrap(line, paint.columns, '  ').map(paint.dim)
+function renderTimeSpent({ plan, run, tookSeconds }: RunReport, paint: Paint): readonly string[] {
+  const line = run.outcome === 'done' ? describeTimeSpent(plan, run, tookSeconds) : undefined
+  return line === undefined ? [] : wrapText(line, paint.columns, '  ').map(paint.dim)
 }
 
 /** Lists the reasons the user gave for allowing a quorum to lose its majority. */
-function overrideLines({ quorums }: Plan): readonly string[] {
+function renderQuorumOverrides({ quorums }: Plan): readonly string[] {
   const reasons = [...new Set(quorums.flatMap(quorum => quorum.mayBreak ?? []))]
   return reasons.map(
     reason =>
@@ -79,22 +79,22 @@ function overrideLines({ quorums }: Plan): readonly string[] {
   )
 }
 
-function leftOutLines(plan: Plan, paint: Paint): readonly string[] {
-  const hosts = missing(plan)
+function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
+  const hosts = listMissingHosts(plan)
   const left = plan.without?.left ?? []
   if (hosts.length === 0) return []
   const skippedNote =
     left.length === 0
       ? 'no step was skipped'
-      : `${count(left.length, 'step')} skipped; an apply without --without does the rest`
-  return wrap(`left out: ${hosts.join(', ')}; ${skippedNote}`, paint.columns, '  ').map(paint.yellow)
+      : `${pluralize(left.length, 'step')} skipped; an apply without --without does the rest`
+  return wrapText(`left out: ${hosts.join(', ')}; ${skippedNote}`, paint.columns, '  ').map(paint.yellow)
 }
 
-function headline(report: RunReport, paint: Paint): readonly string[] {
+function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
   const { changed, already, assumed, failed, left, 'in-doubt': doubt } = tallySteps(report.run)
-  const opaque = opaqueDone(report)
+  const opaque = countOpaqueChanges(report)
   const parts = [
-    `${count(changed, 'change')}${opaque > 0 ? ` (${opaque} opaque)` : ''}`,
+    `${pluralize(changed, 'change')}${opaque > 0 ? ` (${opaque} opaque)` : ''}`,
     ...(already > 0 ? [`${already} already so`] : []),
     ...(assumed > 0 ? [`${assumed} taken as done`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
@@ -109,18 +109,18 @@ function headline(report: RunReport, paint: Paint): readonly string[] {
     open: ['not ended', paint.yellow],
   } as const
   const [outcome, colour] = outcomeStyles[report.run.outcome ?? 'open']
-  const text = `${report.plan.name}: ${outcome}, ${parts.join(', ')}, ${duration(report.tookSeconds)}`
-  return wrap(text, paint.columns, '  ').map((line, i) =>
+  const text = `${report.plan.name}: ${outcome}, ${parts.join(', ')}, ${formatDuration(report.tookSeconds)}`
+  return wrapText(text, paint.columns, '  ').map((line, i) =>
     i === 0 ? line.replace(`: ${outcome}`, `: ${colour(outcome)}`) : line,
   )
 }
 
 /** Opaque steps have no check for being done, so they always count as changes. */
-function opaqueDone({ plan, run }: RunReport): number {
+function countOpaqueChanges({ plan, run }: RunReport): number {
   return plan.steps.filter(step => step.opaque === true && run.steps.get(step.id)?.how === 'changed').length
 }
 
-function failureBlock(
+function renderFailure(
   step: Step,
   state: StepRun,
   failure: Failure,
@@ -128,20 +128,20 @@ function failureBlock(
   paint: Paint,
 ): readonly string[] {
   const meaning = report.meaning?.(failure, step)
-  const output = lastLines(failure)
+  const output = getFailureOutputTail(failure)
   return [
     '',
     paint.red(`${state.state === 'in-doubt' ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
-    ...wrap(`  ${failureLine(failure)}`, paint.columns, '  '),
-    ...failureDetail(failure).flatMap(line => wrap(`  ${line}`, paint.columns, '    ')),
+    ...wrapText(`  ${describeFailure(failure)}`, paint.columns, '  '),
+    ...listFailureDetails(failure).flatMap(line => wrapText(`  ${line}`, paint.columns, '    ')),
     ...(output.length === 0
       ? []
-      : [`  last ${count(output.length, 'line')}:`, ...output.map(line => paint.dim(`  | ${line}`))]),
-    ...(meaning === undefined ? [] : wrap(`  usually means: ${meaning}`, paint.columns, '    ')),
+      : [`  last ${pluralize(output.length, 'line')}:`, ...output.map(line => paint.dim(`  | ${line}`))]),
+    ...(meaning === undefined ? [] : wrapText(`  usually means: ${meaning}`, paint.columns, '    ')),
   ]
 }
 
-function safety(report: RunReport, paint: Paint): readonly string[] {
+function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] {
   if (report.quorums === undefined)
     return ['', 'Is the cluster safe? The hosts could not be asked; `runbook status` asks again.', '']
   const groups = Object.entries(report.quorums)
@@ -150,13 +150,13 @@ function safety(report: RunReport, paint: Paint): readonly string[] {
     return ['', 'Is the cluster safe? No quorum exists yet.', '']
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
     groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
-  const [lost, unknown] = [namesWhere(isLost), namesWhere(isUntold)]
+  const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
   const verdict =
     lost !== ''
       ? paint.red(`NO, majority lost: ${lost}`)
       : unknown !== ''
         ? paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
         : paint.green('yes, every group has its majority')
-  const rows = table(groups.map(([name, margin]) => ['', name, `${share(margin)} up`, spareWords(margin)]))
+  const rows = alignColumns(groups.map(([name, margin]) => ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]))
   return ['', `Is the cluster safe? ${verdict}`, ...rows, '']
 }

@@ -1,53 +1,53 @@
 import { type Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
-import { owedWord } from '../plan/owed.ts'
-import type { Outlook } from '../plan/preview.ts'
-import { margins } from '../plan/quorum.ts'
-import { isClean, type Rehearsed, rehearsedWords } from '../plan/rehearsed.ts'
-import { type Paces, takesOf } from '../plan/pace.ts'
-import type { Level } from '../plan/saved.ts'
+import { describePendingAction } from '../plan/owed.ts'
+import type { StepForecast } from '../plan/preview.ts'
+import { computeMargins } from '../plan/quorum.ts'
+import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../plan/rehearsed.ts'
+import { type Paces, estimateStepDuration } from '../plan/pace.ts'
+import type { FactSource } from '../plan/saved.ts'
 import { showOp } from '../plan/show.ts'
 import type { Digest, Op, Plan, Step, StepId } from '../plan/step.ts'
-import { alikeSteps, hostsNamed, numbersOf, onAny, titleOn } from './alike.ts'
-import { pathWords } from './criticalPath.ts'
-import { fileChanges, type Present } from './fileChange.ts'
+import { groupEquivalentSteps, formatHostRanges, formatStepNumbers, maskStepHost, replaceHostInTitle } from './alike.ts'
+import { summarizePath } from './criticalPath.ts'
+import { listFileChanges, type CurrentFiles } from './fileChange.ts'
 import {
-  askedCount,
-  chosenWords,
-  condition,
-  criticalPathOf,
-  estimateOf,
-  idleWords,
-  ifNeededCount,
-  learntCount,
-  lowestMargin,
-  movingSteps,
-  restWords,
-  timelineRows,
+  countQueriedHosts,
+  formatOnlyFlag,
+  describeRunCondition,
+  getPlanCriticalPath,
+  estimatePlanDuration,
+  describeIdlePlan,
+  countIfNeededSteps,
+  countStepsWithHistory,
+  findLowestMargin,
+  listPendingSteps,
+  describeSatisfiedSteps,
+  buildQuorumTimeline,
 } from './overview.ts'
-import { legend } from './legend.ts'
-import { owedLines } from './owed.ts'
-import { cell, share, spareWords } from './marginWords.ts'
-import { placeOf } from './places.ts'
-import { seenReport } from './seen.ts'
-import { riskLines } from './risks.ts'
-import { type LaterTurns, laterTurns } from './turns.ts'
-import { unknownLines } from './unknowns.ts'
+import { renderLegend } from './legend.ts'
+import { describeDeferredWork } from './owed.ts'
+import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './marginWords.ts'
+import { getStepPosition } from './places.ts'
+import { escapeReportForDisplay } from './seen.ts'
+import { renderRiskTable } from './risks.ts'
+import { type LaterBatches, findLaterBatches } from './turns.ts'
+import { renderRuntimeValues } from './unknowns.ts'
 import {
-  about,
-  count,
-  cut,
+  formatApproxDuration,
+  pluralize,
+  truncate,
   foldScripts,
   noPaint,
   type Paint,
-  roughly,
-  table,
-  wrap,
+  formatMinutes,
+  alignColumns,
+  wrapText,
   wrapCommand,
 } from './layout.ts'
 
 /** The critical path is shown only for plans estimated to take at least this long. */
-const LONG_SECONDS = 300
+const CRITICAL_PATH_MIN_SECONDS = 300
 
 /** A finding with its location in the playbook, as `file:line:column`. */
 export interface PlacedFinding {
@@ -62,141 +62,141 @@ export interface PlanReport {
   /** Facts observed on the hosts, or assumed for an offline plan. */
   readonly facts: Facts
   /** Source of the facts: the live hosts, a snapshot, or assumptions (offline). */
-  readonly level: Level
+  readonly level: FactSource
   /** Time of the snapshot (RFC 3339, UTC). Unset for live plans, to keep their output reproducible. */
   readonly seenAt?: string
   /** For offline plans: the playbook that is assumed to have been applied to the hosts already. */
   readonly after?: string
-  readonly rehearsed?: Rehearsed
+  readonly rehearsed?: RehearsalResult
   /** Step durations measured in earlier runs. */
   readonly paces?: Paces
   /** Current contents of the managed files, used for diffs. */
-  readonly present?: Present
-  readonly outlooks: readonly Outlook[]
+  readonly present?: CurrentFiles
+  readonly outlooks: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
 }
 
-const unbroken = '\u00A0'
-const signs = { run: '+', hold: '=', depend: '?' } as const
+const NO_BREAK_SPACE = '\u00A0'
+const forecastMarkers = { run: '+', hold: '=', depend: '?' } as const
 
 /** Renders the plan for the terminal: summary, findings, risks, quorums, then every step. */
-export function planText(rawReport: PlanReport, paint: Paint = noPaint): string {
-  const report = seenReport(rawReport)
+export function renderPlanText(rawReport: PlanReport, paint: Paint = noPaint): string {
+  const report = escapeReportForDisplay(rawReport)
   return [
-    head(report, paint),
-    ...steps(report, paint),
-    ...legend(report.outlooks, paint.columns),
-    ...owedLines(report).flatMap(line => ['', ...wrap(line, paint.columns, '  ').map(paint.yellow)]),
+    renderHeaderSections(report, paint),
+    ...renderSections(report, paint),
+    ...renderLegend(report.outlooks, paint.columns),
+    ...describeDeferredWork(report).flatMap(line => ['', ...wrapText(line, paint.columns, '  ').map(paint.yellow)]),
   ]
     .join('\n')
     .concat('\n')
 }
 
 /** Renders everything in the plan except the list of steps. */
-export function planHead(report: PlanReport, paint: Paint = noPaint): string {
-  return head(seenReport(report), paint)
+export function renderPlanHeader(report: PlanReport, paint: Paint = noPaint): string {
+  return renderHeaderSections(escapeReportForDisplay(report), paint)
 }
 
-function head(report: PlanReport, paint: Paint): string {
+function renderHeaderSections(report: PlanReport, paint: Paint): string {
   return [
-    ...summary(report, paint),
-    ...findingLines(report.findings, paint),
-    ...riskLines(report, paint),
-    ...timeline(report, paint),
-    ...unknownLines(report, paint),
+    ...renderSummaryLines(report, paint),
+    ...renderFindings(report.findings, paint),
+    ...renderRiskTable(report, paint),
+    ...renderQuorumTimeline(report, paint),
+    ...renderRuntimeValues(report, paint),
   ].join('\n')
 }
 
 /** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
-export function counts(outlooks: readonly Outlook[]): {
+export function countForecasts(outlooks: readonly StepForecast[]): {
   readonly run: number
   readonly hold: number
   readonly depend: number
 } {
-  const countWith = (will: Outlook['will']): number =>
+  const countWith = (will: StepForecast['will']): number =>
     outlooks.filter(outlook => outlook.will === will).length
   return { run: countWith('run'), hold: countWith('hold'), depend: countWith('depend') }
 }
 
-export function planSummary(report: PlanReport, paint: Paint = noPaint): string {
-  return summary(seenReport(report), paint).join('\n')
+export function renderPlanSummary(report: PlanReport, paint: Paint = noPaint): string {
+  return renderSummaryLines(escapeReportForDisplay(report), paint).join('\n')
 }
 
-function summary(report: PlanReport, paint: Paint): readonly string[] {
+function renderSummaryLines(report: PlanReport, paint: Paint): readonly string[] {
   const { plan, outlooks } = report
-  const { run, hold, depend } = counts(outlooks)
+  const { run, hold, depend } = countForecasts(outlooks)
   const asked =
     report.level === 'offline'
       ? `no host was asked (taken as ${report.after === undefined ? 'bare' : `${report.after} leaves them`})`
       : report.level === 'snapshot'
         ? `no host was asked (as seen ${report.seenAt ?? 'earlier'})`
-        : `${count(askedCount(report), 'host')} asked`
+        : `${pluralize(countQueriedHosts(report), 'host')} asked`
   const identity = [
-    ...wrap(
-      `plan ${report.digest.slice(0, 12)}, ${chosenWords(report)}${asked}, nothing was changed`,
+    ...wrapText(
+      `plan ${report.digest.slice(0, 12)}, ${formatOnlyFlag(report)}${asked}, nothing was changed`,
       paint.columns,
       '  ',
     ).map(paint.dim),
-    ...rehearsalLines(report, paint),
+    ...renderRehearsal(report, paint),
   ]
   if (run + depend === 0)
     return [
-      ...wrap(`${plan.name}: ${idleWords(report)}, ${restWords(report)}`, paint.columns, '  ').map(
+      ...wrapText(`${plan.name}: ${describeIdlePlan(report)}, ${describeSatisfiedSteps(report)}`, paint.columns, '  ').map(
         paint.bold,
       ),
       ...identity,
     ]
-  const pending = movingSteps(report)
-  const { p50Seconds, p90Seconds } = estimateOf(report)
+  const pending = listPendingSteps(report)
+  const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
   const opaque = pending.filter(step => step.opaque).length
-  const ifNeeded = ifNeededCount(report)
-  const learnt = learntCount(report)
+  const ifNeeded = countIfNeededSteps(report)
+  const learnt = countStepsWithHistory(report)
   const irreversible = pending.filter(step => step.risk === 'irreversible' && step.undo === undefined).length
   const parts = [
-    `${count(run, 'step')} to run`,
+    `${pluralize(run, 'step')} to run`,
     ...(ifNeeded > 0 ? [`${ifNeeded} more only if still needed`] : []),
     ...(depend > ifNeeded ? [`${depend - ifNeeded} may run`] : []),
     `${hold} already hold`,
-    `${about(p50Seconds)} (slow: ${roughly(p90Seconds)})`,
+    `${formatApproxDuration(p50Seconds)} (slow: ${formatMinutes(p90Seconds)})`,
     ...(learnt > 0 ? [`${learnt} of the steps by earlier runs here`] : []),
     ...(opaque > 0 ? [`${opaque} opaque (${opaque === 1 ? 'runs' : 'run'} every time)`] : []),
-    ...(irreversible > 0 ? [`${count(irreversible, 'step')} cannot be undone`] : []),
+    ...(irreversible > 0 ? [`${pluralize(irreversible, 'step')} cannot be undone`] : []),
     // Playbooks with only custom steps have no quorums to report on.
-    ...(plan.quorums.length > 0 ? [lowestWords(report)] : []),
+    ...(plan.quorums.length > 0 ? [describeLowestMargin(report)] : []),
   ]
-  const whole = parts.map(part => part.replaceAll(' ', unbroken)).join(', ')
-  const lines = wrap(`${plan.name}: ${whole}`, paint.columns, '  ').map(line =>
-    line.replaceAll(unbroken, ' '),
+  const whole = parts.map(part => part.replaceAll(' ', NO_BREAK_SPACE)).join(', ')
+  const lines = wrapText(`${plan.name}: ${whole}`, paint.columns, '  ').map(line =>
+    line.replaceAll(NO_BREAK_SPACE, ' '),
   )
-  return [...lines.map(line => paint.bold(line)), ...pathLines(report, p50Seconds, paint), ...identity]
+  return [...lines.map(line => paint.bold(line)), ...renderCriticalPath(report, p50Seconds, paint), ...identity]
 }
 
-function pathLines(report: PlanReport, p50Seconds: number, paint: Paint): readonly string[] {
-  if (p50Seconds < LONG_SECONDS) return []
-  const path = criticalPathOf(report)
+function renderCriticalPath(report: PlanReport, p50Seconds: number, paint: Paint): readonly string[] {
+  if (p50Seconds < CRITICAL_PATH_MIN_SECONDS) return []
+  const path = getPlanCriticalPath(report)
   if (path.length < 2) return []
-  const description = `critical path: ${count(path.length, 'step')}, mostly ${pathWords(path, roughly)}`
-  return wrap(description, paint.columns, '  ').map(paint.dim)
+  const description = `critical path: ${pluralize(path.length, 'step')}, mostly ${summarizePath(path, formatMinutes)}`
+  return wrapText(description, paint.columns, '  ').map(paint.dim)
 }
 
-function rehearsalLines({ rehearsed }: PlanReport, paint: Paint): readonly string[] {
+function renderRehearsal({ rehearsed }: PlanReport, paint: Paint): readonly string[] {
   if (rehearsed === undefined) return []
   const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   return [
-    ...wrap(rehearsedWords(rehearsed), paint.columns, '  ').map(isClean(rehearsed) ? paint.green : paint.red),
-    ...problems.flatMap(line => wrap(`  ${line}`, paint.columns, '    ')),
+    ...wrapText(summarizeRehearsal(rehearsed), paint.columns, '  ').map(isRehearsalClean(rehearsed) ? paint.green : paint.red),
+    ...problems.flatMap(line => wrapText(`  ${line}`, paint.columns, '    ')),
   ]
 }
 
-function lowestWords(report: PlanReport): string {
-  const now = margins(report.plan.quorums, report.facts)
+function describeLowestMargin(report: PlanReport): string {
+  const now = computeMargins(report.plan.quorums, report.facts)
   if (Object.values(now).every(margin => margin.members === 0)) return 'no quorum exists yet'
-  const lowest = lowestMargin(report)
+  const lowest = findLowestMargin(report)
   if (lowest === undefined) return 'no quorum is touched'
-  return `lowest margin ${lowest.name} ${share(lowest.margin)}, ${spareWords(lowest.margin)}`
+  return `lowest margin ${lowest.name} ${formatMembersUp(lowest.margin)}, ${describeSpareMembers(lowest.margin)}`
 }
 
-function findingLines(findings: readonly PlacedFinding[], paint: Paint): readonly string[] {
+function renderFindings(findings: readonly PlacedFinding[], paint: Paint): readonly string[] {
   if (findings.length === 0) return []
   const colour = { error: paint.red, warning: paint.yellow, note: paint.cyan }
   return [
@@ -204,13 +204,13 @@ function findingLines(findings: readonly PlacedFinding[], paint: Paint): readonl
     paint.bold(`Findings (${findings.length})`),
     ...findings.flatMap(({ finding, place }) => {
       const where = [finding.host, place].filter(part => part !== undefined).join(', ')
-      const [first = '', ...rest] = wrap(
+      const [first = '', ...rest] = wrapText(
         `${finding.severity}[${finding.code}] ${finding.message}${where === '' ? '' : ` (${where})`}`,
         paint.columns - 2,
         '  ',
       )
       const help =
-        finding.help === undefined ? [] : wrap(`  = help: ${finding.help}`, paint.columns - 2, '          ')
+        finding.help === undefined ? [] : wrapText(`  = help: ${finding.help}`, paint.columns - 2, '          ')
       const head = `${finding.severity}[${finding.code}]`
       return [
         `  ${first.replace(head, colour[finding.severity](head))}`,
@@ -222,24 +222,24 @@ function findingLines(findings: readonly PlacedFinding[], paint: Paint): readonl
 }
 
 /** Shows one row per quorum change. Splits the columns into several tables if the terminal is too narrow. */
-function timeline(report: PlanReport, paint: Paint): readonly string[] {
+function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly string[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (names.length === 0) return []
-  const rows = timelineRows(report)
+  const rows = buildQuorumTimeline(report)
   if (rows.length === 1) {
     const existing = Object.entries(rows[0]?.after ?? {}).filter(([, margin]) => margin.members > 0)
     if (existing.length === 0) return []
     return [
       '',
       paint.bold('Quorums'),
-      ...table(existing.map(([name, margin]) => [`  ${name}`, `${share(margin)} up`, spareWords(margin)])),
+      ...alignColumns(existing.map(([name, margin]) => [`  ${name}`, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)])),
     ]
   }
   const labelWidth = Math.min(34, Math.max(10, ...rows.map(row => row.label.length)))
   const tables: string[][] = []
   let room = 0
   for (const name of names) {
-    const wide = 2 + Math.max(name.length, ...rows.map(row => cell(row.low[name], row.after[name]).length))
+    const wide = 2 + Math.max(name.length, ...rows.map(row => formatQuorumCell(row.low[name], row.after[name]).length))
     if (tables.length === 0 || wide > room) {
       tables.push([])
       room = paint.columns - 2 - labelWidth
@@ -249,18 +249,18 @@ function timeline(report: PlanReport, paint: Paint): readonly string[] {
   }
   const blocks: string[] = []
   for (const [i, columns] of tables.entries()) {
-    const lines = table([
+    const lines = alignColumns([
       ['  after step'.padEnd(labelWidth + 2), ...columns],
       ...rows.map(row => [
-        `  ${cut(row.label, labelWidth)}`,
-        ...columns.map(name => cell(row.low[name], row.after[name])),
+        `  ${truncate(row.label, labelWidth)}`,
+        ...columns.map(name => formatQuorumCell(row.low[name], row.after[name])),
       ]),
     ])
     blocks.push(...(i === 0 ? [] : ['']), ...lines)
   }
   return [
     '',
-    ...wrap(
+    ...wrapText(
       'Quorums: members up (how many more can be lost; "low": while the step runs)',
       paint.columns,
       '  ',
@@ -269,7 +269,7 @@ function timeline(report: PlanReport, paint: Paint): readonly string[] {
   ]
 }
 
-function steps(report: PlanReport, paint: Paint): readonly string[] {
+function renderSections(report: PlanReport, paint: Paint): readonly string[] {
   const will = new Map(report.outlooks.map(outlook => [outlook.step, outlook.will]))
   const sections = new Map<string, Step[]>()
   for (const step of report.plan.steps) {
@@ -281,38 +281,38 @@ function steps(report: PlanReport, paint: Paint): readonly string[] {
   const firstPrintedAt = new Map<string, number>()
   return [...sections].flatMap(([section, inside]) => {
     if (inside.every(step => will.get(step.id) === 'hold'))
-      return ['', `${paint.bold(section)}: ${allHold(inside.length)}`]
-    const turns = laterTurns(report, inside)
+      return ['', `${paint.bold(section)}: ${describeSatisfiedSection(inside.length)}`]
+    const turns = findLaterBatches(report, inside)
     const later = new Set(turns.flatMap(turn => turn.steps))
     const first = inside.filter(step => !later.has(step))
     return [
       '',
       paint.bold(section),
-      ...alikeSteps(report, first).flatMap(group => [
-        ...stepLines(report, group, will, firstPrintedAt, paint),
-        ...turns.filter(({ after }) => group.includes(after)).flatMap(turn => turnLines(report, turn, paint)),
+      ...groupEquivalentSteps(report, first).flatMap(group => [
+        ...renderStepGroup(report, group, will, firstPrintedAt, paint),
+        ...turns.filter(({ after }) => group.includes(after)).flatMap(turn => renderLaterBatches(report, turn, paint)),
       ]),
     ]
   })
 }
 
 /** Renders a line such as '6-250 then the same on w2 to w50, one at a time'. */
-function turnLines(report: PlanReport, { steps: later, words }: LaterTurns, paint: Paint): readonly string[] {
+function renderLaterBatches(report: PlanReport, { steps: later, words }: LaterBatches, paint: Paint): readonly string[] {
   const margin = ' '.repeat(String(report.plan.steps.length).length + 3)
-  return wrap(`${numbersOf(report, later)} ${words}`, paint.columns - 2, margin).map(line =>
+  return wrapText(`${formatStepNumbers(report, later)} ${words}`, paint.columns - 2, margin).map(line =>
     paint.bold(`  ${line}`),
   )
 }
 
-function allHold(steps: number): string {
+function describeSatisfiedSection(steps: number): string {
   return steps === 1 ? 'its one step already holds' : `all ${steps} steps already hold`
 }
 
 /** @param group a single step, or equivalent steps on several hosts */
-function stepLines(
+function renderStepGroup(
   report: PlanReport,
   group: readonly Step[],
-  outlooks: ReadonlyMap<StepId, Outlook['will']>,
+  outlooks: ReadonlyMap<StepId, StepForecast['will']>,
   firstPrintedAt: Map<string, number>,
   paint: Paint,
 ): readonly string[] {
@@ -320,14 +320,14 @@ function stepLines(
   const [step, ...others] = group
   if (step === undefined) return []
   const will = outlooks.get(step.id) ?? 'depend'
-  const numbers = [step, ...others.slice(-1)].map(({ id }) => placeOf(plan, id))
+  const numbers = [step, ...others.slice(-1)].map(({ id }) => getStepPosition(plan, id))
   const position = numbers.join('-').padStart(String(plan.steps.length).length)
-  const needed = condition(report, step, others)
-  const hosts = hostsNamed(group.map(({ host }) => host))
-  const title = others.length === 0 ? step.title : titleOn(step, count(group.length, 'host'))
+  const needed = describeRunCondition(report, step, others)
+  const hosts = formatHostRanges(group.map(({ host }) => host))
+  const title = others.length === 0 ? step.title : replaceHostInTitle(step, pluralize(group.length, 'host'))
   const isDue = will === 'run' && needed !== ''
-  const due = isDue ? `: ${owedWord(step)}, ${needed}` : ''
-  const head = `  ${position} ${signs[will]} ${title}${due}`
+  const due = isDue ? `: ${describePendingAction(step)}, ${needed}` : ''
+  const head = `  ${position} ${forecastMarkers[will]} ${title}${due}`
   const risk = step.risk === 'none' ? '' : `, ${step.risk}`
   const opaque = step.opaque ? ', opaque: runs every time' : ''
   const only = needed === '' || isDue ? '' : `, ${needed}`
@@ -338,8 +338,8 @@ function stepLines(
         : others.length === 0
           ? '[holds]'
           : `[${hosts}, holds]`
-      : `[${hosts}, ${roughly(takesOf(step, report.paces).p50Seconds)}${risk}${opaque}${only}]`
-  const [first = '', ...rest] = wrap(
+      : `[${hosts}, ${formatMinutes(estimateStepDuration(step, report.paces).p50Seconds)}${risk}${opaque}${only}]`
+  const [first = '', ...rest] = wrapText(
     `${head} ${tail}`.slice(2),
     paint.columns - 2,
     ' '.repeat(position.length + 3),
@@ -348,17 +348,17 @@ function stepLines(
   if (will === 'hold') return titleLines.map(line => paint.dim(line))
   const margin = ' '.repeat(position.length + 7)
   const width = paint.columns - margin.length
-  const commands = step.run.flatMap(op => opLines(op, step, width))
-  const files = report.present === undefined ? [] : fileChanges(step, report.present)
+  const commands = step.run.flatMap(op => renderOperation(op, step, width))
+  const files = report.present === undefined ? [] : listFileChanges(step, report.present)
   const same = commands.length > 1 ? firstPrintedAt.get(commands.join('\n')) : undefined
-  if (same === undefined) firstPrintedAt.set(commands.join('\n'), placeOf(plan, step.id))
+  if (same === undefined) firstPrintedAt.set(commands.join('\n'), getStepPosition(plan, step.id))
   const notes = report.level === 'offline' ? [] : files.flatMap(({ note }) => note ?? [])
   const change = [...notes, ...files.map(file => file.diff)].join('\n')
   // An empty string means that the step has no file changes to show.
   const sameChange = change === '' ? undefined : firstPrintedAt.get(change)
-  if (sameChange === undefined) firstPrintedAt.set(change, placeOf(plan, step.id))
+  if (sameChange === undefined) firstPrintedAt.set(change, getStepPosition(plan, step.id))
   // Different commands can share a script, so repeated scripts are tracked separately.
-  const place = placeOf(plan, step.id)
+  const place = getStepPosition(plan, step.id)
   const findReference = (script: string): string | undefined => {
     if (script.split('\n').length < 3) return undefined
     const first = firstPrintedAt.get(script)
@@ -367,9 +367,9 @@ function stepLines(
   }
   const ops = (
     same === undefined
-      ? step.run.flatMap(op => opLines(op, step, width, findReference))
+      ? step.run.flatMap(op => renderOperation(op, step, width, findReference))
       : [`the same commands as step ${same}, on ${hosts}`]
-  ).map(line => paint.dim(margin + (others.length === 0 ? line : onAny(report, step, line))))
+  ).map(line => paint.dim(margin + (others.length === 0 ? line : maskStepHost(report, step, line))))
   return [
     ...titleLines.map(line =>
       step.risk === 'irreversible' ? paint.red(line) : will === 'run' ? paint.green(line) : line,
@@ -378,9 +378,9 @@ function stepLines(
     ...(sameChange === undefined
       ? [
           ...notes.flatMap(note =>
-            wrap(`(${note})`, paint.columns - margin.length).map(line => margin + line),
+            wrapText(`(${note})`, paint.columns - margin.length).map(line => margin + line),
           ),
-          ...files.flatMap(file => diffLines(file.diff, margin, paint)),
+          ...files.flatMap(file => renderDiff(file.diff, margin, paint)),
         ]
       : sameChange === same
         ? []
@@ -388,7 +388,7 @@ function stepLines(
   ]
 }
 
-function diffLines(diff: string, margin: string, paint: Paint): readonly string[] {
+function renderDiff(diff: string, margin: string, paint: Paint): readonly string[] {
   if (diff === '') return []
   return diff
     .split('\n')
@@ -398,7 +398,7 @@ function diffLines(diff: string, margin: string, paint: Paint): readonly string[
 }
 
 /** @param findReference returns a reference to an earlier printout of a script, or undefined to print it in full */
-function opLines(
+function renderOperation(
   op: Op,
   step: Step,
   width: number,
@@ -407,7 +407,7 @@ function opLines(
   const on =
     !('await' in op || 'ask' in op) && op.on !== undefined && op.on !== step.host ? `(on ${op.on}) ` : ''
   const shown = on + showOp(op)
-  return 'exec' in op ? wrapCommand(foldScripts(shown, findReference), width) : wrap(shown, width, '  ')
+  return 'exec' in op ? wrapCommand(foldScripts(shown, findReference), width) : wrapText(shown, width, '  ')
 }
 
 function indent(line: string): string {

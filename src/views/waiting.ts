@@ -1,45 +1,45 @@
-import { isObject, matches } from '../plan/check.ts'
+import { isObject, matchesSubset } from '../plan/check.ts'
 import type { Fact } from '../plan/fact.ts'
 import type { Check, Json } from '../plan/step.ts'
 
 /** Fact definitions by name, used to describe in plain language what a step is waiting for. */
-export type Subjects = ReadonlyMap<string, Pick<Fact, 'subject' | 'reason'>>
+export type FactDescriptions = ReadonlyMap<string, Pick<Fact, 'subject' | 'reason'>>
 
-const MOST_SAID = 2
+const MAX_MISMATCHES = 2
 
 /** Describes the awaited and the current state, as in 'waits for UCP on m2: nothing seen yet'. */
-export function waitingWords(check: Check, actual: Json, subjects: Subjects): string {
+export function describeWait(check: Check, actual: Json, subjects: FactDescriptions): string {
   const subject =
     subjects.get(check.fact)?.subject?.(check.args, check.host) ?? `${check.fact} on ${check.host}`
   // A reason reported by the host is more useful than a list of differing fields.
   const reason = subjects.get(check.fact)?.reason?.(actual, check.host)
-  return `waits for ${subject}: ${reason ?? lacking(check.is, actual, '').slice(0, MOST_SAID).join(', ')}`
+  return `waits for ${subject}: ${reason ?? listMismatches(check.is, actual, '').slice(0, MAX_MISMATCHES).join(', ')}`
 }
 
 /** Describes each difference between the expected and the actual value. `field` names the value being compared. */
-function lacking(expected: Json, actual: Json, field: string): readonly string[] {
+function listMismatches(expected: Json, actual: Json, field: string): readonly string[] {
   const prefix = field === '' ? '' : `${field} `
   if (expected === null) return [`${prefix}still there`]
   if (actual === null) return [field === '' ? 'nothing seen yet' : `no ${field} yet`]
   if (!isObject(expected) || !isObject(actual))
     return [
       isShort(expected) && isShort(actual)
-        ? `${prefix}${said(actual)}, not yet ${said(expected)}`
+        ? `${prefix}${formatScalar(actual)}, not yet ${formatScalar(expected)}`
         : `${prefix}not yet as planned`,
     ]
   return Object.entries(expected).flatMap(([name, value]) => {
     const current = Object.hasOwn(actual, name) ? (actual[name] ?? null) : null
-    if (matches(value, current)) return []
+    if (matchesSubset(value, current)) return []
     if (typeof value === 'boolean') return [`${prefix}${value ? 'not yet' : 'still'} ${name}`]
-    return lacking(value, current, name)
+    return listMismatches(value, current, name)
   })
 }
 
 function isShort(value: Json): boolean {
-  return typeof value !== 'object' && said(value).length <= 30
+  return typeof value !== 'object' && formatScalar(value).length <= 30
 }
 
-function said(value: Json): string {
+function formatScalar(value: Json): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   return typeof value === 'string' ? value : JSON.stringify(value)
 }

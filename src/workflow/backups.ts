@@ -1,22 +1,22 @@
 import { basename } from 'node:path'
-import { createProducts } from '../catalog/backup/creating.ts'
-import type { Found } from '../catalog/backup/plays/restore.ts'
-import { fileOf, identityOf, proofOf, setProof } from '../catalog/backup/set.ts'
+import { productsForBackup } from '../catalog/backup/creating.ts'
+import type { RestoreSource } from '../catalog/backup/plays/restore.ts'
+import { archiveFileName, clusterIdentityOf, expectedArchiveContents, expectedSetFields } from '../catalog/backup/set.ts'
 import { products } from '../catalog/index.ts'
 import type { Product } from '../catalog/product.ts'
-import { swarmIn } from '../catalog/swarm/swarmIn.ts'
+import { getClusterSpec } from '../catalog/swarm/swarmIn.ts'
 import { quote } from '../plan/quote.ts'
 import { showStore } from '../plan/show.ts'
 import type { BackupSpec } from '../playbook/topology.ts'
 import { readRecord, type Store, StoreError } from '../run/store.ts'
 import { verifyArchive } from '../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../run/world.ts'
-import { clean } from '../views/clean.ts'
+import { sanitizeOutput } from '../views/clean.ts'
 import { connectWorld } from './reach/connect.ts'
-import { loadValidPlaybook, sha256Of, type ValidPlaybook } from './reach/load.ts'
-import { fetchSecrets, secretsIn } from './reach/secrets.ts'
+import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from './reach/load.ts'
+import { fetchSecrets, listSecretReferences } from './reach/secrets.ts'
 import { openStore } from './reach/store/open.ts'
-import { completeSetsOf, type SeenSet, seenSet, seenSets, sumsIn } from './reach/store/sets.ts'
+import { filterCompleteSets, type SetSummary, readSetSummary, listSetSummaries, parseChecksumFile } from './reach/store/sets.ts'
 import { Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
@@ -32,11 +32,11 @@ export interface OpenBackups {
 /** Opens a playbook's backup store. @throws Quit if the playbook has no backup section, or secrets are missing */
 export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   const playbook = await loadValidPlaybook(file, io)
-  const spec = specOf(playbook)
+  const spec = requireBackupSpec(playbook)
   const { topology, folder } = playbook
   const { hosts, ssh } = topology
   const storeHosts = 'host' in spec.store ? [hosts] : []
-  const secret = await fetchSecrets(secretsIn([storeHosts, spec.store, spec.passphrase]), {
+  const secret = await fetchSecrets(listSecretReferences([storeHosts, spec.store, spec.passphrase]), {
     env: io.env,
     folder,
   })
@@ -52,10 +52,10 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
 }
 
 /** Returns the playbook's backup settings. @throws Quit if there are none, or if there is nothing to back up */
-export function specOf({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
+export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
   const { backup, registry } = topology
-  if (backup !== undefined && (swarmIn(topology) ?? registry) !== undefined) {
-    if (swarmIn(topology) !== undefined || registry?.mirrorOf === undefined) return backup
+  if (backup !== undefined && (getClusterSpec(topology) ?? registry) !== undefined) {
+    if (getClusterSpec(topology) !== undefined || registry?.mirrorOf === undefined) return backup
     throw new Quit(
       'usage',
       `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,
@@ -72,17 +72,17 @@ export function specOf({ topology, file }: Pick<ValidPlaybook, 'topology' | 'fil
 }
 
 /** Returns the products that plan the creation of a backup set with this name. */
-export function productsForSet({ path }: ValidPlaybook, set: string): readonly Product[] {
-  return createProducts(set, { playbook: { file: basename(path), sha256: sha256Of(path) } })
+export function createBackupProducts({ path }: ValidPlaybook, set: string): readonly Product[] {
+  return productsForBackup(set, { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } })
 }
 
 /**
  * Reads every file of a backup set and returns the problems found. A set without problems can be restored.
  * @param log receives one line per verified file
  */
-export async function wrongWith(
+export async function findSetProblems(
   { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
-  summary: SeenSet,
+  summary: SetSummary,
   log: (line: string) => void = () => undefined,
 ): Promise<readonly string[]> {
   const { name, set } = summary
@@ -94,13 +94,13 @@ export async function wrongWith(
     return [`ucp.tar of set ${name} is encrypted by UCP, and the playbook names no backup.passphrase`]
   const key = set.ucp.encrypted ? passphrase : undefined
   const files = [
-    { file: 'set.json', proof: setProof },
+    { file: 'set.json', proof: expectedSetFields },
     ...set.parts.map(part => ({
-      file: fileOf(part),
-      proof: proofOf(part, set, part === 'ucp' ? key : undefined),
+      file: archiveFileName(part),
+      proof: expectedArchiveContents(part, set, part === 'ucp' ? key : undefined),
     })),
   ]
-  const sums = sumsIn((await store.text(`${name}/SHA256SUMS`)) ?? '')
+  const sums = parseChecksumFile((await store.text(`${name}/SHA256SUMS`)) ?? '')
   for (const { file, proof } of files) {
     const path = `${name}/${file}`
     const record = await readRecord(store, path)
@@ -127,15 +127,15 @@ export async function wrongWith(
  * @param name the set to use; defaults to the newest complete set
  * @throws Quit that lists the problems of the set
  */
-export async function verifiedSet(
+export async function verifySetForRestore(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
   name: string | undefined,
   log?: (line: string) => void,
-): Promise<Found> {
+): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
-  const summary = await orQuit(chosenSet(opened, name))
-  const problems = await orQuit(wrongWith(opened, summary, log))
+  const summary = await quitOnStoreError(chooseBackupSet(opened, name))
+  const problems = await quitOnStoreError(findSetProblems(opened, summary, log))
   const { set } = summary
   if (set === undefined || problems.length > 0)
     throw new Quit(
@@ -158,23 +158,23 @@ export async function verifiedSet(
 }
 
 /** Returns the named set, or else the newest complete set of this cluster. @throws Quit if there is no such set */
-export async function chosenSet(
+export async function chooseBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
-): Promise<SeenSet> {
+): Promise<SetSummary> {
   if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
     throw new Quit('usage', `'${name}' is not a valid name for a backup set`, `runbook backup list ${file}`)
   if (name !== undefined) {
     const names = await store.folders()
-    if (names.includes(name)) return seenSet(store, name)
+    if (names.includes(name)) return readSetSummary(store, name)
     throw new Quit(
       'usage',
       `there is no backup set ${name}`,
       `runbook backup list ${file} shows the existing sets`,
     )
   }
-  const all = await seenSets(store)
-  const found = completeSetsOf(topology, all)[0] ?? all[0]
+  const all = await listSetSummaries(store)
+  const found = filterCompleteSets(topology, all)[0] ?? all[0]
   if (found) return found
   throw new Quit(
     'refused',
@@ -188,14 +188,14 @@ export async function chosenSet(
  * made. If the store cannot be read from this machine, prints a warning and leaves the decision to the operator.
  * @throws Quit if the set is missing or incomplete
  */
-export async function requireSetKept(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
-  const { store } = specOf(playbook)
-  const missing = await missingOf(set, playbook, io).catch((error: unknown) => {
+export async function requireSetInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
+  const { store } = requireBackupSpec(playbook)
+  const missing = await findMissingParts(set, playbook, io).catch((error: unknown) => {
     if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
     return { untold: error.message }
   })
   if ('untold' in missing) {
-    io.err(clean(`whether backup ${set} is still there cannot be told here: ${missing.untold}`) + '\n')
+    io.err(sanitizeOutput(`whether backup ${set} is still there cannot be told here: ${missing.untold}`) + '\n')
     return
   }
   if (missing.length === 0) return
@@ -207,7 +207,7 @@ export async function requireSetKept(set: string, playbook: ValidPlaybook, io: I
 }
 
 /** Lists what a set lacks in the store. @throws StoreError or Quit if the store cannot be read */
-async function missingOf(
+async function findMissingParts(
   set: string,
   { path }: ValidPlaybook,
   io: Io,
@@ -217,13 +217,13 @@ async function missingOf(
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
       return { untold: `${showStore(spec.store)} holds no set` }
-    return names.includes(set) ? (await seenSet(store, set)).missing : ['it is not there']
+    return names.includes(set) ? (await readSetSummary(store, set)).missing : ['it is not there']
   } finally {
     await sessions.closeAll()
   }
 }
 
-export async function orQuit<T>(operation: Promise<T>): Promise<T> {
+export async function quitOnStoreError<T>(operation: Promise<T>): Promise<T> {
   try {
     return await operation
   } catch (error) {
@@ -242,17 +242,17 @@ export async function pruneBackups(file: string, createdName: string, io: Io): P
   try {
     const { keep } = opened.spec
     if (keep === undefined) return
-    const sets = await orQuit(seenSets(opened.store))
+    const sets = await quitOnStoreError(listSetSummaries(opened.store))
     const created = sets.find(({ name }) => name === createdName)?.set
-    if (!created || identityOf(created) === '') return
+    if (!created || clusterIdentityOf(created) === '') return
     const clusterSets = sets.filter(
-      ({ set }) => set?.cluster === created.cluster && identityOf(set) === identityOf(created),
+      ({ set }) => set?.cluster === created.cluster && clusterIdentityOf(set) === clusterIdentityOf(created),
     )
     const complete = clusterSets.filter(entry => entry.missing.length === 0)
     const oldestKept = complete.slice(0, keep).at(-1)
     if (oldestKept === undefined || complete.length < keep) return
     for (const entry of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
-      await orQuit(opened.store.remove(entry.name))
+      await quitOnStoreError(opened.store.remove(entry.name))
       io.err(`removed set ${entry.name}: ${String(keep)} newer complete ones are kept\n`)
     }
   } finally {

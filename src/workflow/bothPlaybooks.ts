@@ -5,7 +5,7 @@ import type { ValidPlaybook } from './reach/load.ts'
 import { Quit } from './terminal/exit.ts'
 
 /** The DTR playbook and the registry playbook of a migration, merged for one run. */
-export interface BothPlaybooks {
+export interface MigrationPlaybooks {
   /** The DTR playbook, with the hosts of both playbooks. */
   readonly old: ValidPlaybook
   /** The registry playbook, with the same hosts. Its file paths are relative to the DTR playbook's folder. */
@@ -14,10 +14,10 @@ export interface BothPlaybooks {
 }
 
 /** Merges the two playbooks of a migration. @throws Quit if either is of the wrong kind, or their hosts conflict */
-export function bothPlaybooks(source: ValidPlaybook, target: ValidPlaybook): BothPlaybooks {
+export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlaybook): MigrationPlaybooks {
   if (source.topology.dtr === undefined || source.topology.ucp === undefined)
     throw new Quit('usage', `${source.file} has no 'dtr'`, 'runbook migrate DTR.yml --to REGISTRY.yml')
-  const rebasedTarget = rebased(target.topology, target.folder, source.folder)
+  const rebasedTarget = rebasePaths(target.topology, target.folder, source.folder)
   const { registry: spec } = rebasedTarget
   if (spec === undefined)
     throw new Quit(
@@ -31,8 +31,8 @@ export function bothPlaybooks(source: ValidPlaybook, target: ValidPlaybook): Bot
       `${target.file} declares a registry mirror, and images cannot be pushed to a mirror`,
       "delete 'mirrorOf'",
     )
-  const hosts = merged(source, { ...target, topology: rebasedTarget })
-  requireOwnBalancer(source, target)
+  const hosts = mergeHosts(source, { ...target, topology: rebasedTarget })
+  requireSeparateBalancers(source, target)
   const { ssh } = source.topology
   const knownHostsFiles = [...(ssh.knownHostsFiles ?? []), ...(rebasedTarget.ssh.knownHostsFiles ?? [])]
   const open = { ...rebasedTarget.ssh.open, ...ssh.open }
@@ -54,10 +54,10 @@ export function bothPlaybooks(source: ValidPlaybook, target: ValidPlaybook): Bot
   }
 }
 
-function merged(source: ValidPlaybook, target: ValidPlaybook): Topology['hosts'] {
+function mergeHosts(source: ValidPlaybook, target: ValidPlaybook): Topology['hosts'] {
   const [sourceHosts, targetHosts] = [source.topology.hosts, target.topology.hosts]
   const conflicting = Object.keys(targetHosts).find(
-    name => sourceHosts[name] !== undefined && !isSame(sourceHosts[name], targetHosts[name]),
+    name => sourceHosts[name] !== undefined && !hasSameAddress(sourceHosts[name], targetHosts[name]),
   )
   if (conflicting === undefined) return { ...targetHosts, ...sourceHosts }
   throw new Quit(
@@ -67,12 +67,12 @@ function merged(source: ValidPlaybook, target: ValidPlaybook): Topology['hosts']
   )
 }
 
-function isSame(a: Host, b: Host | undefined): boolean {
+function hasSameAddress(a: Host, b: Host | undefined): boolean {
   return a.address === b?.address && a.port === b.port
 }
 
 /** Rejects a shared load balancer, because each playbook overwrites the balancer's whole configuration. */
-function requireOwnBalancer(source: ValidPlaybook, target: ValidPlaybook): void {
+function requireSeparateBalancers(source: ValidPlaybook, target: ValidPlaybook): void {
   const balancerAddresses = ({ topology: { hosts, loadBalancer: spec } }: ValidPlaybook): readonly string[] =>
     (spec === undefined || spec.kind === 'external' ? [] : spec.hosts).map(
       host => hosts[host]?.address ?? host,
@@ -88,7 +88,7 @@ function requireOwnBalancer(source: ValidPlaybook, target: ValidPlaybook): void 
 }
 
 /** Rewrites all relative paths of files and secret files in a value, from one base folder to another. */
-function rebased<T>(value: T, from: string, to: string): T {
+function rebasePaths<T>(value: T, from: string, to: string): T {
   const rebase = (path: string): string =>
     isAbsolute(path) || from === to ? path : relative(to, join(from, path))
   const visit = (node: unknown): unknown => {

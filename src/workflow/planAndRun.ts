@@ -1,34 +1,34 @@
 import { resolve } from 'node:path'
-import { leansOn } from '../catalog/backup/wanted.ts'
+import { findReliedOnBackup } from '../catalog/backup/wanted.ts'
 import type { Product } from '../catalog/product.ts'
-import type { Pins } from '../hosts/login/pins.ts'
+import type { PinnedHostKeys } from '../hosts/login/pins.ts'
 import type { Finding } from '../plan/finding.ts'
 import { quote } from '../plan/quote.ts'
-import { savedBytes, type SavedPlan } from '../plan/saved.ts'
-import { type PlanReport, planSummary, planText } from '../views/text.ts'
-import { onlyThese } from './reach/choose.ts'
-import { leaveOutIdle } from './reach/leaveOut.ts'
+import { serializeSavedPlan, type SavedPlan } from '../plan/saved.ts'
+import { type PlanReport, renderPlanSummary, renderPlanText } from '../views/text.ts'
+import { formatOnlyFlag } from './reach/choose.ts'
+import { excludeUnneededUnreachable } from './reach/leaveOut.ts'
 import type { ValidPlaybook } from './reach/load.ts'
-import { leaveOutFailing, silentHosts } from './reach/mayFail.ts'
-import { type HostsRead, readHosts, requireAllowed, requireReachable } from './reach/readHosts.ts'
-import { withRestorable } from './reach/restorable.ts'
+import { excludeTolerableUnreachable, listSkippedUnreachable } from './reach/mayFail.ts'
+import { type HostsRead, readHosts, requireNoErrorFindings, requireReachable } from './reach/readHosts.ts'
+import { checkForRestorableData } from './reach/restorable.ts'
 import { fetchSecrets } from './reach/secrets.ts'
 import { requireWorkingIdentity } from './reach/store/tryIdentity.ts'
 import type { Survey } from './reach/survey.ts'
-import { keptDurations } from './review/durations.ts'
-import { reportOfSaved, saveDocument, toSave } from './review/planFile.ts'
-import { presentFiles } from './review/presentFiles.ts'
-import { passOf, requireUnlocked, requireUnlockedBefore } from './runs/lock.ts'
-import { requireEnded } from './runs/mayResume.ts'
-import { nextAfterFailure, pinnedBranches } from './runs/outdated.ts'
-import { afterFailure } from './runs/rollback.ts'
-import { type Kept, keptRun, type Maker, newRun, nextAfter, type Origin, typedRun } from './runs/runFolder.ts'
-import { lockAndRun, scopeOf } from './runs/runLocked.ts'
-import { movingSteps } from './terminal/consent.ts'
+import { readRecentDurations } from './review/durations.ts'
+import { getPlanReport, saveDocument, buildSavedPlan } from './review/planFile.ts'
+import { readCurrentFiles } from './review/presentFiles.ts'
+import { createFreezePass, requireUnlocked, requireUnlockedInSnapshot } from './runs/lock.ts'
+import { requireNoRunningCommands } from './runs/mayResume.ts'
+import { createFailureAdvisor, listPinnedBranches } from './runs/outdated.ts'
+import { rollBackIfRequested } from './runs/rollback.ts'
+import { type StoredRun, loadRun, type PlanCommand, createRunFolder, suggestCommandAfterRun, type RunOrigin, formatRunArgument } from './runs/runFolder.ts'
+import { lockAndRun, listHostsToLock } from './runs/runLocked.ts'
+import { countPendingSteps } from './terminal/consent.ts'
 import { exits, Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 import type { OnFailure, OutputKind } from './terminal/options.ts'
-import { secondsOf } from './terminal/seconds.ts'
+import { parseDurationFlag } from './terminal/seconds.ts'
 import { requireTrustedJob } from './terminal/trusted.ts'
 
 /** Options shared by all commands that show a plan and run it. */
@@ -49,16 +49,16 @@ export interface RunArgs {
 }
 
 /** Help for an unreachable host, for commands that need all hosts. */
-const GONE = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
+const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
 
 /** Describes what a command wants planned, and how the plan is approved. */
 export interface PlanRequest {
   readonly playbook: ValidPlaybook
   readonly of: readonly Product[]
   /** The command that makes the plan, stored for `resume --replan`. Absent for `apply`. */
-  readonly by?: Maker
+  readonly by?: PlanCommand
   /** SSH host keys that the hosts must present. */
-  readonly pins?: Pins
+  readonly pins?: PinnedHostKeys
   /** Hosts that may be unreachable. If absent, all hosts must respond and `--without` is not suggested. */
   readonly maySilent?: readonly string[]
   /** Continue without unreachable hosts if no step needs them. */
@@ -86,8 +86,8 @@ export function requireValidArgs({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!dryRun) requireTrustedJob(io.env)
 }
 
-function waits({ lockTimeout }: RunArgs): boolean {
-  return lockTimeout !== undefined && secondsOf(lockTimeout, '--lock-timeout') > 0
+function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
+  return lockTimeout !== undefined && parseDurationFlag(lockTimeout, '--lock-timeout') > 0
 }
 
 /**
@@ -99,20 +99,20 @@ export async function planAndRun(
   args: RunArgs,
   io: Io,
 ): Promise<{ readonly code: number; readonly steps: number }> {
-  const hosts = await readWanted(request, args, io)
+  const hosts = await readRequiredHosts(request, args, io)
   try {
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await makePlan(request, hosts, args, io)
     showPlan(request, report, args, io)
-    if (request.out !== undefined) saveDocument(request.out, savedBytes(saved), io)
-    await refuse(request, hosts, args)
+    if (request.out !== undefined) saveDocument(request.out, serializeSavedPlan(saved), io)
+    await enforceSafetyRules(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: 0 }
-    await requireReady(request, hosts, report, args, io)
+    await requireReadyToRun(request, hosts, report, args, io)
     await request.agree(report, saved)
-    const code = await run(request, hosts, report, args, io)
-    return { code: reportSkippedHosts(request, hosts, code, io), steps: movingSteps(report) }
+    const code = await runPlan(request, hosts, report, args, io)
+    return { code: reportSkippedHosts(request, hosts, code, io), steps: countPendingSteps(report) }
   } finally {
     await hosts.sessions.closeAll()
   }
@@ -122,24 +122,24 @@ export async function planAndRun(
  * Reads the hosts.
  * @throws Quit if a required host is unreachable, or still runs a command of the run being replaced
  */
-async function readWanted(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
+async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
     // Check the backup store first: like `apply`, a recovery that starts members on empty storage would hide a data
     // loss.
     const surveyed =
-      request.by?.verb === 'recover' ? await withRestorable(playbook, hosts.seen, hosts, io) : hosts.seen
-    const reachable = request.withoutIdle === true ? leaveOutIdle(surveyed) : leaveOutFailing(surveyed)
+      request.by?.verb === 'recover' ? await checkForRestorableData(playbook, hosts.seen, hosts, io) : hosts.seen
+    const reachable = request.withoutIdle === true ? excludeUnneededUnreachable(surveyed) : excludeTolerableUnreachable(surveyed)
     const seen = {
       ...reachable,
       findings: reachable.findings.map(finding => request.worded?.(finding) ?? finding),
     }
     const [replacedId] = args.continues ?? []
     if (replacedId !== undefined)
-      await requireEnded(keptRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
-    if (maySilent) requireReachable(seen, [...maySilent, ...silentHosts(seen)], playbook)
-    else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE)
+      await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
+    if (maySilent) requireReachable(seen, [...maySilent, ...listSkippedUnreachable(seen)], playbook)
+    else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE_HOST_HELP)
     return { ...hosts, seen }
   } catch (error) {
     await hosts.sessions.closeAll()
@@ -153,16 +153,16 @@ async function makePlan(
   { runsDir }: RunArgs,
   io: Io,
 ): Promise<{ readonly saved: SavedPlan; readonly report: PlanReport }> {
-  const present = await presentFiles(seen, world, sessions)
+  const present = await readCurrentFiles(seen, world, sessions)
   const at = new Date(io.clock.now()).toISOString()
-  const durations = keptDurations(resolve(io.cwd, runsDir))
-  const saved = toSave(playbook, seen, 'live', { present, at, hostKeys, paces: durations })
-  return { saved, report: reportOfSaved(saved) }
+  const durations = readRecentDurations(resolve(io.cwd, runsDir))
+  const saved = buildSavedPlan(playbook, seen, 'live', { present, at, hostKeys, paces: durations })
+  return { saved, report: getPlanReport(saved) }
 }
 
 function showPlan({ brief }: PlanRequest, report: PlanReport, args: RunArgs, io: Io): void {
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
-  choosePlanStream(args, io)(brief === true ? `${planSummary(report, paint)}\n` : planText(report, paint))
+  choosePlanStream(args, io)(brief === true ? `${renderPlanSummary(report, paint)}\n` : renderPlanText(report, paint))
 }
 
 /** Returns stderr if stdout is reserved for JSON events, and stdout otherwise. */
@@ -171,12 +171,12 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
 }
 
 /** Throws Quit if a safety rule rejects the plan. Reports a lock instead if there is one: an active run can trip any rule. */
-async function refuse({ by }: PlanRequest, { seen, sessions }: HostsRead, args: RunArgs): Promise<void> {
+async function enforceSafetyRules({ by }: PlanRequest, { seen, sessions }: HostsRead, args: RunArgs): Promise<void> {
   try {
-    requireAllowed(seen)
+    requireNoErrorFindings(seen)
   } catch (error) {
-    const mayPass = passOf({ ...args, backup: by?.verb === 'backup' })
-    if (!args.dryRun) await requireUnlocked(scopeOf(seen.plan), sessions, args.continues, mayPass)
+    const mayPass = createFreezePass({ ...args, backup: by?.verb === 'backup' })
+    if (!args.dryRun) await requireUnlocked(listHostsToLock(seen.plan), sessions, args.continues, mayPass)
     throw error
   }
 }
@@ -205,19 +205,19 @@ async function requireReadableBackups(
 }
 
 /** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
-async function requireReady(
+async function requireReadyToRun(
   { playbook, by }: PlanRequest,
   { seen }: HostsRead,
   report: PlanReport,
   args: RunArgs,
   io: Io,
 ): Promise<void> {
-  const mayPass = passOf({ ...args, backup: by?.verb === 'backup' })
-  if (io.interactive && movingSteps(report) > 0 && seen.before !== undefined && !waits(args))
-    requireUnlockedBefore(scopeOf(seen.plan), seen.before, args.continues, mayPass)
-  if (playbook.topology.bundle) await (await import('./bundle/whole.ts')).requireWhole(playbook, report, io)
-  const set = leansOn(playbook.topology, seen)
-  if (set !== undefined) await (await import('./backups.ts')).requireSetKept(set, playbook, io)
+  const mayPass = createFreezePass({ ...args, backup: by?.verb === 'backup' })
+  if (io.interactive && countPendingSteps(report) > 0 && seen.before !== undefined && !hasLockTimeout(args))
+    requireUnlockedInSnapshot(listHostsToLock(seen.plan), seen.before, args.continues, mayPass)
+  if (playbook.topology.bundle) await (await import('./bundle/whole.ts')).verifyBundleFiles(playbook, report, io)
+  const set = findReliedOnBackup(playbook.topology, seen)
+  if (set !== undefined) await (await import('./backups.ts')).requireSetInStore(set, playbook, io)
 }
 
 function createRun(
@@ -226,8 +226,8 @@ function createRun(
   { plan }: PlanReport,
   args: RunArgs,
   io: Io,
-): Pick<Kept, 'at' | 'plan' | 'origin'> {
-  const origin: Origin = {
+): Pick<StoredRun, 'at' | 'plan' | 'origin'> {
+  const origin: RunOrigin = {
     format: 'runbook.run/1',
     playbook: playbook.path,
     named: playbook.file,
@@ -242,12 +242,12 @@ function createRun(
   const inputs =
     by?.verb === 'migrate'
       ? undefined
-      : { playbook: playbook.digest, branches: pinnedBranches(seen.refs, seen.facts) }
-  return { at: newRun(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs), plan, origin }
+      : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
+  return { at: createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs), plan, origin }
 }
 
 /** Creates the run, executes it under the lock, and rolls back after a failure if requested. Returns the exit code. */
-async function run(
+async function runPlan(
   request: PlanRequest,
   hosts: HostsRead,
   report: PlanReport,
@@ -271,16 +271,16 @@ async function run(
       parallel: args.parallel,
       ...(args.oneByOne && { oneByOne: true }),
       next: {
-        done: nextAfter(origin),
-        resume: `runbook resume ${typedRun(at, io.cwd)}`,
-        failed: nextAfterFailure({ at, plan, origin }, io.cwd),
+        done: suggestCommandAfterRun(origin),
+        resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
+        failed: createFailureAdvisor({ at, plan, origin }, io.cwd),
       },
       io,
     },
   )
   const isStopped = undoStopped === true && (code === exits.interrupted || code === exits.terminated)
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
-  const finalCode = await afterFailure(
+  const finalCode = await rollBackIfRequested(
     isStopped ? exits.failed : code,
     args.onFailure,
     at.id,
@@ -297,10 +297,10 @@ function reportSkippedHosts(
   code: number,
   io: Io,
 ): number {
-  const skipped = withoutIdle === true ? [] : silentHosts(seen)
+  const skipped = withoutIdle === true ? [] : listSkippedUnreachable(seen)
   if (code !== exits.ok || skipped.length === 0) return code
   const onlyHint =
-    by === undefined ? `, or for them alone with --only ${quote(onlyThese(skipped, playbook.topology))}` : ''
+    by === undefined ? `, or for them alone with --only ${quote(formatOnlyFlag(skipped, playbook.topology))}` : ''
   io.err(
     `${skipped.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
   )

@@ -5,7 +5,7 @@ import { exits } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
 /** Findings that a stopped cluster causes, and that may disappear once the cluster runs. */
-const OF_STOPPED_CLUSTER = ['RB1101', 'RB1102', 'RB0885', 'RB0888', 'RB0893']
+const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0885', 'RB0888', 'RB0893']
 
 /**
  * Plans and runs a request, and returns the exit code. A stopped cluster is first started with a separate plan, which
@@ -17,7 +17,7 @@ export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): 
   const defer = ({ findings, facts, plan }: Survey): boolean => {
     // A join needs the member list: a dead member that the plan does not know of would hold it up.
     const needsMembers =
-      findings.some(({ code }) => OF_STOPPED_CLUSTER.includes(code)) ||
+      findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
       plan.steps.some(({ kind }) => kind === 'dtr.join')
     cluster.isStopped = needsMembers && powerCut.applies({ topology, facts, lost }).length === 0
     return cluster.isStopped

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { askEngine } from '../../src/catalog/docker/preflight.ts'
-import { meaningOf } from '../../src/catalog/meanings.ts'
+import { explainOutput } from '../../src/catalog/meanings.ts'
 import { askCgroups, cgroupFindings } from '../../src/catalog/os/cgroups.ts'
-import { rules as storageRules } from '../../src/catalog/storage/rules.ts'
-import { askNode } from '../../src/catalog/ucp/facts.ts'
-import { hostsInOverlays } from '../../src/catalog/ucp/networkRules.ts'
-import { findings as upgradeFindings } from '../../src/catalog/upgrades/findings.ts'
+import { storageRules } from '../../src/catalog/storage/rules.ts'
+import { askUcpNode } from '../../src/catalog/ucp/facts.ts'
+import { checkOverlayOverlap } from '../../src/catalog/ucp/networkRules.ts'
+import { checkUpgrades } from '../../src/catalog/upgrades/findings.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
 import { example } from './dtr/onTwin.ts'
@@ -43,7 +43,7 @@ it.each([
       name === spec.managers[0] ? { ...host, address } : host,
     ]),
   )
-  expect(hostsInOverlays({ ...swarm, swarm: spec, hosts })).toHaveLength(count)
+  expect(checkOverlayOverlap({ ...swarm, swarm: spec, hosts })).toHaveLength(count)
 })
 
 it('refuses an engine before 20.10 on cgroup v2, unless it runs', () => {
@@ -65,7 +65,7 @@ it.each([
   ['docker: Error response from daemon: cgroups: cgroup mountpoint does not exist: unknown.', /cgroup v2/],
   ['Main process exited, code=exited, status=217/USER', /user or group/],
   ['panic: invalid region provided: eu-south-2', /endpoint/],
-])('explains %s', (line, meaning) => expect(meaningOf([line])).toMatch(meaning))
+])('explains %s', (line, meaning) => expect(explainOutput([line])).toMatch(meaning))
 
 it.each([
   ['3.7.20', undefined, true],
@@ -74,7 +74,7 @@ it.each([
 ])('warns of restarts from MKE %s to 3.8 with %s workers at once: %s', (version, workersAtOnce, isWarned) => {
   const ucp = { ...(dtr.ucp ?? expect.unreachable()), version: '3.8.12' }
   const upgrade = { forceRecentBackup: true, ...(workersAtOnce !== undefined && { workersAtOnce }) }
-  const facts = new Map<string, Json>(ucp.workers.map(host => [factKey(askNode(host)), { version }]))
-  const codes = upgradeFindings({ ...dtr, ucp: { ...ucp, upgrade } }, facts).map(({ code }) => code)
+  const facts = new Map<string, Json>(ucp.workers.map(host => [factKey(askUcpNode(host)), { version }]))
+  const codes = checkUpgrades({ ...dtr, ucp: { ...ucp, upgrade } }, facts).map(({ code }) => code)
   expect(codes.includes('RB1145')).toBe(isWarned)
 })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Cidr, contains, overlaps, parseCidr, parseIpv4, showCidr } from '../../src/catalog/cidr.ts'
+import { type Cidr, rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../../src/catalog/cidr.ts'
 
 const range = (text: string): Cidr => {
   const made = parseCidr(text)
@@ -15,17 +15,17 @@ describe('address ranges', () => {
       expect(parseIpv4(wrong)).toBeUndefined()
     for (const wrong of ['10.0.0.0', '10.0.0.0/33', '10.0.0.0/', '10.0.0.0/8/8', 'x/8'])
       expect(parseCidr(wrong)).toBeUndefined()
-    expect(showCidr(range('10.1.2.3/8'))).toBe('10.0.0.0/8')
-    expect(showCidr(range('200.1.2.3/32'))).toBe('200.1.2.3/32')
-    expect(showCidr(range('200.1.2.3/0'))).toBe('0.0.0.0/0')
+    expect(formatCidr(range('10.1.2.3/8'))).toBe('10.0.0.0/8')
+    expect(formatCidr(range('200.1.2.3/32'))).toBe('200.1.2.3/32')
+    expect(formatCidr(range('200.1.2.3/0'))).toBe('0.0.0.0/0')
   })
 
   it('overlap when one holds the other', () => {
-    expect(overlaps(range('10.0.0.0/8'), range('10.96.0.0/16'))).toBe(true)
-    expect(overlaps(range('192.168.0.0/16'), range('192.169.0.0/16'))).toBe(false)
-    expect(overlaps(range('0.0.0.0/0'), range('203.0.113.0/24'))).toBe(true)
-    expect(contains(range('198.51.100.0/25'), parseIpv4('198.51.100.127') ?? 0)).toBe(true)
-    expect(contains(range('198.51.100.0/25'), parseIpv4('198.51.100.128') ?? 0)).toBe(false)
+    expect(rangesOverlap(range('10.0.0.0/8'), range('10.96.0.0/16'))).toBe(true)
+    expect(rangesOverlap(range('192.168.0.0/16'), range('192.169.0.0/16'))).toBe(false)
+    expect(rangesOverlap(range('0.0.0.0/0'), range('203.0.113.0/24'))).toBe(true)
+    expect(rangeContains(range('198.51.100.0/25'), parseIpv4('198.51.100.127') ?? 0)).toBe(true)
+    expect(rangeContains(range('198.51.100.0/25'), parseIpv4('198.51.100.128') ?? 0)).toBe(false)
   })
 
   it('overlap exactly when they have an address in common', () => {
@@ -36,7 +36,7 @@ describe('address ranges', () => {
     const listed = ({ base, bits }: Cidr) => Array.from({ length: 2 ** (32 - bits) }, (_, i) => base + i)
     fc.assert(
       fc.property(small, small, (a, b) => {
-        expect(overlaps(a, b)).toBe(listed(a).some(ip => listed(b).includes(ip)))
+        expect(rangesOverlap(a, b)).toBe(listed(a).some(ip => listed(b).includes(ip)))
       }),
     )
   })

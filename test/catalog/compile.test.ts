@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { compile, findings, questions } from '../../src/catalog/compile.ts'
+import { compilePlan, collectFindings, listRequiredFacts } from '../../src/catalog/compile.ts'
 import type { Product } from '../../src/catalog/product.ts'
-import { canonical, digest } from '../../src/plan/canonical.ts'
+import { canonicalJson, digest } from '../../src/plan/canonical.ts'
 import type { Json, Step } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
 import { join, member, toyHost, toyModel } from '../toy.ts'
@@ -30,7 +30,7 @@ const product = (name: string, changes: Partial<Product> = {}): Product => ({
   ...changes,
 })
 const plan = (products: readonly Product[], facts = new Map<string, Json>()) =>
-  compile(topology, 'pb', products, facts)
+  compilePlan(topology, 'pb', products, facts)
 const needs = (products: readonly Product[]): { readonly [id: string]: readonly string[] } =>
   Object.fromEntries(plan(products).steps.map(one => [one.id, one.needs]))
 const silent = product('silent', { plays: { converge: () => [] } })
@@ -53,9 +53,9 @@ describe('the order of products', () => {
     }
     const unwanted = product('x', { ...loud, wanted: () => false })
     expect(needs([product('a'), unwanted, product('b')])).toMatchObject({ 'b.1': ['a.2'] })
-    expect(findings(topology, [unwanted])).toEqual([])
-    expect(questions(topology, [unwanted], { steps: [], quorums: [] })).toEqual([])
-    expect(findings(topology, [product('y', loud)])).toHaveLength(1)
+    expect(collectFindings(topology, [unwanted])).toEqual([])
+    expect(listRequiredFacts(topology, [unwanted], { steps: [], quorums: [] })).toEqual([])
+    expect(collectFindings(topology, [product('y', loud)])).toHaveLength(1)
   })
   it.each([
     [
@@ -80,7 +80,7 @@ describe('the bytes of a plan', () => {
       fc.property(fc.uniqueArray(entry, { selector: ([key]) => key }), facts => {
         const backwards = { ...topology, hosts: Object.fromEntries(Object.entries(topology.hosts).reverse()) }
         expect(JSON.stringify(plan([steady], new Map(facts)))).toBe(
-          JSON.stringify(compile(backwards, 'pb', [steady], new Map([...facts].reverse()))),
+          JSON.stringify(compilePlan(backwards, 'pb', [steady], new Map([...facts].reverse()))),
         )
       }),
     )
@@ -101,7 +101,7 @@ describe('the bytes of a plan', () => {
   })
   it('are JSON and nothing else', () => {
     const compiled = plan([product('a')])
-    expect(canonical(JSON.parse(JSON.stringify(compiled)))).toBe(canonical(compiled))
+    expect(canonicalJson(JSON.parse(JSON.stringify(compiled)))).toBe(canonicalJson(compiled))
   })
 })
 
@@ -113,7 +113,7 @@ it('asks what steers, what the plan checks, and what is to be well, each once', 
       { fact: 'web.member', host: 'a', is: {} },
     ],
   })
-  expect(questions(topology, [curious], plan([curious])).map(({ fact }) => fact)).toEqual([
+  expect(listRequiredFacts(topology, [curious], plan([curious])).map(({ fact }) => fact)).toEqual([
     'steer',
     'web.member',
     'well',

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
-import { pages } from '../../src/playbook/pages.ts'
+import { playbookPages } from '../../src/playbook/pages.ts'
 
 test('a code means one thing: no two pages share one', () => {
   const titles = new Map<string, Set<string>>()
-  for (const { code, title } of [...pages, ...products.flatMap(product => product.pages)]) {
+  for (const { code, title } of [...playbookPages, ...products.flatMap(product => product.pages)]) {
     titles.set(code, (titles.get(code) ?? new Set()).add(title))
   }
   expect(titles.size).toBeGreaterThan(60)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { meaningOf, meanings } from '../../src/catalog/meanings.ts'
+import { explainOutput, errorHints } from '../../src/catalog/meanings.ts'
 
 describe('meaningOf', () => {
   it.each([
@@ -26,18 +26,18 @@ describe('meaningOf', () => {
     ['Error response from daemon: rpc error: code = 4 desc = context deadline exceeded', /majority/],
     ['level=fatal msg="the following required ports are blocked on your host: 179, 443"', /ss -lntp/],
     ['write /var/lib/docker/tmp/x: no space left on device', /full/],
-  ])('%s', (line, means) => expect(meaningOf(['before', line, 'after'])).toMatch(means))
+  ])('%s', (line, means) => expect(explainOutput(['before', line, 'after'])).toMatch(means))
 
   it('takes the newest line that is known, and says nothing of others', () => {
-    expect(meaningOf(['no space left on device', 'x509: certificate has expired', 'exit'])).toMatch(
+    expect(explainOutput(['no space left on device', 'x509: certificate has expired', 'exit'])).toMatch(
       /certificate/,
     )
-    expect(meaningOf(['all is well', 'FATA[0001] something new'])).toBeUndefined()
-    expect(meaningOf([])).toBeUndefined()
+    expect(explainOutput(['all is well', 'FATA[0001] something new'])).toBeUndefined()
+    expect(explainOutput([])).toBeUndefined()
   })
 
   it('has no pattern that remembers where it stopped', () => {
-    for (const { said } of meanings) expect(said.flags).not.toMatch(/[gy]/)
+    for (const { said } of errorHints) expect(said.flags).not.toMatch(/[gy]/)
   })
 })
 
@@ -77,5 +77,5 @@ it.each([
   ['sh: 12: cannot create /mnt/.runbook-site.d1.new: Permission denied', /no_root_squash.*chown/],
   ['Get https://dtr.example.com/v2/: unauthorized: incorrect username or password', /password/],
 ])('knows what %s means', (line, means) => {
-  expect(meaningOf(['something before', line])).toMatch(means)
+  expect(explainOutput(['something before', line])).toMatch(means)
 })

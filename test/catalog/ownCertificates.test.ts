@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { certificateFindings } from '../../src/catalog/ownCertificates.ts'
+import { checkCertificates } from '../../src/catalog/ownCertificates.ts'
 import { platform } from './ucp/topology.ts'
 
 /** Certificates of a real authority with an intermediate one, made by openssl. */
@@ -60,7 +60,7 @@ function said(cert: string, key: string | undefined, ca = text('root.pem'), days
     key: { secret: 'env:KEY' },
   }
   const files: { readonly [name: string]: string } = { ca, cert }
-  return certificateFindings(
+  return checkCertificates(
     platform({ dtr: { ...dtr, certificates } }),
     { file: name => files[name], secret: () => key },
     Date.now() + days * 86_400_000,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { playbookRules, rulePages } from '../../src/catalog/rules.ts'
+import { checkPlaybookRules, rulePages } from '../../src/catalog/rules.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 
 /** A cluster of so many managers and replicas that nothing else is wrong with it. */
@@ -22,7 +22,7 @@ storage: { kind: nfs, url: nfs://203.0.113.40/x }
 loadBalancer: { kind: haproxy, hosts: [lb1], ucp: { name: ucp.example.com, port: 8443 }, dtr: { name: dtr.example.com } }
 ${more}`
 }
-const found = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', playbookRules).diagnostics
+const found = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', checkPlaybookRules).diagnostics
 const codes = (text: string, severity: string) =>
   found(text)
     .filter(one => one.severity === severity)
@@ -81,7 +81,7 @@ describe('accepting a finding', () => {
       severity: 'note',
       message: expect.stringContaining('(accepted: until the sites have moved)') as string,
     })
-    expect(readPlaybook(text, 'x.yml', () => 'missing', playbookRules).topology?.accepts).toEqual([
+    expect(readPlaybook(text, 'x.yml', () => 'missing', checkPlaybookRules).topology?.accepts).toEqual([
       { code: 'RB0312', reason: 'until the sites have moved' },
     ])
   })

@@ -2,30 +2,30 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { factKey } from '../../src/plan/fact.ts'
-import { findings } from '../../src/catalog/os/preflight.ts'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { osFindings } from '../../src/catalog/os/preflight.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadPlaybook, readPlaybook } from '../../src/playbook/read.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
-import { scopeOf } from '../../src/workflow/runs/runLocked.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { listHostsToLock } from '../../src/workflow/runs/runLocked.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
 function read(text: string): Topology {
-  const { topology, diagnostics } = readPlaybook(text, 'x.yml', () => 'missing', playbookRules)
+  const { topology, diagnostics } = readPlaybook(text, 'x.yml', () => 'missing', checkPlaybookRules)
   if (topology === undefined) throw new Error(diagnostics.map(({ message }) => message).join('\n'))
   return topology
 }
 const asked = (topology: Topology): readonly string[] =>
-  [...new Set(offline(topology, 'x', products).refs.map(({ host }) => host))].sort()
+  [...new Set(surveyOffline(topology, 'x', products).refs.map(({ host }) => host))].sort()
 
 it('neither asks nor locks a host that others are only reached through', () => {
-  const { topology } = loadPlaybook(join(packageRoot(), 'playbooks/dtr-5-s3.yml'))
+  const { topology } = loadPlaybook(join(findPackageRoot(), 'playbooks/dtr-5-s3.yml'))
   if (topology === undefined) throw new Error('the example has errors')
   expect(topology.hosts['m1']?.jump).toBe('bastion')
-  const { plan } = offline(topology, 'x', products)
+  const { plan } = surveyOffline(topology, 'x', products)
   expect(asked(topology)).not.toContain('bastion')
-  expect(scopeOf(plan)).not.toContain('bastion')
-  expect(scopeOf(plan)).toHaveLength(Object.keys(topology.hosts).length - 1)
+  expect(listHostsToLock(plan)).not.toContain('bastion')
+  expect(listHostsToLock(plan)).toHaveLength(Object.keys(topology.hosts).length - 1)
 })
 
 const STEPS = `runbook: 1
@@ -46,6 +46,6 @@ it('holds hosts to the rules of a cluster only where there is one', () => {
   // Clones of one image, whose names a step may be about to change.
   const clone = { hostname: 'localhost', curl: false, root: true }
   const seen = new Map(['a', 'b'].map(host => [factKey({ fact: 'os.machine', host }), clone]))
-  expect(findings(topology, seen)).toEqual([])
+  expect(osFindings(topology, seen)).toEqual([])
   expect(() => read(STEPS.replace('port: 22032', 'port: 22031'))).toThrow("'b' has the address of 'a'")
 })

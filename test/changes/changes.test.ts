@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { render } from '../../src/workflow/review/planFile.ts'
-import { canonical } from '../../src/plan/canonical.ts'
-import { contradicts, matches } from '../../src/plan/check.ts'
+import { renderPlan } from '../../src/workflow/review/planFile.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
+import { contradicts, matchesSubset } from '../../src/plan/check.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { noPaint } from '../../src/views/layout.ts'
@@ -21,7 +21,7 @@ describe.each(changes)('$name', change => {
     ['text', 'txt'],
     ['json', 'json'],
   ] as const)('as %s is what the golden file says', async (format, ending) => {
-    const text = await render(await saved(), format, noPaint)
+    const text = await renderPlan(await saved(), format, noPaint)
     await expect(text).toMatchFileSnapshot(`../golden/changes/${change.name}.${ending}`)
   })
 
@@ -32,7 +32,7 @@ describe.each(changes)('$name', change => {
   it('is the same plan with the hosts in another order in the file', async () => {
     // A backup holds the file itself, which has other bytes then.
     const bytes = ({ plan }: SavedPlan): string =>
-      canonical({ ...plan, from: { ...plan.from, playbook: '' } }).replaceAll(
+      canonicalJson({ ...plan, from: { ...plan.from, playbook: '' } }).replaceAll(
         /"file":"after\.yml","sha256":"[0-9a-f]+"/g,
         '',
       )
@@ -47,7 +47,7 @@ describe.each(changes)('$name', change => {
     const vague = steps.flatMap(step =>
       step.during.filter(check => {
         const up = ups.get(factKey(check))
-        return up !== undefined && !matches(up, check.is) && !contradicts(up, check.is)
+        return up !== undefined && !matchesSubset(up, check.is) && !contradicts(up, check.is)
       }),
     )
     expect(vague).toEqual([])

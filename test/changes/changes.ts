@@ -4,20 +4,20 @@ import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import {
   rehearsePlan,
   type SimulatedHosts,
-  simulatedHosts,
+  createSimulatedHosts,
   surveySimulated,
 } from '../../src/workflow/review/rehearsal.ts'
-import { toSave } from '../../src/workflow/review/planFile.ts'
-import type { Rehearsed } from '../../src/plan/rehearsed.ts'
+import { buildSavedPlan } from '../../src/workflow/review/planFile.ts'
+import type { RehearsalResult } from '../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { copyImages } from '../../src/catalog/dtr/state.ts'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { canonical } from '../../src/plan/canonical.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
 
 export type Edit = (playbook: Document) => void
 
@@ -250,12 +250,12 @@ export const changes: readonly Change[] = [
 /** What `plan after.yml --offline --after before.yml` saves. `turned`: hosts stand in the file the other way round. */
 export async function planOf(change: Change, turned = false): Promise<SavedPlan> {
   return staged(change, turned, async (after, before, estate) =>
-    toSave(after, await surveySimulated(after, estate), 'offline', { after: before.file }),
+    buildSavedPlan(after, await surveySimulated(after, estate), 'offline', { after: before.file }),
   )
 }
 
 /** The change on pretended hosts, with so many failures. */
-export async function rehearsed(change: Change, most: number): Promise<Rehearsed> {
+export async function rehearsed(change: Change, most: number): Promise<RehearsalResult> {
   return staged(change, false, async (after, before, estate) => {
     const seen = await surveySimulated(after, estate)
     return rehearsePlan(
@@ -296,9 +296,9 @@ async function staged<T>(
 const left = new Map<string, Promise<SimulatedHosts>>()
 
 async function standing(after: ValidPlaybook, before: ValidPlaybook): Promise<Estate> {
-  const hosts = { ...bareEstate(after.topology).hosts, ...bareEstate(before.topology).hosts }
-  const key = `${before.digest} ${canonical(hosts)}`
-  const known = left.get(key) ?? simulatedHosts(after, before)
+  const hosts = { ...createBareEstate(after.topology).hosts, ...createBareEstate(before.topology).hosts }
+  const key = `${before.digest} ${canonicalJson(hosts)}`
+  const known = left.get(key) ?? createSimulatedHosts(after, before)
   left.set(key, known)
   return structuredClone((await known).estate)
 }
@@ -331,7 +331,7 @@ export function ioIn(folder: string, err: (said: string) => void): Io {
 /** A folder with the files of the examples and some more, into which a playbook is written as an edit makes it. */
 export function playbookFolder() {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-change-'))
-  const playbooks = join(packageRoot(), 'playbooks')
+  const playbooks = join(findPackageRoot(), 'playbooks')
   cpSync(join(playbooks, 'files'), join(folder, 'files'), { recursive: true })
   const ca = readFileSync(join(folder, 'files/ca.pem'), 'utf8')
   writeFileSync(join(folder, 'files/other-ca.pem'), `${ca}${ca}`)

@@ -3,16 +3,16 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Quit } from '../../src/workflow/terminal/exit.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
-import { preview } from '../../src/plan/preview.ts'
-import { deref, playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
+import { createSimulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
+import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { all, type Edit, ioIn, playbookFolder, set } from './changes.ts'
 import { clusters } from './keys.ts'
 
 /** Every key that has a value, with what the schema says of it and of the sections that it stands in. */
 function* keysOf(node: SchemaNode | undefined, way = '', told = ''): Generator<readonly [string, string]> {
-  const own = deref(node)
+  const own = resolveSchemaRef(node)
   // What is in a group has the keys of every step.
   if (way === 'steps[].steps') {
     yield [way, told]
@@ -20,14 +20,14 @@ function* keysOf(node: SchemaNode | undefined, way = '', told = ''): Generator<r
   }
   const text = [told, node?.description, own?.description].join(' ')
   for (const variant of own?.oneOf ?? []) {
-    const kind = deref(variant)?.properties?.['kind']
+    const kind = resolveSchemaRef(variant)?.properties?.['kind']
     yield* keysOf(variant, `${way}(${(kind?.enum ?? [kind?.const]).join('|')})`, text)
   }
   for (const [key, child] of Object.entries(own?.properties ?? {}))
     yield* keysOf(child, way === '' ? key : `${way}.${key}`, text)
   const each = typeof own?.additionalProperties === 'object' ? own.additionalProperties : undefined
   if (each) yield* keysOf(each, `${way}.*`, text)
-  const isList = deref(own?.items)?.properties !== undefined
+  const isList = resolveSchemaRef(own?.items)?.properties !== undefined
   if (isList) yield* keysOf(own?.items, `${way}[]`, text)
   if (!own?.oneOf && !own?.properties && !each && !isList) yield [way, text]
 }
@@ -61,7 +61,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
         await loadValidPlaybook('after.yml', io),
         estate,
       )
-      const idle = new Set(preview(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
+      const idle = new Set(forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
       const kinds = plan.steps.filter(({ id }) => !idle.has(id)).map(({ kind }) => kind)
       return [...kinds, ...findings.map(({ code }) => code)]
     } catch (error) {
@@ -88,7 +88,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
       throw new Error(said)
     })
     estate = (
-      await simulatedHosts(
+      await createSimulatedHosts(
         await loadValidPlaybook('before.yml', io),
         await loadValidPlaybook('before.yml', io),
       )

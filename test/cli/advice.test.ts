@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { runCommand } from '../../src/cli/commands.ts'
 import { flags } from '../../src/cli/flags.ts'
 import { verbTable } from '../../src/cli/verbTable.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
 /** Stands for what is only known when the text is said. */
 const FILLED = 'X1'
@@ -65,7 +65,7 @@ function commandsIn(text: string): readonly (readonly string[])[] {
   return [...quoted, ...plain].filter(words => words.length > 1 || !verbs.includes(words[0] ?? ''))
 }
 
-const files = readdirSync(join(packageRoot(), 'src'), { recursive: true, encoding: 'utf8' })
+const files = readdirSync(join(findPackageRoot(), 'src'), { recursive: true, encoding: 'utf8' })
   .filter(name => /\.ts$/.test(name) && !name.includes('.gen.'))
   .sort()
 
@@ -80,7 +80,7 @@ it('every command that is named in a message, a help line or a fix can be typed 
   const wrong: string[] = []
   let count = 0
   for (const name of files)
-    for (const text of textsOf(join(packageRoot(), 'src', name)))
+    for (const text of textsOf(join(findPackageRoot(), 'src', name)))
       for (const words of commandsIn(text)) {
         count += 1
         await runCommand(words, '1').catch((error: unknown) => {

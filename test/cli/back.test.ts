@@ -11,13 +11,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply, type ApplyArgs } from '../../src/cli/verbs/apply.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../src/cli/verbs/resume.ts'
 import { rollback } from '../../src/cli/verbs/rollback.ts'
-import { normal } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/ends.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { heard } from './heard.ts'
 
@@ -48,13 +48,13 @@ const spoil =
   }
 
 const workers = (names: string): string =>
-  readFileSync(join(packageRoot(), 'playbooks', 'dtr-ha.yml'), 'utf8')
+  readFileSync(join(findPackageRoot(), 'playbooks', 'dtr-ha.yml'), 'utf8')
     .replace('workers: [w1, w2]', `workers: [${names}]`)
     .replace('  lb1: {', '  w3: { address: 198.51.100.33, site: c }\n  lb1: {')
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-back-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   writeFileSync(join(folder, 'one.yml'), workers('w1'))
   writeFileSync(join(folder, 'three.yml'), workers('w1, w2, w3'))
   const io = heard(folder, {
@@ -130,7 +130,7 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     `${workers('w1, w2, w3')}\nsteps:\n${own('First', 'first-do', 'first-undo')}${own('Second', 'second-do', 'second-undo')}`,
   )
   spoilt = (_, words) => (words.startsWith('second-do') ? 3 : /^(first|second)-/.test(words) ? 0 : undefined)
-  const before = normal({ ...cluster.estate, hosts: timeless() })
+  const before = normalizeEstate({ ...cluster.estate, hosts: timeless() })
   expect(await applying('own.yml', { onFailure: 'rollback' })).toBe(16)
   expect(ran.filter(words => /^w1 (first|second)-/.test(words))).toEqual([
     'w1 first-do',
@@ -138,7 +138,7 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     'w1 second-undo',
     'w1 first-undo',
   ])
-  expect(normal({ ...cluster.estate, hosts: timeless() })).toBe(before)
+  expect(normalizeEstate({ ...cluster.estate, hosts: timeless() })).toBe(before)
   // Nobody could come in between the failure and the way back.
   expect(endings('w1').slice(-2)).toEqual(['left', 'released'])
   out = ''

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { rollback } from '../../src/cli/verbs/rollback.ts'
@@ -34,7 +34,7 @@ const spoil =
   }
 
 beforeAll(async () => {
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const three = readFileSync(join(folder, 'dtr-ha.yml'), 'utf8')
   writeFileSync(
     join(folder, 'one.yml'),

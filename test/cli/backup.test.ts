@@ -16,7 +16,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { backup, type BackupArgs } from '../../src/cli/verbs/backup.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
@@ -24,7 +24,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import { restore, type RestoreArgs } from '../../src/cli/verbs/restore.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
-import { normal } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/ends.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { type Standing, standing } from './standing.ts'
 
@@ -78,13 +78,13 @@ afterAll(async () => {
 })
 
 it('shows the plan and changes nothing where nobody agrees', async () => {
-  const before = normal(cluster.estate)
+  const before = normalizeEstate(cluster.estate)
   const shown = await cluster.run(io => backup({ ...create, dryRun: true }, io))
   expect(shown.out).toMatch(/Archive the swarm's state on m1, with its engine stopped/)
   await expect(cluster.run(io => backup({ ...create, yes: false }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })
-  expect(normal(cluster.estate) === before).toBe(true)
+  expect(normalizeEstate(cluster.estate) === before).toBe(true)
   const none = await cluster.run(io => backup(list, io))
   expect(none.out).toContain('no set in backups')
   const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false }, io))
@@ -276,7 +276,7 @@ it.each([
 ])(
   'refuses a set that is %s by the name of its file, before anything is touched',
   async (_, file, change, says) => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     const whole = readFileSync(kept(file))
     change(kept(file))
     try {
@@ -288,12 +288,12 @@ it.each([
     } finally {
       writeFileSync(kept(file), whole, { mode: 0o600 })
     }
-    expect(normal(cluster.estate) === before).toBe(true)
+    expect(normalizeEstate(cluster.estate) === before).toBe(true)
   },
 )
 
 it('refuses a restore onto what is alive, of another version, or of another address', async () => {
-  const before = normal(cluster.estate)
+  const before = normalizeEstate(cluster.estate)
   const shared = structuredClone(cluster.estate.shared)
   const swarms = Object.entries(cluster.estate.shared['swarms'] as { [id: string]: never })
   const [id = '', swarm] = swarms[0] ?? []
@@ -307,7 +307,7 @@ it('refuses a restore onto what is alive, of another version, or of another addr
   })
   m1.swarm = id
   Object.assign(cluster.estate.shared, shared)
-  expect(normal(cluster.estate) === before).toBe(true)
+  expect(normalizeEstate(cluster.estate) === before).toBe(true)
   const path = join(cluster.folder, 'minimal.yml')
   const playbook = readFileSync(path, 'utf8')
   for (const [from, to, code] of [
@@ -356,7 +356,7 @@ it('keeps as many complete sets as the playbook says, also where the newest was 
 it('builds the cluster from it when all is gone: same tags, login works, a second apply has nothing to do', async () => {
   const { topology } = loadPlaybook(join(cluster.folder, 'minimal.yml'))
   if (!topology) throw new Error('no topology')
-  const bare = bareEstate(topology)
+  const bare = createBareEstate(topology)
   Object.assign(cluster.estate.hosts, bare.hosts)
   for (const key of Object.keys(cluster.estate.shared)) Reflect.deleteProperty(cluster.estate.shared, key)
   Object.assign(cluster.estate.shared, bare.shared)

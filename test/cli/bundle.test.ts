@@ -9,7 +9,7 @@ import { apply } from '../../src/cli/verbs/apply.ts'
 import { bundle } from '../../src/cli/verbs/bundle.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { heard } from './heard.ts'
 
@@ -24,7 +24,7 @@ const objects = new Map<string, Buffer>()
 const server = createServer(bucket(objects))
 
 const site = (ucp: string, more = 'bundle: bundle\n'): string =>
-  `${readFileSync(join(packageRoot(), 'playbooks', 'minimal.yml'), 'utf8').replace('3.2.6', ucp)}${more}`
+  `${readFileSync(join(findPackageRoot(), 'playbooks', 'minimal.yml'), 'utf8').replace('3.2.6', ucp)}${more}`
 
 /** An archive as `docker save` writes them. */
 function archive(name: string, images: readonly string[]): void {

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
-import { complete } from '../../src/cli/completion.ts'
+import { completeCommandLine } from '../../src/cli/completion.ts'
 import { completion } from '../../src/cli/verbs/completion.ts'
 import { heard } from './heard.ts'
 
@@ -9,7 +9,7 @@ const idsIn = (folder: string): readonly string[] => (folder.endsWith('runs') ? 
 
 /** Words and patterns of files, as a shell gets them. */
 function offered(line: string): readonly string[] {
-  const { words, files = [] } = complete(line, idsIn)
+  const { words, files = [] } = completeCommandLine(line, idsIn)
   return [...words.map(({ word }) => word), ...files]
 }
 

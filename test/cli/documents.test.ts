@@ -8,21 +8,21 @@ import { describe, expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
-import { render, toSave } from '../../src/workflow/review/planFile.ts'
-import { snapshotBytes } from '../../src/workflow/review/snapshot.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
-import { canonical } from '../../src/plan/canonical.ts'
-import { savedBytes, type SavedPlan } from '../../src/plan/saved.ts'
-import { diagnosticsJson } from '../../src/playbook/diagnostic.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
+import { serializeSnapshot } from '../../src/workflow/review/snapshot.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
+import { serializeSavedPlan, type SavedPlan } from '../../src/plan/saved.ts'
+import { diagnosticsToJson } from '../../src/playbook/diagnostic.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { shipped } from '../shipped.ts'
 import { events } from '../views/sample.ts'
 import { findMissingInMarkdown } from '../views/sameInMarkdown.ts'
 
-const root = packageRoot()
+const root = findPackageRoot()
 const examples = readdirSync(join(root, 'playbooks')).filter(name => name.endsWith('.yml'))
 const ajv = new Ajv2020({ strict: true, strictRequired: false, strictTypes: false, allErrors: true })
 const problems = (schema: string, document: unknown): unknown => {
@@ -35,7 +35,7 @@ const io = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as I
 
 async function saved(path: string): Promise<SavedPlan> {
   const playbook = await loadValidPlaybook(path, io)
-  return toSave(playbook, offline(playbook.topology, playbook.digest, products), 'offline')
+  return buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
 }
 
 describe.each(examples)('playbooks/%s', name => {
@@ -43,7 +43,7 @@ describe.each(examples)('playbooks/%s', name => {
     ['text', 'txt'],
     ['json', 'json'],
   ] as const)('as %s is what the golden file says', async (format, ending) => {
-    const text = await render(await saved(join('playbooks', name)), format, noPaint)
+    const text = await renderPlan(await saved(join('playbooks', name)), format, noPaint)
     await expect(text).toMatchFileSnapshot(`../golden/plans/${name.replace(/\.yml$/, '')}.${ending}`)
   })
 
@@ -53,19 +53,19 @@ describe.each(examples)('playbooks/%s', name => {
 
   it('makes a plan, facts and findings as their schemas say', async () => {
     const playbook = await loadValidPlaybook(join('playbooks', name), io)
-    const seen = offline(playbook.topology, playbook.digest, products)
-    const plan = JSON.parse(savedBytes(toSave(playbook, seen, 'offline'))) as SavedPlan
+    const seen = surveyOffline(playbook.topology, playbook.digest, products)
+    const plan = JSON.parse(serializeSavedPlan(buildSavedPlan(playbook, seen, 'offline'))) as SavedPlan
     expect(problems('plan', plan)).toEqual([])
-    expect(problems('facts', JSON.parse(snapshotBytes(seen, '2026-01-01T00:00:00.000Z')))).toEqual([])
-    const { diagnostics } = loadPlaybook(join('playbooks', name), playbookRules)
-    expect(problems('findings', JSON.parse(JSON.stringify(diagnosticsJson(diagnostics))))).toEqual([])
+    expect(problems('facts', JSON.parse(serializeSnapshot(seen, '2026-01-01T00:00:00.000Z')))).toEqual([])
+    const { diagnostics } = loadPlaybook(join('playbooks', name), checkPlaybookRules)
+    expect(problems('findings', JSON.parse(JSON.stringify(diagnosticsToJson(diagnostics))))).toEqual([])
     expect(problems('plan', { ...plan, digest: 7 })).not.toEqual([])
   })
 })
 
 describe('events', () => {
   it.each(events.map(event => [event.kind, event] as const))('%s is as its schema says', (_, event) => {
-    expect(problems('events', JSON.parse(canonical(event)))).toEqual([])
+    expect(problems('events', JSON.parse(canonicalJson(event)))).toEqual([])
     expect(problems('events', { kind: event.kind })).not.toEqual([])
   })
 })
@@ -81,7 +81,7 @@ describe('the same plan', () => {
     const [a, b] = [await saved(join('playbooks', 'minimal.yml')), await saved(join(folder, 'minimal.yml'))]
     rmSync(folder, { recursive: true })
     const bytes = ({ plan }: SavedPlan): string =>
-      canonical({ ...plan, from: { ...plan.from, playbook: '' } })
+      canonicalJson({ ...plan, from: { ...plan.from, playbook: '' } })
     expect(bytes(b)).toBe(bytes(a))
   })
 

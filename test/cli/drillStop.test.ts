@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { osOf } from '../../src/catalog/os/bareHost.ts'
+import { getOsState } from '../../src/catalog/os/bareHost.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import { drillStop } from '../../src/cli/verbs/drillStop.ts'
 import { type Standing, standing } from './standing.ts'
@@ -11,7 +11,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 it('leaves what a recovery went on without off, and says how it comes back', async () => {
-  const { services } = osOf(cluster.estate, 'd1')
+  const { services } = getOsState(cluster.estate, 'd1')
   Object.assign(services['docker'] ?? {}, { active: false })
   const { state } = cluster.estate.hosts['d1'] ?? {}
   const fault = { kind: 'stop-engine', state: 'on', undoMs: 1e15, kept: [], givenUp: true }

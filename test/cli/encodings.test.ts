@@ -4,11 +4,11 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { trustFiles } from '../../src/hosts/login/trust.ts'
+import { createHostKeyStore } from '../../src/hosts/login/trust.ts'
 import { decodeText, findPinnedText } from '../../src/plan/encoding.ts'
-import { rulesOf } from '../../src/workflow/review/approvals.ts'
-import { readSaved, savedText } from '../../src/workflow/review/planFile.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { readApprovalRules } from '../../src/workflow/review/approvals.ts'
+import { loadSavedPlan, readIfSavedPlan } from '../../src/workflow/review/planFile.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
 import { typed } from './readLine.ts'
 
@@ -24,13 +24,13 @@ describe.each<[string, (text: string) => Buffer]>([
   ['UTF-8', text => Buffer.from(`\uFEFF${text}`)],
 ])('files in %s with a byte order mark', { timeout: 30_000 }, (name, encode) => {
   const folder = join(root, name)
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const said = heard(folder)
   const convert = (file: string): void =>
     writeFileSync(join(folder, file), encode(readFileSync(join(folder, file), 'utf8')))
   const plannedSteps = async (playbook: string) => {
     expect(await typed(['plan', playbook, '--offline', '--out', 'plan.json'], said.io), said.err).toBe(0)
-    return readSaved('plan.json', said.io).plan.steps
+    return loadSavedPlan('plan.json', said.io).plan.steps
   }
 
   it.each([
@@ -46,10 +46,10 @@ describe.each<[string, (text: string) => Buffer]>([
 
   it('are read as saved plans', async () => {
     await plannedSteps('everyday/people.yml')
-    const clean = readSaved('plan.json', said.io)
+    const clean = loadSavedPlan('plan.json', said.io)
     convert('plan.json')
-    expect(savedText(join(folder, 'plan.json'))).toBeDefined()
-    expect(readSaved('plan.json', said.io)).toEqual(clean)
+    expect(readIfSavedPlan(join(folder, 'plan.json'))).toBeDefined()
+    expect(loadSavedPlan('plan.json', said.io)).toEqual(clean)
   })
 
   it('reach a host unchanged when a step copies them, and as UTF-8 when they are pinned as text', async () => {
@@ -70,7 +70,7 @@ describe.each<[string, (text: string) => Buffer]>([
     writeFileSync(join(folder, 'approvals.yml'), encode('people: { ann: ssh-ed25519 AAAA }\napprovals: {}\n'))
     const commit = 'git -c user.name=x -c user.email=x@example.com -c commit.gpgsign=false commit -qm rules'
     execFileSync('sh', ['-c', `git init -q -b main && git add approvals.yml && ${commit}`], { cwd: folder })
-    expect(rulesOf('main', 'site.yml', said.io)?.people).toEqual({ ann: 'ssh-ed25519 AAAA' })
+    expect(readApprovalRules('main', 'site.yml', said.io)?.people).toEqual({ ann: 'ssh-ed25519 AAAA' })
   })
 
   it('keep their encoding when a host key is added', () => {
@@ -79,8 +79,8 @@ describe.each<[string, (text: string) => Buffer]>([
     const key = Buffer.concat([Buffer.from('\0\0\0\vssh-ed25519\0\0\0 '), Buffer.alloc(32, 7)])
     const at = { address: '192.0.2.1', port: 22 }
     const route = (hostKeys: string) => ({ ...at, known: at, knownHostsFiles: [file], hostKeys }) as never
-    expect(trustFiles().check(route('accept-new'), key)).toBeUndefined()
+    expect(createHostKeyStore().check(route('accept-new'), key)).toBeUndefined()
     expect(decodeText(readFileSync(file))).toBe(`# keys\n192.0.2.1 ssh-ed25519 ${key.toString('base64')}\n`)
-    expect(trustFiles().check(route('strict'), key)).toBeUndefined()
+    expect(createHostKeyStore().check(route('strict'), key)).toBeUndefined()
   })
 })

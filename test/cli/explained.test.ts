@@ -4,11 +4,11 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { codePages, factPages, kindPages } from '../../src/cli/explained.ts'
 import { heard } from './heard.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
 import { explain } from '../../src/cli/verbs/explain.ts'
 import { products } from '../../src/catalog/index.ts'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
 import { playbookSchema } from '../../src/playbook/schemaAt.ts'
 
@@ -73,13 +73,13 @@ it('has no page for a kind that nothing makes, and none twice', () => {
 })
 
 it('has a page for every kind that the shipped playbooks plan', () => {
-  const folder = join(packageRoot(), 'playbooks')
+  const folder = join(findPackageRoot(), 'playbooks')
   const names = readdirSync(folder).filter(name => name.endsWith('.yml') && name !== 'steps.yml')
   const kinds = names.flatMap(name => {
     const { topology, digest } = loadPlaybook(join(folder, name))
     return topology === undefined || digest === undefined
       ? []
-      : offline(topology, digest, products).plan.steps.map(step => step.kind)
+      : surveyOffline(topology, digest, products).plan.steps.map(step => step.kind)
   })
   expect(kinds.length).toBeGreaterThan(100)
   expect(kinds.filter(kind => !kindPages.some(page => page.kind === kind))).toEqual([])
@@ -101,10 +101,10 @@ it('prints every page whole: codes, kinds and facts', () => {
 })
 
 it('says of every code whether it can be accepted, as validate then holds it', () => {
-  const { topology } = loadPlaybook(join(packageRoot(), 'playbooks', 'dtr-ha.yml'))
+  const { topology } = loadPlaybook(join(findPackageRoot(), 'playbooks', 'dtr-ha.yml'))
   if (topology === undefined) throw new Error('the shipped playbook has errors')
   const refused = (code: string): boolean =>
-    playbookRules({ ...topology, accepts: [{ code, reason: 'known' }] }).some(one => one.code === 'RB0209')
+    checkPlaybookRules({ ...topology, accepts: [{ code, reason: 'known' }] }).some(one => one.code === 'RB0209')
   for (const { code } of codePages)
     expect(said(code).includes(`\naccept:\n  - code: ${code}\n    reason: `), code).toBe(!refused(code))
   expect(said('RB0209')).toContain('\n\nIt cannot be accepted.\n')

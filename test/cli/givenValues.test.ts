@@ -3,48 +3,48 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { takeValues } from '../../src/cli/givenValues.ts'
+import { extractSetOptions } from '../../src/cli/givenValues.ts'
 import { drillVerb } from '../../src/cli/drillVerb.ts'
-import { nameOf, verbTable } from '../../src/cli/verbTable.ts'
+import { getCommandName, verbTable } from '../../src/cli/verbTable.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
-import { readers, rememberValues, withValues } from '../../src/workflow/terminal/givenValues.ts'
+import { COMMANDS_WITH_SET, rememberSetValues, addSetFlags } from '../../src/workflow/terminal/givenValues.ts'
 import { shipped } from '../shipped.ts'
 
 describe('--set', () => {
   it('may stand often and anywhere; without = it names a set of backups', () => {
-    expect(takeValues(['apply', '--set', 'a=1', 'x.yml', '--set=b=2=3', '-y'])).toEqual({
+    expect(extractSetOptions(['apply', '--set', 'a=1', 'x.yml', '--set=b=2=3', '-y'])).toEqual({
       words: ['apply', 'x.yml', '-y'],
       set: ['a=1', 'b=2=3'],
     })
-    expect(takeValues(['restore', 'x.yml', '--set', 'nightly', '--set', 'a='])).toEqual({
+    expect(extractSetOptions(['restore', 'x.yml', '--set', 'nightly', '--set', 'a='])).toEqual({
       words: ['restore', 'x.yml', '--set', 'nightly'],
       set: ['a='],
     })
-    expect(takeValues(['exec', 'web', '--', 'x', '--set', 'y']).words).toContain('y')
-    expect(takeValues(['show', 'x.json', '--set', 'a=1'])).toEqual({
+    expect(extractSetOptions(['exec', 'web', '--', 'x', '--set', 'y']).words).toContain('y')
+    expect(extractSetOptions(['show', 'x.json', '--set', 'a=1'])).toEqual({
       words: ['show', 'x.json', '--set', 'a=1'],
       set: [],
     })
     for (const words of [['release'], ['=r4'], ['a.b=1']])
-      expect(() => takeValues(['plan', 'x.yml', '--set', ...words])).toThrow('--set cannot be')
+      expect(() => extractSetOptions(['plan', 'x.yml', '--set', ...words])).toThrow('--set cannot be')
   })
 
   it('is a flag of every command that reads a playbook', () => {
     const drills = (drillVerb.more ?? []).filter(({ flags }) => flags.includes('set'))
     expect(
       [
-        ...verbTable.filter(({ flags }) => flags.includes('set')).map(nameOf),
+        ...verbTable.filter(({ flags }) => flags.includes('set')).map(getCommandName),
         ...drills.map(({ typed }) => `drill ${typed.split(' ')[0] ?? ''}`),
       ].sort(),
-    ).toEqual([...readers].sort())
+    ).toEqual([...COMMANDS_WITH_SET].sort())
     const words = ['drill', 'run', 'x.yml', '--set', 'a=1']
-    expect(takeValues(words)).toEqual({ words: words.slice(0, 3), set: ['a=1'] })
-    expect(takeValues(['drill', 'status', '--set', 'a=1']).set).toEqual([])
+    expect(extractSetOptions(words)).toEqual({ words: words.slice(0, 3), set: ['a=1'] })
+    expect(extractSetOptions(['drill', 'status', '--set', 'a=1']).set).toEqual([])
   })
 
   it('is repeated in the commands that are advised', () => {
-    rememberValues('/srv/my site.yml', 'my site.yml', ['release=r 4'])
-    expect(withValues("next: runbook apply 'my site.yml' --yes, or `runbook plan 'my site.yml'`")).toBe(
+    rememberSetValues('/srv/my site.yml', 'my site.yml', ['release=r 4'])
+    expect(addSetFlags("next: runbook apply 'my site.yml' --yes, or `runbook plan 'my site.yml'`")).toBe(
       "next: runbook apply 'my site.yml' --set 'release=r 4' --yes, or `runbook plan 'my site.yml' --set 'release=r 4'`",
     )
     for (const other of [
@@ -52,10 +52,10 @@ describe('--set', () => {
       'next: runbook apply plan.json',
       'my site.yml',
     ])
-      expect(withValues(other)).toBe(other)
-    rememberValues('/srv/quoted.yml', 'quoted.yml', ['a="'])
+      expect(addSetFlags(other)).toBe(other)
+    rememberSetValues('/srv/quoted.yml', 'quoted.yml', ['a="'])
     const next = JSON.stringify({ next: ['runbook apply quoted.yml'] })
-    expect(JSON.parse(withValues(next))).toEqual({ next: [`runbook apply quoted.yml --set 'a="'`] })
+    expect(JSON.parse(addSetFlags(next))).toEqual({ next: [`runbook apply quoted.yml --set 'a="'`] })
   })
 })
 

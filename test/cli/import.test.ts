@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { loadValidDrill } from '../../src/drills/load.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { type ImportArgs, importFile } from '../../src/cli/verbs/import.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-import-'))
-cpSync(join(packageRoot(), 'test/fixtures/launchpad'), folder, { recursive: true })
+cpSync(join(findPackageRoot(), 'test/fixtures/launchpad'), folder, { recursive: true })
 afterAll(() => {
   rmSync(folder, { recursive: true })
 })
@@ -62,8 +62,8 @@ it('refuses what is no file of Launchpad, and a name that is taken', async () =>
 })
 
 it('makes a drill of an experiment of Chaos Toolkit that can be planned as it is, and copies no secret', async () => {
-  const experiment = join(packageRoot(), 'test/fixtures/chaostoolkit/experiment.json')
-  const playbook = join(packageRoot(), 'playbooks/dtr-ha.yml')
+  const experiment = join(findPackageRoot(), 'test/fixtures/chaostoolkit/experiment.json')
+  const playbook = join(findPackageRoot(), 'playbooks/dtr-ha.yml')
   const said = await run({ file: experiment, out: 'drill.yml', playbook })
   expect(said.code).toBe(0)
   expect(said.out).toMatch(

@@ -13,18 +13,18 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { makeSteps } from '../../src/catalog/steps/make.ts'
+import { expandSteps } from '../../src/catalog/steps/make.ts'
 import { loadStepTools } from '../../src/catalog/steps/tools.ts'
 import { type ImportArgs, importFile } from '../../src/cli/verbs/import.ts'
 import { showValue } from '../../src/plan/show.ts'
 import type { Op } from '../../src/plan/step.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { runReal } from '../catalog/steps/real.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-ansible-'))
-cpSync(join(packageRoot(), 'test/fixtures/ansible'), folder, { recursive: true })
+cpSync(join(findPackageRoot(), 'test/fixtures/ansible'), folder, { recursive: true })
 afterAll(() => {
   rmSync(folder, { recursive: true })
 })
@@ -70,7 +70,7 @@ it('makes the same files as Ansible', async () => {
   const { topology, diagnostics } = loadPlaybook(join(folder, 'files/runbook.yml'), () => [], [`to=${to}`])
   expect(diagnostics).toEqual([])
   if (topology === undefined) throw new Error('no topology')
-  const { made, findings } = makeSteps(topology, new Map())
+  const { made, findings } = expandSteps(topology, new Map())
   expect(findings).toEqual([])
   for (const { steps } of made)
     for (const step of steps) for (const op of step.run) perform(op, join(folder, 'files'))
@@ -95,7 +95,7 @@ it('translates a playbook with its roles, templates and inventory, and says what
   expect(said.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
   expect(said.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
   const text = readFileSync(join(folder, 'site/runbook.yml'), 'utf8')
-  await expect(text).toMatchFileSnapshot(join(packageRoot(), 'test/fixtures/ansible/site/runbook.yml'))
+  await expect(text).toMatchFileSnapshot(join(findPackageRoot(), 'test/fixtures/ansible/site/runbook.yml'))
   const template = readFileSync(join(folder, 'site/templates/site.conf.liquid'), 'utf8')
   expect(template).toContain('listen {{ vars.http_port }};')
   expect(`${said.out}${said.err}${text}${template}`).not.toMatch(/hunter2|ANSIBLE_VAULT/)

@@ -6,10 +6,10 @@ import { StdioClientTransport } from '@modelcontextprotocol/sdk/client/stdio.js'
 import { InMemoryTransport } from '@modelcontextprotocol/sdk/inMemory.js'
 import type { Transport } from '@modelcontextprotocol/sdk/shared/transport.js'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { serve } from '../../src/cli/mcp/serve.ts'
-import { tools } from '../../src/cli/mcp/tools.ts'
+import { serveMcp } from '../../src/cli/mcp/serve.ts'
+import { mcpTools } from '../../src/cli/mcp/tools.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { shipped } from '../shipped.ts'
 import { type Standing, standing } from './standing.ts'
 
@@ -42,7 +42,7 @@ describe('an assistant beside a cluster', () => {
     served = cluster
       .run(async io => {
         const { path, digest } = await loadValidPlaybook('minimal.yml', io)
-        await serve([{ file: 'minimal.yml', path, digest }], io, far)
+        await serveMcp([{ file: 'minimal.yml', path, digest }], io, far)
         return 0
       })
       .then(({ code }) => code)
@@ -69,7 +69,7 @@ describe('an assistant beside a cluster', () => {
       runs: { playbook: 'minimal.yml' },
     }
     const said: { [tool: string]: string } = {}
-    for (const { name } of tools) said[name] = (await assistant.call(name, given[name])).text
+    for (const { name } of mcpTools) said[name] = (await assistant.call(name, given[name])).text
     expect(said['plan']).toContain('already hold')
     expect(said['status']).toContain('healthy')
     expect(said['explain']).toContain('RB0312')
@@ -96,7 +96,7 @@ describe('an assistant beside a cluster', () => {
 
 describe('the server as it is shipped', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-mcp-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   afterAll(() => {
     rmSync(folder, { recursive: true })
   })
@@ -110,7 +110,7 @@ describe('the server as it is shipped', () => {
     })
     const { client, call } = await connected(transport)
     const listed = await client.listTools()
-    expect(listed.tools.map(one => one.name)).toEqual(tools.map(one => one.name))
+    expect(listed.tools.map(one => one.name)).toEqual(mcpTools.map(one => one.name))
     expect(listed.tools.every(one => one.annotations?.readOnlyHint === true)).toBe(true)
     const head = 'runbook: 1\nname: one\nhosts: { a: { address: 198.51.100.1 } }\nsteps:\n'
     const good = `${head}  - { name: Greet, file: { path: /etc/motd, content: hello } }\n`

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { readSecretCommand } from '../../src/workflow/reach/secretCommand.ts'
 import { shipped } from '../shipped.ts'
 
@@ -14,7 +14,7 @@ if (!hasTerminal) process.stdout.write('no `script` on this machine: what a term
 let folder = ''
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-no-input-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const minimal = readFileSync(join(folder, 'minimal.yml'), 'utf8')
   const asks = minimal
     .replace('env:UCP_ADMIN_PASSWORD', 'prompt:UCP password')

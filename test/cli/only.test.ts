@@ -6,9 +6,9 @@ import { abandon } from '../../src/cli/verbs/abandon.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
-import { osOf } from '../../src/catalog/os/bareHost.ts'
-import { pretended } from '../../src/catalog/steps/pretend.ts'
-import { choose } from '../../src/workflow/reach/choose.ts'
+import { getOsState } from '../../src/catalog/os/bareHost.ts'
+import { readStepState } from '../../src/catalog/steps/pretend.ts'
+import { parseOnlyFlag } from '../../src/workflow/reach/choose.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { heard } from './heard.ts'
@@ -184,11 +184,11 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
 `,
   )
   for (const name of ['w1', 'w2'])
-    osOf(cluster.estate, name).services['chrony'] = { active: true, enabled: true }
+    getOsState(cluster.estate, name).services['chrony'] = { active: true, enabled: true }
   for (const name of ['w2', 'db1']) up(name, false)
   expect(await applying('w1', 'roll.yml')).toBe(0)
   expect(out).toMatch(/Take w1 out of app on db2[^]*Release on w1[^]*Application on w1[^]*Put w1 back/)
-  expect(pretended(cluster.estate, 'db2').drained).toEqual([])
+  expect(readStepState(cluster.estate, 'db2').drained).toEqual([])
   expect([has('/srv/rolled'), has('/srv/store')]).toEqual([['w1'], []])
   Reflect.deleteProperty(hosts['w1']?.files ?? {}, '/srv/rolled')
   expect(await applying('Release', 'roll.yml', 1)).toBe(15)
@@ -258,7 +258,7 @@ steps:
     ['w1', ['db2', 'w2']],
     ['w1,Plain', ['db1', 'db2', 'w2']],
   ] as const)
-    expect([only, [...(await choose(only, topology)).out].sort()]).toEqual([only, out])
+    expect([only, [...(await parseOnlyFlag(only, topology)).out].sort()]).toEqual([only, out])
   // What only hosts that were not asked could tell is no reason to do nothing.
   up('db1', false)
   up('w2', false)

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
-import { pretended } from '../../src/catalog/steps/pretend.ts'
+import { readStepState } from '../../src/catalog/steps/pretend.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
 
 /** One story on a pretend cluster whose playbook has own steps too. */
@@ -19,7 +19,7 @@ let cluster: SimulatedCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-only-products-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const own = `
 steps:
   - name: First
@@ -61,7 +61,7 @@ const wantsReboot = (name: string): void => {
 it('a reboot of a bare host waits for no cluster that nobody has built', async () => {
   wantsReboot('m2')
   expect(await applying('m2,Updates in use')).toBe(0)
-  expect(pretended(cluster.estate, 'm2').boots).toBe(1)
+  expect(readStepState(cluster.estate, 'm2').boots).toBe(1)
 })
 
 it('a first manager alone is refused while others could not vote', async () => {
@@ -92,6 +92,6 @@ it('a manager is rebooted by itself, while the others are seen to be up', async 
   wantsReboot('m2')
   wantsReboot('m3')
   expect(await applying('m2,Updates in use')).toBe(0)
-  expect(pretended(cluster.estate, 'm2').boots).toBe(2)
-  expect(pretended(cluster.estate, 'm3').boots).toBeUndefined()
+  expect(readStepState(cluster.estate, 'm2').boots).toBe(2)
+  expect(readStepState(cluster.estate, 'm3').boots).toBeUndefined()
 })

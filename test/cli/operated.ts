@@ -1,13 +1,13 @@
 import { appendFileSync, chmodSync, cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
 import { exits, Quit } from '../../src/workflow/terminal/exit.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
 import { typed } from './readLine.ts'
 
@@ -47,7 +47,7 @@ export async function operate(
   spoil?: SimulationOptions['spoil'],
 ): Promise<Operated> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-operated-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   chmodSync(join(folder, 'files/registry-key.pem'), 0o600)
   appendFileSync(join(folder, `${name}.yml`), more)
   const said = heard(folder, {
@@ -76,7 +76,7 @@ export async function operate(
       return { code, text: all.replaceAll(/\s+/g, ' '), next }
     },
     reinstall(hosts) {
-      const bare = bareEstate(topology).hosts
+      const bare = createBareEstate(topology).hosts
       for (const host of hosts) Object.assign(estate.hosts, { [host]: bare[host] })
     },
     async close() {

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, it } from 'vitest'
-import { keptFor, piecesIn } from '../../src/cli/pieces.ts'
+import { codeCachePath, createChunkLoader } from '../../src/cli/pieces.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-pieces-'))
 const kept = join(folder, 'cache', 'apply.code')
@@ -33,7 +33,7 @@ writePiece('two.cjs', `module.exports = { word: 'two' }`)
 
 /** Loads the pieces as a start does. Answers what was put by for the next one. */
 function start(at = kept): number | undefined {
-  const { load, keep } = piecesIn(folder, at)
+  const { load, keep } = createChunkLoader(folder, at)
   const one = load('one.cjs') as { readonly said: () => string }
   expect(one.said()).toBe(`two/file://${folder}/one.cjs`)
   expect(load('one.cjs')).toBe(one)
@@ -73,9 +73,9 @@ describe('the pieces of the shipped program', () => {
   })
 
   it('are kept by verb, in the folder for such things', () => {
-    expect(keptFor('apply', { XDG_CACHE_HOME: '/c' })).toBe('/c/runbook/apply.code')
-    expect(keptFor('apply', {})).toMatch(/\/\.cache\/runbook\/apply\.code$/)
+    expect(codeCachePath('apply', { XDG_CACHE_HOME: '/c' })).toBe('/c/runbook/apply.code')
+    expect(codeCachePath('apply', {})).toMatch(/\/\.cache\/runbook\/apply\.code$/)
     for (const other of [undefined, '--help', '../x', 'site.yml', 'demo'])
-      expect(keptFor(other, {})).toBeUndefined()
+      expect(codeCachePath(other, {})).toBeUndefined()
   })
 })

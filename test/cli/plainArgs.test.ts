@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { flags } from '../../src/cli/flags.ts'
-import { plainArgs } from '../../src/cli/plainArgs.ts'
-import { nameOf, verbTable } from '../../src/cli/verbTable.ts'
+import { parseSimpleArgs } from '../../src/cli/plainArgs.ts'
+import { getCommandName, verbTable } from '../../src/cli/verbTable.ts'
 import { type Args, readLine } from './readLine.ts'
 
 /** Under the names that verbs read them by, and without what is not there. */
@@ -15,7 +15,7 @@ function named(args: Args): Args {
 }
 
 const same = async (argv: readonly string[]): Promise<boolean> => {
-  const plain = plainArgs(argv)
+  const plain = parseSimpleArgs(argv)
   if (plain === undefined) return false
   const other = await readLine(argv).catch(() => undefined)
   expect({ verb: other?.entry.typed, ...named(other?.args ?? {}) }, argv.join(' ')).toEqual({
@@ -27,7 +27,7 @@ const same = async (argv: readonly string[]): Promise<boolean> => {
 
 describe('plainArgs', () => {
   it('leaves a list that stands there twice to who refuses it', () => {
-    expect(plainArgs(['plan', 'a.yml', '--without', 'd3', '--without', 'w1'])).toBeUndefined()
+    expect(parseSimpleArgs(['plan', 'a.yml', '--without', 'd3', '--without', 'w1'])).toBeUndefined()
   })
 
   it.each([
@@ -61,7 +61,7 @@ describe('plainArgs', () => {
     'plan diff a.json b.json',
     'exec all -- uptime',
   ])('leaves `%s` to yargs', line => {
-    expect(plainArgs(line.split(' '))).toBeUndefined()
+    expect(parseSimpleArgs(line.split(' '))).toBeUndefined()
   })
 
   it('reads every line that it takes as yargs does', async () => {
@@ -106,7 +106,7 @@ describe('plainArgs', () => {
           [`--${name}`, '-1'],
         ),
       )
-    const verb = fc.constantFrom(...verbTable.map(nameOf))
+    const verb = fc.constantFrom(...verbTable.map(getCommandName))
     let taken = 0
     await fc.assert(
       fc.asyncProperty(

@@ -1,6 +1,6 @@
 import { vi } from 'vitest'
 import { runCommand } from '../../src/cli/commands.ts'
-import { plainArgs } from '../../src/cli/plainArgs.ts'
+import { parseSimpleArgs } from '../../src/cli/plainArgs.ts'
 import type { VerbEntry } from '../../src/cli/verbEntry.ts'
 import { verbTable } from '../../src/cli/verbTable.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
@@ -29,6 +29,6 @@ export async function readLine(argv: readonly string[]): Promise<{ entry: VerbEn
 
 /** Runs a command as it is typed, in this process and with this `Io`. @returns its exit code */
 export async function typed(argv: readonly string[], io: Io): Promise<number> {
-  const { entry, args } = plainArgs(argv) ?? (await readLine(argv))
+  const { entry, args } = parseSimpleArgs(argv) ?? (await readLine(argv))
   return (await entry.load())(args as never, io)
 }

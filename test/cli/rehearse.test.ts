@@ -2,21 +2,21 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { processIo } from '../../src/cli/processIo.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
 import { rehearseFile } from '../../src/cli/verbs/rehearse.ts'
 import { rehearseDrillFaults } from '../../src/drills/faulted.ts'
 import { loadValidDrill } from '../../src/drills/load.ts'
 import type { Phase } from '../../src/plan/drill.ts'
 import { readSavedPlan } from '../../src/plan/saved.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-rehearse-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 let [out, err] = ['', '']
 const io = {
-  ...processIo(false, true),
-  cwd: join(packageRoot(), 'playbooks'),
+  ...createProcessIo(false, true),
+  cwd: join(findPackageRoot(), 'playbooks'),
   out: (text: string): void => void (out += text),
   err: (text: string): void => void (err += text),
   page: (text: string): void => void (out += text),
@@ -36,7 +36,7 @@ describe('rehearse', () => {
   })
 
   it.each(
-    readdirSync(join(packageRoot(), 'playbooks/everyday')).filter(
+    readdirSync(join(findPackageRoot(), 'playbooks/everyday')).filter(
       name => name.endsWith('.yml') && name !== 'who.yml' && !name.endsWith('.steps.yml'),
     ),
   )('finds nothing stuck in the shipped everyday playbook %s', async name => {

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { TwinSwarm } from '../../src/catalog/docker/estate.ts'
-import { keptRun } from '../../src/workflow/runs/runFolder.ts'
+import { loadRun } from '../../src/workflow/runs/runFolder.ts'
 import { reset, type ResetArgs } from '../../src/cli/verbs/reset.ts'
-import { normal } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/ends.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: refused until the name is said, then all goes, and a second one does nothing. */
@@ -17,7 +17,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 it('shows the plan and changes nothing without the name', async () => {
-  const before = normal(cluster.estate)
+  const before = normalizeEstate(cluster.estate)
   const shown = await cluster.run(io => reset({ ...args, dryRun: true }, io))
   expect(shown.code).toBe(0)
   expect(shown.out).toMatch(/Registry goes[^]*UCP goes[^]*Swarm goes/)
@@ -30,7 +30,7 @@ it('shows the plan and changes nothing without the name', async () => {
     exit: 'unanswered',
     message: expect.stringContaining("the playbook's cluster is named minimal") as string,
   })
-  expect(normal(cluster.estate) === before).toBe(true)
+  expect(normalizeEstate(cluster.estate) === before).toBe(true)
 })
 
 it('names the services of others that end with the swarm', async () => {
@@ -57,7 +57,7 @@ it('takes all away when the name was typed, and has nothing to do then', async (
   expect(gone.out).toMatch(/minimal: done, \d+ changes/)
   expect(gone.code).toBe(0)
   expect(cluster.estate.shared['ucp']).toBeUndefined()
-  const { origin } = keptRun(join(cluster.folder, 'runs'), undefined)
+  const { origin } = loadRun(join(cluster.folder, 'runs'), undefined)
   expect(origin.by).toEqual({ verb: 'reset' })
   expect(Object.keys(origin.ssh.pins ?? {})).toEqual(Object.keys(cluster.estate.hosts))
   const again = await cluster.run(io => reset(args, io))

@@ -2,20 +2,20 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { describe, expect, it } from 'vitest'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
-import { canonical } from '../../src/plan/canonical.ts'
-import { difference } from '../../src/plan/difference.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
+import { comparePlans } from '../../src/plan/difference.ts'
 import { readSavedPlan } from '../../src/plan/saved.ts'
-import { differenceJson } from '../../src/views/difference.ts'
-import { planDocument } from '../../src/views/json.ts'
+import { renderPlanDiffJson } from '../../src/views/difference.ts'
+import { renderPlanJson } from '../../src/views/json.ts'
 import { half, plan, report } from '../views/sample.ts'
 
 /**
  * Documents of earlier versions, kept as they were written. They are never made anew: when one does not fit its schema any more,
  * the schema was changed in a way that breaks its readers.
  */
-const archive = join(packageRoot(), 'test/fixtures/documents')
-const schemas = join(packageRoot(), 'schemas')
+const archive = join(findPackageRoot(), 'test/fixtures/documents')
+const schemas = join(findPackageRoot(), 'schemas')
 const names = readdirSync(schemas).map(file => file.replace('.schema.json', ''))
 const byPeople = ['playbook', 'drill', 'team']
 const ajv = new Ajv2020({ strict: true, strictRequired: false, strictTypes: false, allErrors: true })
@@ -63,12 +63,12 @@ describe('documents of earlier versions', () => {
 describe('what is written today', () => {
   it('fits: preview and difference', () => {
     const now = report(half)
-    expect(problems('preview', JSON.parse(planDocument(now)))).toEqual([])
+    expect(problems('preview', JSON.parse(renderPlanJson(now)))).toEqual([])
     const fewer = { ...plan, steps: plan.steps.slice(1) }
-    expect(problems('plan-diff', JSON.parse(differenceJson(difference(fewer, plan))))).toEqual([])
+    expect(problems('plan-diff', JSON.parse(renderPlanDiffJson(comparePlans(fewer, plan))))).toEqual([])
   })
 
   it.each(names.filter(name => !byPeople.includes(name)))('%s refuses what lacks its members', name => {
-    expect(problems(name, JSON.parse(canonical({ format: `runbook.${name}/1` })))).not.toEqual([])
+    expect(problems(name, JSON.parse(canonicalJson({ format: `runbook.${name}/1` })))).not.toEqual([])
   })
 })

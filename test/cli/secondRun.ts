@@ -1,6 +1,6 @@
 import { products } from '../../src/catalog/index.ts'
-import { presentFiles } from '../../src/workflow/review/presentFiles.ts'
-import { survey } from '../../src/workflow/reach/survey.ts'
+import { readCurrentFiles } from '../../src/workflow/review/presentFiles.ts'
+import { surveyHosts } from '../../src/workflow/reach/survey.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import type { Digest, HostName, StepId } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
@@ -30,8 +30,8 @@ export async function secondRun(topology: Topology, playbook: Digest, world: Wor
   const counting = { ...world, connect }
   const sessions = openSessions(topology.hosts, connect)
   try {
-    const seen = await survey(topology, playbook, products, counting, sessions)
-    await presentFiles(seen, counting, sessions)
+    const seen = await surveyHosts(topology, playbook, products, counting, sessions)
+    await readCurrentFiles(seen, counting, sessions)
     const run = await execute(seen.plan, counting, {
       runId: 'again',
       observed: { facts: seen.facts, refs: seen.refs },

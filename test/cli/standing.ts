@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
 import type { Estate } from '../../src/twin/estate.ts'
-import { play } from '../../src/twin/play.ts'
+import { simulateRun } from '../../src/twin/play.ts'
 import { example } from '../sweep/examples.ts'
 import { heard } from './heard.ts'
 
@@ -28,7 +28,7 @@ export interface Said {
 /** @param spoil puts itself between the servers and the hosts, to make things go wrong */
 export async function standing(name: string, spoil?: SimulationOptions['spoil']): Promise<Standing> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-standing-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const { plan, stage } = await example(name)
   const secret = stage.secret('env:UCP_ADMIN_PASSWORD')
   let out = ''
@@ -44,7 +44,7 @@ export async function standing(name: string, spoil?: SimulationOptions['spoil'])
     },
   }).io
   const { topology } = await loadValidPlaybook(`${name}.yml`, base)
-  const built = (await play(plan, stage, {})).estate
+  const built = (await simulateRun(plan, stage, {})).estate
   const cluster = await simulateCluster(topology, base, { faster: 2000, ...(spoil && { spoil }) })
   Object.assign(cluster.estate.hosts, built.hosts)
   Object.assign(cluster.estate.shared, built.shared)

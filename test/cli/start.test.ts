@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { shipped } from '../shipped.ts'
 
-const root = packageRoot()
+const root = findPackageRoot()
 
 interface Ended {
   readonly code: number

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { abandon } from '../../src/cli/verbs/abandon.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
@@ -45,7 +45,7 @@ const spoil =
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-survive-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const say = (text: string): void => {
     out += text
     all += text

@@ -4,13 +4,13 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { keepStore, storeOf } from '../../src/catalog/storage/state.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { setStore, getStore } from '../../src/catalog/storage/state.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { operate, type Operated } from './operated.ts'
 
 function loseEverything({ estate, topology }: Operated): void {
-  const { hosts, shared } = bareEstate(topology)
+  const { hosts, shared } = createBareEstate(topology)
   Object.assign(estate, { hosts, shared })
 }
 
@@ -59,7 +59,7 @@ describe('the open registry, with its sets in a bucket', () => {
     else answer(request, response)
   })
   let site: Operated
-  const stored = () => storeOf(site.estate, EXPORT).files
+  const stored = () => getStore(site.estate, EXPORT).files
 
   beforeAll(async () => {
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
@@ -95,9 +95,9 @@ describe('the open registry, with its sets in a bucket', () => {
   })
 
   it('is restored when its storage is empty under running members', async () => {
-    keepStore(site.estate, EXPORT, { files: { ...stored(), ...IMAGES } })
+    setStore(site.estate, EXPORT, { files: { ...stored(), ...IMAGES } })
     await site.type('runbook backup create registry-ha.yml --set newer --yes')
-    keepStore(site.estate, EXPORT, { files: {} })
+    setStore(site.estate, EXPORT, { files: {} })
     const { next } = await site.type('runbook status registry-ha.yml')
     expect(next).toEqual(['runbook restore registry-ha.yml --set newer'])
     site.reinstall(['r3'])
@@ -109,16 +109,16 @@ describe('the open registry, with its sets in a bucket', () => {
 
   it('warns when clients have already pushed into an emptied storage', async () => {
     const before = stored()
-    keepStore(site.estate, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
+    setStore(site.estate, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     const { code, text } = await site.type('runbook plan registry-ha.yml')
-    keepStore(site.estate, EXPORT, { files: before })
+    setStore(site.estate, EXPORT, { files: before })
     expect(text).toMatch(/RB1122.*`runbook explain RB0536` shows how to restore set newer/)
     expect(code).toBe(0)
   })
 
   it('keeps newer images when only its members were lost', async () => {
     const newer = { 'team/app:2': `sha256:${'b'.repeat(64)}` }
-    keepStore(site.estate, EXPORT, { files: { ...stored(), ...newer } })
+    setStore(site.estate, EXPORT, { files: { ...stored(), ...newer } })
     site.reinstall(['r1', 'r2', 'r3'])
     const { next } = await site.type('runbook status registry-ha.yml')
     expect(await site.type(next.at(-1) ?? '')).toMatchObject({ code: 0 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply, type ApplyArgs } from '../../src/cli/verbs/apply.ts'
 import { explain } from '../../src/cli/verbs/explain.ts'
@@ -15,7 +15,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { show } from '../../src/cli/verbs/show.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normal } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/ends.ts'
 import { heard } from './heard.ts'
 
 /** One story on one pretend cluster, over real SSH: each test goes on where the one before ended. */
@@ -47,7 +47,7 @@ const spoil =
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-verbs-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const io = heard(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
@@ -99,36 +99,36 @@ describe('on bare hosts', () => {
   })
 
   it('plan shows the same bytes twice and changes nothing', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     const first = await run(io => plan({ ...planArgs, format: 'json', out: 'saved.json' }, io))
     const second = await run(io => plan({ ...planArgs, format: 'json' }, io))
     expect(first).toMatchObject({ code: 2, err: 'next: runbook apply saved.json\n' })
     expect(second.out).toBe(first.out)
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
   })
 
   it('apply --dry-run lists commands, asks nothing, changes nothing', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     const seen = await run(io => apply({ ...applyArgs, dryRun: true }, io))
     expect(seen.code).toBe(0)
     expect(seen.out).toMatch(/steps? to run[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
     expect(readdirSync(folder)).not.toContain('runs')
   })
 
   it('apply does nothing without a yes', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     await expect(run(io => apply(applyArgs, io), ['n'])).rejects.toMatchObject({ exit: 'unanswered' })
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
   })
 
   it('apply names a missing secret before anything is done', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     await expect(run(io => apply({ ...applyArgs, yes: true }, { ...io, env: {} }))).rejects.toMatchObject({
       exit: 'unanswered',
       message: expect.stringContaining('UCP_ADMIN_PASSWORD is not set') as string,
     })
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
   })
 })
 
@@ -186,11 +186,11 @@ describe('on the way', () => {
 
 describe('on what was built', () => {
   it('a second apply asks nothing and changes nothing', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     const seen = await run(io => apply(applyArgs, io))
     expect(seen.code).toBe(0)
     expect(seen.out).toMatch(/no changes, all \d+ steps already hold[^]*done, 0 changes/)
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
   })
 
   it('plan has nothing left to do', async () => {
@@ -201,22 +201,22 @@ describe('on what was built', () => {
   })
 
   it('a stale plan is refused with what moved on which host, before anything is done', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     for (const args of [{ plan: 'saved.json' }, { file: 'saved.json' }]) {
       await expect(run(io => apply({ ...applyArgs, yes: true, ...args }, io))).rejects.toMatchObject({
         exit: 'stale',
         message: expect.stringMatching(/moved since: d1, m1\n {2}\S+@d1.* was .*, is /) as string,
       })
     }
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
   })
 
   it('--replan shows the difference and asks, whatever --yes says', async () => {
-    const before = normal(cluster.estate)
+    const before = normalizeEstate(cluster.estate)
     const args = { ...applyArgs, file: 'saved.json', yes: true, replan: true }
     await expect(run(io => apply(args, io), ['no'])).rejects.toMatchObject({ exit: 'unanswered' })
     expect(out).toMatch(/moved since: d1, m1/)
-    expect(normal(cluster.estate)).toBe(before)
+    expect(normalizeEstate(cluster.estate)).toBe(before)
   })
 
   it('a tampered plan is refused before any host is asked', async () => {

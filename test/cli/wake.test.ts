@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { engineIsUp } from '../../src/catalog/docker/estate.ts'
+import { isEngineUp } from '../../src/catalog/docker/estate.ts'
 import { twinDtr } from '../../src/catalog/dtr/state.ts'
-import { osOf } from '../../src/catalog/os/bareHost.ts'
+import { getOsState } from '../../src/catalog/os/bareHost.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import { type Standing, standing } from './standing.ts'
@@ -17,7 +17,7 @@ afterAll(() => cluster.close())
 it('starts a stopped cluster first, then applies a playbook that has changed since', async () => {
   const { estate, folder } = cluster
   for (const host of Object.keys(estate.hosts))
-    Object.assign(osOf(estate, host).services['docker'] ?? {}, { active: false })
+    Object.assign(getOsState(estate, host).services['docker'] ?? {}, { active: false })
   const tags = structuredClone(twinDtr(estate)?.tags)
   const text = readFileSync(join(folder, 'dtr-ha.yml'), 'utf8')
   writeFileSync(join(folder, 'changed.yml'), text.replace('- host: d1', '- host: w1'))
@@ -30,7 +30,7 @@ it('starts a stopped cluster first, then applies a playbook that has changed sin
   const shown = await cluster.run(io => apply({ ...args, dryRun: true }, io))
   expect(shown.out).toContain('Start Docker Engine on m1')
   expect(shown.out).not.toMatch(/Install|Join/)
-  expect(engineIsUp(estate, 'm1')).toBe(false)
+  expect(isEngineUp(estate, 'm1')).toBe(false)
 
   const applied = await cluster.run(io => apply({ ...args, dryRun: false }, io))
   expect(applied.code, applied.out.slice(-1500)).toBe(0)

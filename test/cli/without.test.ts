@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { history } from '../../src/cli/verbs/history.ts'
@@ -20,7 +20,7 @@ let cluster: SimulatedCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-without-'))
-  cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const io = heard(folder, {
     out: text => void (out += text),
     err: text => void (err += text),

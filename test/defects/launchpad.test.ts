@@ -3,22 +3,22 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { findings } from '../../src/catalog/compile.ts'
+import { collectFindings } from '../../src/catalog/compile.ts'
 import { startSwarm } from '../../src/catalog/docker/estate.ts'
 import { FATAL_LINE } from '../../src/catalog/docker/api.ts'
 import { importLaunchpad } from '../../src/catalog/import/launchpad.ts'
 import { products as allProducts } from '../../src/catalog/index.ts'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { playbookRules } from '../../src/catalog/rules.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
-import { canonical } from '../../src/plan/canonical.ts'
-import { preview } from '../../src/plan/preview.ts'
-import { publicRepository } from '../../src/playbook/images.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
+import { getPublicRepository } from '../../src/playbook/images.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
 import { playbookSchema } from '../../src/playbook/schemaAt.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import { play } from '../../src/twin/play.ts'
+import { simulateRun } from '../../src/twin/play.ts'
 import { look, PASSWORD, planOf, products, stageOf, standing } from '../catalog/ucp/onTwin.ts'
 import { platform } from '../catalog/ucp/topology.ts'
 
@@ -39,13 +39,13 @@ const withAbsent = (nodes: readonly string[]): Topology => {
 const schemaText = JSON.stringify(playbookSchema)
 /** Plans of every shipped playbook for bare hosts, as bytes. */
 const shippedPlans = (): readonly string[] => {
-  const folder = join(packageRoot(), 'playbooks')
+  const folder = join(findPackageRoot(), 'playbooks')
   return readdirSync(folder)
     .filter(name => name.endsWith('.yml') && name !== 'steps.yml')
     .map(name => {
       const { topology, digest } = loadPlaybook(join(folder, name))
       if (!topology || digest === undefined) throw new Error(`${name} is broken`)
-      return canonical(offline(topology, digest, allProducts).plan)
+      return canonicalJson(surveyOffline(topology, digest, allProducts).plan)
     })
 }
 
@@ -53,7 +53,7 @@ describe('defects of another installer', () => {
   it('4: a failed install is not a success', async () => {
     const topology = platform()
     const stage = { ...stageOf(topology), secret: () => 'short' }
-    const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.install@m1')?.state).toBe('failed')
     expect(done.run.steps.get('ucp.join@m2')?.state).toBe('waiting')
   })
@@ -72,14 +72,14 @@ describe('defects of another installer', () => {
     const host = estate.hosts['m3']
     if (host) host.up = false
     const stage = stageOf(platform(), estate)
-    const done = await play(planOf(platform(), await look(platform(), stage)), stage, {})
+    const done = await simulateRun(planOf(platform(), await look(platform(), stage)), stage, {})
     expect(done.run.outcome).not.toBe('done')
   })
 
   it('8: a file of v1.5 is translated, as are those of every other version that says which it is', () => {
     for (const version of ['v1.1', 'v1.2', 'v1.3', 'v1.4', 'v1.5', 'v1.6']) {
       const text = `apiVersion: launchpad.mirantis.com/mke/${version}\nkind: mke\nmetadata:\n  name: my\nspec:\n  hosts:\n    - role: manager\n      ssh: {address: 10.0.0.1}\n  mke:\n    version: 3.3.4\n`
-      const made = importLaunchpad(text, { env: () => undefined, publicRepository, head: [] })
+      const made = importLaunchpad(text, { env: () => undefined, publicRepository: getPublicRepository, head: [] })
       expect('message' in made ? made.message : Object.keys(made.draft.playbook.hosts), version).toEqual([
         'm1',
       ])
@@ -107,7 +107,7 @@ describe('defects of another installer', () => {
   it('11: engines are not touched when they are as wanted', async () => {
     const estate = await standing(platform())
     const facts = await look(platform(), stageOf(platform(), estate))
-    expect(preview(planOf(platform(), facts), facts).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(platform(), facts), facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('12: no command asks for a terminal', () => {
@@ -121,19 +121,19 @@ describe('defects of another installer', () => {
   it('13: the password is in no argument list, event or plan', async () => {
     const stage = stageOf(platform())
     const plan = planOf(platform(), await look(platform(), stage))
-    const done = await play(plan, stage, {})
-    expect(canonical([plan as never, done.events as never, done.argv as never])).not.toContain(PASSWORD)
+    const done = await simulateRun(plan, stage, {})
+    expect(canonicalJson([plan as never, done.events as never, done.argv as never])).not.toContain(PASSWORD)
   })
 
   it('14: a host of another swarm is not taken for a member', async () => {
     const estate = await standing(platform())
-    const other = bareEstate(platform(), { '*': { engine: '19.03.15' } }).hosts['w2']
+    const other = createBareEstate(platform(), { '*': { engine: '19.03.15' } }).hosts['w2']
     if (!other) throw new Error('no w2')
     estate.hosts['w2'] = other
     const foreign = startSwarm(estate, 'w2', '10.9.9.9')
     expect(foreign).not.toBe('')
     const facts = await look(platform(), stageOf(platform(), estate))
-    expect(findings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`)).toContain(
+    expect(collectFindings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`)).toContain(
       'RB0840 w2',
     )
   })
@@ -161,8 +161,8 @@ describe('defects of another installer', () => {
       all.ucp && { ucp: { ...all.ucp, extraFlags: ['--swarm-port=2999', '--dns=10.0.0.2'] } },
     )
     const plan = planOf(topology, new Map())
-    expect(canonical(plan as never)).toContain('"--swarm-port=2999","--dns=10.0.0.2"')
-    expect(canonical(plan as never)).toBe(canonical(planOf(topology, new Map()) as never))
+    expect(canonicalJson(plan as never)).toContain('"--swarm-port=2999","--dns=10.0.0.2"')
+    expect(canonicalJson(plan as never)).toBe(canonicalJson(planOf(topology, new Map()) as never))
   })
 
   it('18: the daemon’s own file is neither read nor written, and flags go to the installer as they are written', () => {
@@ -170,12 +170,12 @@ describe('defects of another installer', () => {
     for (const plan of shippedPlans()) expect(plan).not.toContain('daemon.json')
     const all = platform()
     const topology = platform(all.ucp && { ucp: { ...all.ucp, extraFlags: ['--log-level=warning'] } })
-    expect(canonical(planOf(topology, new Map()) as never)).toContain('"--log-level=warning"')
+    expect(canonicalJson(planOf(topology, new Map()) as never)).toContain('"--log-level=warning"')
   })
 
   it('19: an address of UCP that the person gives by flag is refused; ours is made from checked hosts', () => {
     const { dtr } = platform()
-    const found = playbookRules(platform(dtr && { dtr: { ...dtr, extraFlags: ['--ucp-url=::not a url'] } }))
+    const found = checkPlaybookRules(platform(dtr && { dtr: { ...dtr, extraFlags: ['--ucp-url=::not a url'] } }))
     expect(found.find(({ code }) => code === 'RB0341')).toMatchObject({ severity: 'error' })
   })
 
@@ -194,9 +194,9 @@ describe('defects of another installer', () => {
     const estate = await standing(platform())
     const topology = withAbsent(['w2'])
     const stage = stageOf(topology, estate)
-    const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const facts = await look(platform(), stageOf(platform(), done.estate))
-    expect(findings(platform(), products, facts).filter(({ severity }) => severity === 'error')).toEqual([])
+    expect(collectFindings(platform(), products, facts).filter(({ severity }) => severity === 'error')).toEqual([])
     expect(done.argv).toContain('docker swarm leave')
   })
 

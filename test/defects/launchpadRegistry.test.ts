@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { membersOf } from '../../src/catalog/dtr/members.ts'
-import { replica } from '../../src/catalog/dtr/facts.ts'
-import { askCluster, askPing, askReplica, wantedOf } from '../../src/catalog/dtr/questions.ts'
+import { observeMembership } from '../../src/catalog/dtr/members.ts'
+import { replicaFact } from '../../src/catalog/dtr/facts.ts'
+import { askCluster, askPing, askReplica, asDtrTopology } from '../../src/catalog/dtr/questions.ts'
 import { stopReplica } from '../../src/catalog/dtr/state.ts'
 import { peekEngine } from '../../src/catalog/docker/estate.ts'
 import { factKey } from '../../src/plan/fact.ts'
-import { preview } from '../../src/plan/preview.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Json } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
 import type { Estate } from '../../src/twin/estate.ts'
@@ -33,7 +33,7 @@ function without(...gone: readonly string[]): Topology {
 
 async function due(topology: Topology, estate: Estate) {
   const seen = await look(topology, estate)
-  const moving = preview(seen.plan, seen.facts).filter(({ will }) => will !== 'hold')
+  const moving = forecastPlan(seen.plan, seen.facts).filter(({ will }) => will !== 'hold')
   return { ...seen, steps: seen.plan.steps.filter(step => moving.some(one => one.step === step.id)) }
 }
 
@@ -53,15 +53,15 @@ describe('defects of another installer, on the side of the registry', () => {
 
   it('2: ids are hexadecimal and belong to one host, however alike the names of hosts are', () => {
     const text = ['0123456789ab', 'ffffffffffff'].map(id => `container dtr-rethinkdb-${id}`).join('\n')
-    expect(replica.parse({ code: 0, stdout: text, stderr: '' }, undefined)).toBeUndefined()
-    const wanted = wantedOf(playbook(['d1', 'd10'], {}, undefined, 10))
+    expect(replicaFact.parse({ code: 0, stdout: text, stderr: '' }, undefined)).toBeUndefined()
+    const wanted = asDtrTopology(playbook(['d1', 'd10'], {}, undefined, 10))
     const [one, ten] = wanted?.dtr.replicas ?? []
     if (!wanted || !one || !ten) throw new Error('two replicas')
     const parts = (id: string): Json => ({
       [id]: { version: '2.7.6', running: true, containers: 9, up: 9, volumes: 6 },
     })
     const member = { ok: true, fresh: true, readonly: false, present: true }
-    const census = membersOf(
+    const census = observeMembership(
       wanted,
       new Map<string, Json>([
         [factKey(askReplica({ host: 'd1' })), parts(one.id)],

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { loadValidDrill, type ValidDrill } from '../../src/drills/load.ts'
-import { leftOf } from '../../src/cli/verbs/drill.ts'
+import { describeRemainingFaults } from '../../src/cli/verbs/drill.ts'
 import type { Drill, Phase } from '../../src/plan/drill.ts'
-import { drillState } from '../../src/drills/engine/state.ts'
+import { computeDrillState } from '../../src/drills/engine/state.ts'
 import type { Event } from '../../src/run/event.ts'
 import type { Plan } from '../../src/plan/step.ts'
-import { engineState } from '../../src/catalog/docker/estate.ts'
-import { bareEstate, osOf } from '../../src/catalog/os/bareHost.ts'
-import { drillReport } from '../../src/drills/report/report.ts'
+import { ensureEngineState } from '../../src/catalog/docker/estate.ts'
+import { createBareEstate, getOsState } from '../../src/catalog/os/bareHost.ts'
+import { buildDrillReport } from '../../src/drills/report/report.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { io, rehearse } from './onTwin.ts'
 
@@ -44,8 +44,8 @@ describe('a drill that was killed and is gone on with', () => {
       await expect(first).rejects.toThrow(Killed)
       if (estate === undefined) throw new Error('nothing was begun')
       // Somebody else's bootstrapper is at work on the same database by now.
-      const helper = { ...Object.values(engineState(estate, 'd1').containers)[0], exitCode: null }
-      if (!mayBegin) Object.assign(engineState(estate, 'd1').containers, { 'dtr-phase2': helper })
+      const helper = { ...Object.values(ensureEngineState(estate, 'd1').containers)[0], exitCode: null }
+      if (!mayBegin) Object.assign(ensureEngineState(estate, 'd1').containers, { 'dtr-phase2': helper })
       const { events } = await rehearse('dtr-majority-loss.yml', undefined, undefined, {
         ...{ estate, past, continued: new Set(['d1']) },
         ...kept,
@@ -96,7 +96,7 @@ it.each(['declare', 'detect'])(
     for (const host of ['m2', 'm3']) {
       for (const fault of Object.values(left.hosts[host]?.state['drill'] as object))
         Object.assign(fault as object, { state: 'undone', by: 'stop' })
-      Object.assign(osOf(left, host).services['docker'] ?? {}, { active: true })
+      Object.assign(getOsState(left, host).services['docker'] ?? {}, { active: true })
     }
     const { outcome, events, of } = await rehearse('ucp-quorum-loss.yml', undefined, undefined, {
       estate: left,
@@ -106,7 +106,7 @@ it.each(['declare', 'detect'])(
       outcome: 'aborted',
       last: { detail: 'its faults were undone before the recovery' },
     })
-    expect(leftOf('d', of, 'aborted', [...past, ...events])).toBe('')
+    expect(describeRemainingFaults('d', of, 'aborted', [...past, ...events])).toBe('')
   },
 )
 
@@ -134,7 +134,7 @@ it('knows of a fault that struck just before the controller was killed, and undo
 it('does not say that timers bring managers back once a recovery has begun to go on without them', async () => {
   const past: Event[] = []
   const left = (): string =>
-    leftOf('d', { file: 'drill.yml', playbook: { file: 'c.yml' } as ValidDrill['playbook'] }, 'failed', past)
+    describeRemainingFaults('d', { file: 'drill.yml', playbook: { file: 'c.yml' } as ValidDrill['playbook'] }, 'failed', past)
   let before = ''
   const first = rehearse('ucp-quorum-loss.yml', event => {
     past.push(event)
@@ -172,7 +172,7 @@ it('takes nothing for well that nobody can try any more', async () => {
 
 describe('a fault', () => {
   const two = { by: 'lead', answer: true, afterSeconds: 60 }
-  const broken = (events: readonly Event[]) => drillState(events).faults.map(one => one.host)
+  const broken = (events: readonly Event[]) => computeDrillState(events).faults.map(one => one.host)
 
   it('is not struck any more once somebody has called `drill stop`, and what is on is undone', async () => {
     const { outcome, events } = await rehearse(
@@ -221,8 +221,8 @@ describe('a fault', () => {
         ['wait', { ...two, afterSeconds: seconds }],
       ]),
     })
-    const runs = (estate: Parameters<typeof osOf>[0], host: string) =>
-      osOf(estate, host).services['docker']?.active
+    const runs = (estate: Parameters<typeof getOsState>[0], host: string) =>
+      getOsState(estate, host).services['docker']?.active
 
     it.each([
       ['the timer undoes it', 'ucp-quorum-loss.yml', ['m2', 'm3'], 4 * 3600, 'timer'],
@@ -295,7 +295,7 @@ it('proves no recovery where the timer had undone the fault before it', async ()
   )
   expect(outcome).toBe('done')
   const { hosts } = of.playbook.topology
-  const report = drillReport({ ...of, id: 'x', tool: '0', hosts, journal: '' }, events)
+  const report = buildDrillReport({ ...of, id: 'x', tool: '0', hosts, journal: '' }, events)
   expect(report.objectives.every(one => one.met)).toBe(true)
   expect(report.passed).toBeNull()
   expect(report.findings).toEqual([
@@ -315,7 +315,7 @@ it('does not take a cluster that is not there for a whole one', async () => {
     'dtr-replica-loss.yml',
     undefined,
     drill => ({ ...drill, mode: 'readiness', require: ['quorums-full'] }),
-    { estate: bareEstate(playbook.topology) },
+    { estate: createBareEstate(playbook.topology) },
   )
   expect(outcome).toBe('failed')
   expect(events.find(event => event.kind === 'guard')).toMatchObject({ guard: 'quorums-full', ok: false })

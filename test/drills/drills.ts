@@ -2,8 +2,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DrillReport } from '../../src/drills/report/report.ts'
-import { metWords, time } from '../../src/drills/report/words.ts'
-import { table } from '../../src/views/layout.ts'
+import { formatObjectiveStatus, formatSeconds } from '../../src/drills/report/words.ts'
+import { alignColumns } from '../../src/views/layout.ts'
 import { labDown, labUp } from '../lab/harness.ts'
 import { cannotExitCode, whyNoLab } from '../lab/machine.ts'
 import { writePlaybook } from '../lab/playbook.ts'
@@ -72,7 +72,7 @@ async function lab(names: readonly string[]): Promise<number> {
       if (report !== undefined) reports.push(report)
       // An objective that was missed is a result, not a failure of the drill.
       if (report?.outcome !== 'done') bad.push(`${name}: ${unfit ?? report?.outcomeDetail ?? 'no report'}`)
-      say(`${name} took ${time((Date.now() - began) / 1000)}\n${summary(reports)}\n`)
+      say(`${name} took ${formatSeconds((Date.now() - began) / 1000)}\n${summary(reports)}\n`)
     }
   } finally {
     await labDown()
@@ -121,22 +121,22 @@ function summary(reports: readonly DrillReport[]): string {
       const own = figures.services.find(one => one.service === service)
       return own === undefined
         ? '-'
-        : `${own.rtoSeconds === 0 ? 'no outage' : time(own.rtoSeconds)} (${own.failed}/${own.tries} failed)`
+        : `${own.rtoSeconds === 0 ? 'no outage' : formatSeconds(own.rtoSeconds)} (${own.failed}/${own.tries} failed)`
     }
     const images = figures.losses.find(one => one.of === 'images')
     const rpo =
       images === undefined
         ? '-'
-        : `${time(images.rpoSeconds)} (${images.lost.length} of ${images.before + images.after} lost)`
+        : `${formatSeconds(images.rpoSeconds)} (${images.lost.length} of ${images.before + images.after} lost)`
     return [
       name,
       outcome,
-      metWords(passed),
+      formatObjectiveStatus(passed),
       rto('pull'),
       rto('push'),
       rpo,
-      time(figures.detectionSeconds),
-      time(figures.redundancySeconds),
+      formatSeconds(figures.detectionSeconds),
+      formatSeconds(figures.redundancySeconds),
     ]
   })
   const head = [
@@ -149,7 +149,7 @@ function summary(reports: readonly DrillReport[]): string {
     'detection',
     'redundancy',
   ]
-  return table([head, ...rows]).join('\n')
+  return alignColumns([head, ...rows]).join('\n')
 }
 
 const [what, ...names] = process.argv.slice(2)

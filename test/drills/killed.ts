@@ -1,7 +1,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { table } from '../../src/views/layout.ts'
+import { alignColumns } from '../../src/views/layout.ts'
 import { playbook, serveHosts, start, type Started } from '../faults/processes.ts'
 
 /**
@@ -88,7 +88,7 @@ export async function killed(): Promise<boolean> {
         if (whole.code !== 0) throw new Error(`not whole again: ${whole.said.slice(-1500)}`)
       }
     }
-    process.stdout.write(`${table([['killed in', 'then', '', ''], ...rows]).join('\n')}\n`)
+    process.stdout.write(`${alignColumns([['killed in', 'then', '', ''], ...rows]).join('\n')}\n`)
     process.stdout.write(
       `${readdirSync(join(desk, '.runbook', 'drills')).length} drills, ${rows.filter(row => row[2] === 'ok').length} of ${rows.length} as they should be\n`,
     )

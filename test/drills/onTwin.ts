@@ -1,21 +1,21 @@
 import { join } from 'node:path'
-import { processIo } from '../../src/cli/processIo.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
 import { readAnswers } from '../../src/drills/answers.ts'
-import { type DrillPart, runLiveDrill } from '../../src/drills/carry.ts'
+import { type DrillSegment, runDrillSegment } from '../../src/drills/carry.ts'
 import { loadValidDrill, type ValidDrill } from '../../src/drills/load.ts'
 import type { Drill } from '../../src/plan/drill.ts'
 import type { Event } from '../../src/run/event.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
 import type { Estate } from '../../src/twin/estate.ts'
-import { simulatedStore } from '../../src/twin/store.ts'
-import { simulatedHosts, stageFor } from '../../src/workflow/review/rehearsal.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { createSimulatedStore } from '../../src/twin/store.ts'
+import { createSimulatedHosts, createSimulationStage } from '../../src/workflow/review/rehearsal.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
-export const drills = join(packageRoot(), 'playbooks', 'drills')
-export const io = { ...processIo(false, true), cwd: drills, err: (): void => undefined }
+export const drills = join(findPackageRoot(), 'playbooks', 'drills')
+export const io = { ...createProcessIo(false, true), cwd: drills, err: (): void => undefined }
 const answers = readAnswers('answers/rehearsal.yml', io)
 
 /** A cluster is made once for each playbook; every drill gets a copy of its own. */
@@ -30,7 +30,7 @@ export async function rehearse(
   file: string,
   meddle?: (event: Event, estate: Estate) => void,
   change: (drill: Drill) => Drill = drill => drill,
-  { estate: left, ...more }: Partial<DrillPart> & { readonly estate?: Estate } = {},
+  { estate: left, ...more }: Partial<DrillSegment> & { readonly estate?: Estate } = {},
 ): Promise<{
   readonly of: ValidDrill
   readonly events: readonly Event[]
@@ -40,20 +40,20 @@ export async function rehearse(
   const loaded = await loadValidDrill(file, io)
   const of = { ...loaded, drill: change({ ...loaded.drill, mode: 'rehearse' as const }) }
   const { playbook } = of
-  const before = made.get(playbook.path) ?? simulatedHosts(playbook, playbook).then(one => one.estate)
+  const before = made.get(playbook.path) ?? createSimulatedHosts(playbook, playbook).then(one => one.estate)
   made.set(playbook.path, before)
   const estate = left ?? structuredClone(await before)
-  const stage = stageFor(playbook, estate)
-  const clock = virtualClock(estate.clockMs)
+  const stage = createSimulationStage(playbook, estate)
+  const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(estate, stage.models, clock)
   const { hosts } = playbook.topology
   const ask = (): Promise<never> => Promise.reject(new Error('nobody answers'))
   const { facts, secret, file: text } = stage
   const redact = createRedact()
-  const openStore = () => simulatedStore(estate)
+  const openStore = () => createSimulatedStore(estate)
   const world: World = { hosts, connect, facts, secret, file: text, ask, clock, redact, openStore }
   const events: Event[] = []
-  const outcome = await runLiveDrill(
+  const outcome = await runDrillSegment(
     {
       ...{ of, id: 'drill', answers, past: [], signal: new AbortController().signal, io },
       emit: event => {

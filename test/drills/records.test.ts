@@ -4,12 +4,12 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { expect, it } from 'vitest'
 import { readDrill } from '../../src/drills/file/read.ts'
 import { resolveDrill } from '../../src/drills/file/resolve.ts'
-import { drillHtml } from '../../src/drills/report/html.ts'
-import { drillMarkdown } from '../../src/drills/report/markdown.ts'
-import { drillReport } from '../../src/drills/report/report.ts'
-import { statementOf } from '../../src/drills/statement.ts'
+import { renderDrillHtml } from '../../src/drills/report/html.ts'
+import { renderDrillMarkdown } from '../../src/drills/report/markdown.ts'
+import { buildDrillReport } from '../../src/drills/report/report.ts'
+import { buildInTotoStatement } from '../../src/drills/statement.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
 const keys = `analysis: Impact analysis 2026, scenario 4
 suppliers: [Example Hosting Ltd, Example Storage Ltd]
@@ -23,13 +23,13 @@ phases: [{ recover: { recipe: apply } }]
 `
 
 function reportFrom(text: string) {
-  const { topology } = loadPlaybook(join(packageRoot(), 'playbooks/dtr-ha.yml'))
+  const { topology } = loadPlaybook(join(findPackageRoot(), 'playbooks/dtr-ha.yml'))
   const { file, diagnostics } = readDrill(text, 'd.yml')
   expect(diagnostics).toEqual([])
   if (file === undefined || topology === undefined) throw new Error('not read')
   const { drill } = resolveDrill(file, topology, ['apply'])
   const identity = { file: 'a'.repeat(64), playbook: 'b'.repeat(64) }
-  return drillReport({ id: 'd-1', tool: '0', drill, identity, hosts: {}, journal: 'c'.repeat(64) }, [])
+  return buildDrillReport({ id: 'd-1', tool: '0', drill, identity, hosts: {}, journal: 'c'.repeat(64) }, [])
 }
 
 it('carries analysis, suppliers and shortcomings from the file of a drill into every report', () => {
@@ -40,15 +40,15 @@ it('carries analysis, suppliers and shortcomings from the file of a drill into e
     shortcomings: [{ what: 'Nobody knew where the backups are', owner: 'platform', due: '2026-06-30' }],
   }
   expect(report).toMatchObject(records)
-  const schema = readFileSync(join(packageRoot(), 'schemas/drill-report.schema.json'), 'utf8')
+  const schema = readFileSync(join(findPackageRoot(), 'schemas/drill-report.schema.json'), 'utf8')
   const validate = new Ajv2020({ strict: false }).compile(JSON.parse(schema) as object)
   expect(validate(report), JSON.stringify(validate.errors)).toBe(true)
-  for (const text of [drillMarkdown(report), drillHtml(report, [])]) {
+  for (const text of [renderDrillMarkdown(report), renderDrillHtml(report, [])]) {
     expect(text).toContain('Impact analysis 2026, scenario 4')
     expect(text).toContain('Example Hosting Ltd, Example Storage Ltd')
     expect(text).toMatch(/Nobody knew where the backups are.*platform.*2026-06-30/)
   }
-  expect(statementOf(report, '')).toMatchObject({
+  expect(buildInTotoStatement(report, '')).toMatchObject({
     predicate: { configuration: [{ name: 'drill', annotations: records }, { name: 'playbook' }] },
   })
 })
@@ -56,8 +56,8 @@ it('carries analysis, suppliers and shortcomings from the file of a drill into e
 it('says nothing of them where the file does not', () => {
   const report = reportFrom(plain)
   expect(Object.keys(report)).not.toContain('shortcomings')
-  expect(drillMarkdown(report)).not.toContain('Shortcomings')
-  expect(JSON.stringify(statementOf(report, ''))).not.toContain('annotations')
+  expect(renderDrillMarkdown(report)).not.toContain('Shortcomings')
+  expect(JSON.stringify(buildInTotoStatement(report, ''))).not.toContain('annotations')
 })
 
 it('asks for owner and date of a shortcoming', () => {

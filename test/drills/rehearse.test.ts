@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, describe, expect, it } from 'vitest'
 import { twinDtr } from '../../src/catalog/dtr/state.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { drillPlan } from '../../src/cli/verbs/drillPlan.ts'
 import { drillRun } from '../../src/cli/verbs/drill.ts'
 import type { Phase } from '../../src/plan/drill.ts'
 import type { Event } from '../../src/run/event.ts'
-import { drillFigures, verdicts } from '../../src/drills/engine/figures.ts'
-import { drillChaos } from '../../src/drills/report/chaosToolkit.ts'
-import { drillCsv, drillJunit } from '../../src/drills/report/formats.ts'
-import { drillHtml } from '../../src/drills/report/html.ts'
-import { drillMarkdown } from '../../src/drills/report/markdown.ts'
+import { computeDrillMetrics, evaluateObjectives } from '../../src/drills/engine/figures.ts'
+import { renderChaosToolkitJournal } from '../../src/drills/report/chaosToolkit.ts'
+import { renderDrillCsv, renderDrillJunit } from '../../src/drills/report/formats.ts'
+import { renderDrillHtml } from '../../src/drills/report/html.ts'
+import { renderDrillMarkdown } from '../../src/drills/report/markdown.ts'
 import type { DrillPlanReport } from '../../src/drills/report/planText.ts'
-import { drillReport } from '../../src/drills/report/report.ts'
+import { buildDrillReport } from '../../src/drills/report/report.ts'
 import { drills, io, rehearse } from './onTwin.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-'))
@@ -33,7 +33,7 @@ describe('the catalogue of drills, rehearsed', () => {
     const ended = events.at(-1)
     expect(ended?.kind === 'drill-ended' ? ended.detail : '').toBeUndefined()
     expect(outcome).toBe('done')
-    for (const verdict of verdicts(drillFigures(events, of.drill), of.drill))
+    for (const verdict of evaluateObjectives(computeDrillMetrics(events, of.drill), of.drill))
       expect(verdict.met, verdict.objective).toBe(true)
     const on = new Set(events.flatMap(one => (one.kind === 'fault' && one.state === 'on' ? [one.fault] : [])))
     for (const one of events) if (one.kind === 'fault' && one.state === 'undone') on.delete(one.fault)
@@ -99,7 +99,7 @@ describe('the catalogue of drills, rehearsed', () => {
 describe('what a rehearsal measures', () => {
   it('an outage of known length, to within one period of the canary', async () => {
     const { of, events } = await rehearse('storage-loss.yml')
-    const { services } = drillFigures(events, of.drill)
+    const { services } = computeDrillMetrics(events, of.drill)
     const struck = events.find(one => one.kind === 'op-started')?.at ?? ''
     const back = events.findLast(one => one.kind === 'fault' && one.state === 'undone')?.at ?? ''
     const outageSeconds = (Date.parse(back) - Date.parse(struck)) / 1000
@@ -127,7 +127,7 @@ describe('what a rehearsal measures', () => {
       },
       drill => ({ ...drill, phases: [first, ...drill.phases] }),
     )
-    const figures = drillFigures(events, of.drill)
+    const figures = computeDrillMetrics(events, of.drill)
     const [images] = figures.losses
     const written = events.flatMap(one =>
       one.kind === 'canary' && one.service === 'push' && one.ok === true && one.at <= (figures.faultAt ?? '')
@@ -143,7 +143,7 @@ describe('what a rehearsal measures', () => {
 
   it('a restore: what was pushed after the metadata was archived is lost, all of it and nothing else', async () => {
     const { of, events } = await rehearse('dtr-total-loss.yml')
-    const figures = drillFigures(events, of.drill)
+    const figures = computeDrillMetrics(events, of.drill)
     const [images] = figures.losses
     const at = (kind: 'op-started' | 'op-ended'): string =>
       events.find(one => one.kind === kind && one.step.startsWith('backup.dtr@') && one.op === 1)?.at ?? ''
@@ -186,7 +186,7 @@ describe('what a rehearsal measures', () => {
 describe('the report of a drill', () => {
   const schema = (name: string) =>
     new Ajv2020({ strict: false }).compile(
-      JSON.parse(readFileSync(join(packageRoot(), 'schemas', `${name}.schema.json`), 'utf8')) as object,
+      JSON.parse(readFileSync(join(findPackageRoot(), 'schemas', `${name}.schema.json`), 'utf8')) as object,
     )
 
   it('fits its schema, as do its events, and has a form for everybody', async () => {
@@ -197,29 +197,29 @@ describe('the report of a drill', () => {
     const drill = { ...of.drill, title }
     const digest = 'a'.repeat(64)
     const { hosts } = of.playbook.topology
-    const report = drillReport(
+    const report = buildDrillReport(
       { id: 'x', tool: '0', drill, identity: of.identity, hosts, journal: digest },
       events,
     )
     const whole = schema('drill-report')
     expect(whole(JSON.parse(JSON.stringify(report))), JSON.stringify(whole.errors)).toBe(true)
     expect(report).toMatchObject({ passed: true, outcome: 'done', findings: [] })
-    const html = drillHtml(report, events)
+    const html = renderDrillHtml(report, events)
     expect(html).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org\/2000\/svg)|<link|<img|url\(/)
     expect(html.match(/<svg /g)).toHaveLength(4)
     expect(html).toContain('supports evidence for')
     expect(html.toLowerCase()).not.toContain('compliant')
-    expect(drillMarkdown(report)).toContain('# Loss \\<script\\>alert(1)\\</script\\> & "more"')
-    expect(drillJunit(report)).toMatch(/tests="11" failures="0" skipped="0"/)
-    expect(drillCsv(report).trim().split('\n')).toHaveLength(2)
-    expect(drillCsv({ ...report, by: '=cmd()' })).toContain("'=cmd()")
+    expect(renderDrillMarkdown(report)).toContain('# Loss \\<script\\>alert(1)\\</script\\> & "more"')
+    expect(renderDrillJunit(report)).toMatch(/tests="11" failures="0" skipped="0"/)
+    expect(renderDrillCsv(report).trim().split('\n')).toHaveLength(2)
+    expect(renderDrillCsv({ ...report, by: '=cmd()' })).toContain("'=cmd()")
   })
 
   it('is a journal of Chaos Toolkit too, also where it was cut short', async () => {
     // Transcribed from its reference of journals and experiments; a journal that its own tutorial prints fits it.
     const journal = new Ajv2020({ strict: false }).compile(
       JSON.parse(
-        readFileSync(join(packageRoot(), 'test', 'fixtures', 'chaostoolkit', 'journal.schema.json'), 'utf8'),
+        readFileSync(join(findPackageRoot(), 'test', 'fixtures', 'chaostoolkit', 'journal.schema.json'), 'utf8'),
       ) as object,
     )
     const { of, events } = await rehearse('storage-loss.yml')
@@ -238,7 +238,7 @@ describe('the report of a drill', () => {
       [events.slice(0, struck), 'interrupted', false, 0],
       [events.slice(0, 1), 'interrupted', undefined, 0],
     ] as const) {
-      const made = JSON.parse(drillChaos(drillReport(source, some), some)) as {
+      const made = JSON.parse(renderChaosToolkitJournal(buildDrillReport(source, some), some)) as {
         readonly rollbacks: readonly unknown[]
       }
       expect(journal(made), JSON.stringify(journal.errors)).toBe(true)
@@ -267,7 +267,7 @@ describe('the report of a drill', () => {
       hosts,
       journal: 'a'.repeat(64),
     }
-    const report = drillReport(source, cut)
+    const report = buildDrillReport(source, cut)
     expect(report).toMatchObject({ outcome: 'not ended', passed: false })
     expect(report.findings.join('\n')).toMatch(/is not known to be undone/)
     expect(report.findings.join('\n')).toMatch(/phase recover: not executed/)
@@ -285,7 +285,7 @@ describe('the report of a drill', () => {
     const again: Event = { ...begun, at: later, by: 'bob', resumed: true }
     const stopped: Event = { at: last.at, kind: 'drill-ended', outcome: 'stopped' }
     const findings = (...between: readonly Event[]) =>
-      drillReport(source, [...events.slice(0, cut), ...between, ...events.slice(cut)]).findings
+      buildDrillReport(source, [...events.slice(0, cut), ...between, ...events.slice(cut)]).findings
     expect(findings()).toEqual([])
     expect(findings(again)).toEqual([
       `its controller was killed or lost after ${last.at}; bob went on with it at ${later}, and nothing was measured for 90 s`,

@@ -2,7 +2,7 @@ import fs, { readdirSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
-import { keptDrill } from '../../src/drills/folder.ts'
+import { readSavedDrill } from '../../src/drills/folder.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { drillResume, drillRun } from '../../src/cli/verbs/drill.ts'
@@ -63,7 +63,7 @@ it('goes on from where the drill is by then, when it had to wait for its hosts',
     }
   }
   const end = (): void => {
-    const { at, past } = keptDrill(drillsDir, id)
+    const { at, past } = readSavedDrill(drillsDir, id)
     const journal = openJournal(at.journal, past)
     const say = (event: DrillEvent): void => {
       journal.append({ at: new Date().toISOString(), ...event })

@@ -11,21 +11,21 @@ import {
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { processIo } from '../../src/cli/processIo.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
 import { drillResume, drillRun } from '../../src/cli/verbs/drill.ts'
 import { drillCheck, drillHistory, drillReportVerb, drillStatus } from '../../src/cli/verbs/drillLook.ts'
-import { keptDrill } from '../../src/drills/folder.ts'
-import { overdueDrills } from '../../src/drills/overdue.ts'
+import { readSavedDrill } from '../../src/drills/folder.ts'
+import { findOverdueDrills } from '../../src/drills/overdue.ts'
 import { openJournal } from '../../src/run/journal.ts'
 import { exits, Quit } from '../../src/workflow/terminal/exit.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-verbs-'))
-const file = join(packageRoot(), 'playbooks', 'drills', 'storage-loss.yml')
+const file = join(findPackageRoot(), 'playbooks', 'drills', 'storage-loss.yml')
 const drillsDir = join(folder, 'drills')
 let said = ''
 const io = {
-  ...processIo(false, true),
+  ...createProcessIo(false, true),
   cwd: folder,
   out: (text: string): void => void (said += text),
   err: (): void => undefined,
@@ -157,7 +157,7 @@ describe('the verbs of drills', () => {
 
   it('do not count for another cluster that has drills of the same name', async () => {
     const other = join(folder, 'other')
-    cpSync(join(packageRoot(), 'playbooks'), other, { recursive: true })
+    cpSync(join(findPackageRoot(), 'playbooks'), other, { recursive: true })
     const playbook = join(other, 'dtr-ha.yml')
     writeFileSync(playbook, readFileSync(playbook, 'utf8').replaceAll('198.51.100.', '203.0.113.'))
     const copied = { file: join(other, 'drills', 'storage-loss.yml'), drillsDir, count: 'tabletop' }
@@ -175,8 +175,8 @@ describe('the verbs of drills', () => {
   })
 
   it('are named by `status` while they are overdue, the latest first', () => {
-    const playbook = join(packageRoot(), 'playbooks', 'dtr-ha.yml')
-    const late = overdueDrills(playbook, {}, drillsDir, io)
+    const playbook = join(findPackageRoot(), 'playbooks', 'dtr-ha.yml')
+    const late = findOverdueDrills(playbook, {}, drillsDir, io)
     expect(late).toContainEqual({
       drill: 'storage-loss',
       file: relative(folder, file),
@@ -184,7 +184,7 @@ describe('the verbs of drills', () => {
     })
     // Of another playbook, or without a cadence: not named.
     expect(late.map(one => one.drill)).not.toContain('dc-loss')
-    expect(overdueDrills(join(folder, 'site.yml'), {}, drillsDir, io)).toEqual([])
+    expect(findOverdueDrills(join(folder, 'site.yml'), {}, drillsDir, io)).toEqual([])
   })
 
   it('seal it, and see when a file of it was changed afterwards', () => {
@@ -247,7 +247,7 @@ describe('the verbs of drills', () => {
         asks,
         `drill: 1
 name: asks
-cluster: ${join(packageRoot(), 'playbooks', 'dtr-ha.yml')}
+cluster: ${join(findPackageRoot(), 'playbooks', 'dtr-ha.yml')}
 roles: { excluded: [dave] }
 guards: { abortWhen: [{ canary: pull, for: 60s }] }
 phases:
@@ -263,7 +263,7 @@ phases:
         { ...io, interactive: true, question: answer },
       )
       heard()
-      const { at, past } = keptDrill(own, undefined)
+      const { at, past } = readSavedDrill(own, undefined)
       rmSync(at.folder, { recursive: true })
       return { code, events: past.events }
     }

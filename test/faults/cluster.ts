@@ -2,21 +2,21 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { connect as dialTcp, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { demoClock } from '../../src/workflow/review/demoClock.ts'
+import { createDemoClock } from '../../src/workflow/review/demoClock.ts'
 import { exits, Quit } from '../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
-import { keptRun, newRun, type RunFolder } from '../../src/workflow/runs/runFolder.ts'
+import { loadRun, createRunFolder, type RunFolder } from '../../src/workflow/runs/runFolder.ts'
 import { runLocked } from '../../src/workflow/runs/runLocked.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
-import { asked } from '../../src/plan/refs.ts'
+import { listPlanQueries } from '../../src/plan/refs.ts'
 import type { Plan } from '../../src/plan/step.ts'
 import { fetchReplica, listReplicas } from '../../src/run/replicate.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
 import type { Estate } from '../../src/twin/estate.ts'
-import { type Served, serveTwin } from '../../src/twin/server.ts'
+import { type TwinServers, serveTwin } from '../../src/twin/server.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { toyEstate, toyFacts, toyModel, toyPlan } from '../toy.ts'
 
@@ -28,7 +28,7 @@ export class Killed extends Error {
 export interface Cluster {
   readonly plan: Plan
   readonly estate: Estate
-  readonly served: Served
+  readonly served: TwinServers
   readonly folder: string
   /** How often each effect was begun, by host and words. */
   readonly begun: Map<string, number>
@@ -36,7 +36,7 @@ export interface Cluster {
   aged: number
   /** Called for each message that reaches a host. */
   onCall: (drop: () => void) => void
-  readonly clock: ReturnType<typeof demoClock>
+  readonly clock: ReturnType<typeof createDemoClock>
   close(): Promise<void>
 }
 
@@ -44,7 +44,7 @@ export interface Cluster {
 export async function cluster(): Promise<Cluster> {
   const made = toyPlan(['h1', 'h2', 'h3'])
   const plan: Plan = { ...made, steps: made.steps.map(step => ({ ...step, inDoubt: 'ask' })) }
-  const clock = demoClock(Date.UTC(2026, 0, 1), 2000)
+  const clock = createDemoClock(Date.UTC(2026, 0, 1), 2000)
   const estate = toyEstate(Object.keys(plan.hosts))
   const begun = new Map<string, number>()
   const bornMs = performance.now()
@@ -176,7 +176,7 @@ const origin = {
   playbook: '/nowhere/toy.yml',
   named: 'toy.yml',
   ssh: { knownHostsFiles: [], hostKeys: 'strict', connectTimeoutSeconds: 10 },
-} as unknown as Parameters<typeof newRun>[2]
+} as unknown as Parameters<typeof createRunFolder>[2]
 
 /** A new run, or one that goes on when `from` is given. @returns the exit code, or 'killed' */
 export async function go(
@@ -185,8 +185,8 @@ export async function go(
   from?: { readonly runsDir: string; readonly id: string },
 ): Promise<{ readonly code: number | 'killed'; readonly at: RunFolder; readonly runsDir: string }> {
   const runsDir = from?.runsDir ?? join(where.folder, `runs-${String(++runs)}`)
-  const kept = from === undefined ? undefined : keptRun(runsDir, from.id)
-  const at = kept?.at ?? newRun(runsDir, where.plan, origin, Date.now() + runs * 1000)
+  const kept = from === undefined ? undefined : loadRun(runsDir, from.id)
+  const at = kept?.at ?? createRunFolder(runsDir, where.plan, origin, Date.now() + runs * 1000)
   const world: World = {
     hosts: where.plan.hosts,
     connect: by.connect,
@@ -203,7 +203,7 @@ export async function go(
       plan: where.plan,
       at,
       ...(kept && { past: kept.past }),
-      observed: { facts: new Map(), refs: asked(where.plan) },
+      observed: { facts: new Map(), refs: listPlanQueries(where.plan) },
       world,
       sessions,
       output: 'json',

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { afterEach, describe, expect, test } from 'vitest'
-import { actOnLease } from '../../src/twin/lease.ts'
+import { applyLeaseAction } from '../../src/twin/lease.ts'
 import { type Cluster, cluster, controller, fetched, go, wrong } from './cluster.ts'
 import { random } from './random.ts'
 
@@ -208,7 +208,7 @@ describe('several controllers', () => {
       holder.gate = new Promise(resolve => (open = resolve))
       for (const host of Object.values(here.estate.hosts))
         if (host.custody)
-          actOnLease(host.custody, { verb: 'end', epoch: 1, record: '{"how":"broken"}', audit: '' }, 0)
+          applyLeaseAction(host.custody, { verb: 'end', epoch: 1, record: '{"how":"broken"}', audit: '' }, 0)
       broken = new Promise(resolve => setTimeout(resolve, 50)).then(open)
     }
     const { code } = await go(here, holder)

@@ -3,14 +3,14 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { products } from '../../src/catalog/index.ts'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { processIo } from '../../src/cli/processIo.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { serveTwin } from '../../src/twin/server.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { shipped } from '../shipped.ts'
 
 /** A pretend cluster behind real SSH, for controllers that are processes of their own. */
@@ -41,7 +41,7 @@ export async function serveHosts(
   spoil: (connect: Connect) => Connect = connect => connect,
 ): Promise<Hosts> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-processes-'))
-  const io = { ...processIo(false), cwd: join(packageRoot(), 'playbooks') }
+  const io = { ...createProcessIo(false), cwd: join(findPackageRoot(), 'playbooks') }
   const { topology } = await loadValidPlaybook(playbook, io)
   const bornMs = performance.now()
   const names = Object.keys(topology.hosts).sort()
@@ -61,7 +61,7 @@ export async function serveHosts(
         const { address, port } = served.at(at)
         return rest.replace(`address: ${at.address} `, `address: ${address}, port: ${String(port)} `)
       },
-      readFileSync(join(packageRoot(), 'playbooks', playbook), 'utf8'),
+      readFileSync(join(findPackageRoot(), 'playbooks', playbook), 'utf8'),
     )
     .replace('\nhosts:', `\n${ssh}`)
     .replace('env:UCP_ADMIN_PASSWORD', password)
@@ -74,7 +74,7 @@ export async function serveHosts(
     now: () => Math.round(startMs + (performance.now() - bornMs) * FASTER),
     sleep: (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms / FASTER)),
   }
-  const estate = { ...bareEstate(moved), clockMs: clock.now() }
+  const estate = { ...createBareEstate(moved), clockMs: clock.now() }
   const begun: string[] = []
   twin = spoil(
     connectTwin(
@@ -97,7 +97,7 @@ export async function serveHosts(
     desk(name) {
       const path = join(folder, name)
       mkdirSync(path, { recursive: true })
-      cpSync(join(packageRoot(), 'playbooks', 'files'), join(path, 'files'), { recursive: true })
+      cpSync(join(findPackageRoot(), 'playbooks', 'files'), join(path, 'files'), { recursive: true })
       writeFileSync(join(path, playbook), text)
       return path
     },

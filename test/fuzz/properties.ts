@@ -3,22 +3,22 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { products } from '../../src/catalog/index.ts'
-import { questions } from '../../src/catalog/compile.ts'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { listRequiredFacts } from '../../src/catalog/compile.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadStepTools } from '../../src/catalog/steps/tools.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
 import { parseLease } from '../../src/hosts/agent/lease.ts'
-import { algorithmsFor, judge, parseKnownHosts } from '../../src/hosts/login/knownHosts.ts'
-import { parseLog } from '../../src/hosts/login/master.ts'
-import { masterFailure } from '../../src/hosts/login/masterFailure.ts'
-import { scanner } from '../../src/hosts/protocol/scan.ts'
+import { knownKeyAlgorithms, verifyHostKey, parseKnownHosts } from '../../src/hosts/login/knownHosts.ts'
+import { parseHostKeyFromLog } from '../../src/hosts/login/master.ts'
+import { explainMasterFailure } from '../../src/hosts/login/masterFailure.ts'
+import { createMarkerScanner } from '../../src/hosts/protocol/scan.ts'
 import { expandTokens, parseSshConfig } from '../../src/hosts/login/sshConfig.ts'
-import { callReader } from '../../src/twin/readCalls.ts'
-import { parseHop } from '../../src/hosts/login/route.ts'
-import { canonical } from '../../src/plan/canonical.ts'
+import { createCallParser } from '../../src/twin/readCalls.ts'
+import { parseJumpHop } from '../../src/hosts/login/route.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { localReader, readPlaybook } from '../../src/playbook/read.ts'
+import { createLocalReader, readPlaybook } from '../../src/playbook/read.ts'
 import type { Event } from '../../src/run/event.ts'
 import { openJournal, readJournal } from '../../src/run/journal.ts'
 import { mutated } from './mutated.ts'
@@ -83,9 +83,9 @@ export const laws: readonly Law[] = [
     make: () => ({
       property: fc.property(mutated(knownHosts), fc.string(), fc.nat(70_000), (text, host, port) => {
         const known = parseKnownHosts(text, 'file')
-        judge(known, host, port, Buffer.from(key, 'base64'))
-        judge(known, 'm1', 22, Buffer.from(text.slice(0, 40)))
-        algorithmsFor(known, host, port)
+        verifyHostKey(known, host, port, Buffer.from(key, 'base64'))
+        verifyHostKey(known, 'm1', 22, Buffer.from(text.slice(0, 40)))
+        knownKeyAlgorithms(known, host, port)
       }),
     }),
   },
@@ -95,11 +95,11 @@ export const laws: readonly Law[] = [
       property: fc.property(mutated(sshConfigs), mutated(logs), (config, said) => {
         const { identityFiles, proxyJump, port } = parseSshConfig(config, 'm1')
         if (port < 1 || port > 65_535) throw new Error(`port ${String(port)}`)
-        proxyJump?.split(',').forEach(parseHop)
+        proxyJump?.split(',').forEach(parseJumpHop)
         const values = { asked: 'm1', hostname: 'h', port, user: 'u', home: '/', keyName: 'k' }
         for (const file of identityFiles) expandTokens(file, values)
-        parseLog(said)
-        masterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 1 })
+        parseHostKeyFromLog(said)
+        explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 1 })
       }),
     }),
   },
@@ -137,14 +137,14 @@ export const laws: readonly Law[] = [
     name: 'playbooks',
     make() {
       const samples = [...texts('playbooks', '.yml'), ...corpus().map(({ loaded }) => loaded.source)]
-      const read = localReader(join(root, 'playbooks'))
+      const read = createLocalReader(join(root, 'playbooks'))
       return {
         property: fc.property(mutated(samples), text => {
-          const { diagnostics, topology } = readPlaybook(text, 'fuzz.yml', read, playbookRules)
+          const { diagnostics, topology } = readPlaybook(text, 'fuzz.yml', read, checkPlaybookRules)
           for (const { code, line, message } of diagnostics)
             if (!/^RB\d{4}$/.test(code) || !(line >= 1) || message === '')
               throw new Error(`a diagnostic without place or code: ${code} ${String(line)} ${message}`)
-          if (topology !== undefined) canonical(offline(topology, 'd', products).plan)
+          if (topology !== undefined) canonicalJson(surveyOffline(topology, 'd', products).plan)
         }),
       }
     },
@@ -153,13 +153,13 @@ export const laws: readonly Law[] = [
     name: 'answers of the products',
     make() {
       const source = readFileSync(join(root, 'playbooks', 'dtr-ha.yml'), 'utf8')
-      const { topology } = readPlaybook(source, 'dtr-ha.yml', localReader(join(root, 'playbooks')))
+      const { topology } = readPlaybook(source, 'dtr-ha.yml', createLocalReader(join(root, 'playbooks')))
       if (topology === undefined) throw new Error('the example playbook is broken')
-      const { plan } = offline(topology, 'd', products)
+      const { plan } = surveyOffline(topology, 'd', products)
       const facts = new Map<string, Fact>(
         products.flatMap(product => product.facts.map(fact => [fact.name, fact])),
       )
-      const asked = questions(topology, products, plan)
+      const asked = listRequiredFacts(topology, products, plan)
       const recorded = [...texts('test/fixtures', '.json'), ...texts('test/fixtures', '.txt')].map(stdoutOf)
       return {
         property: fc.property(
@@ -169,7 +169,7 @@ export const laws: readonly Law[] = [
           fc.string(),
           (ref, code, stdout, stderr) => {
             const answer = facts.get(ref.fact)?.parse({ code, stdout, stderr }, ref.args)
-            if (answer !== undefined) canonical(answer)
+            if (answer !== undefined) canonicalJson(answer)
           },
         ),
       }
@@ -186,8 +186,8 @@ export const laws: readonly Law[] = [
         ]),
         fc.integer({ min: 1, max: 9 }),
         (text, size) => {
-          const scan = scanner('nonce')
-          const read = callReader()
+          const scan = createMarkerScanner('nonce')
+          const read = createCallParser()
           for (let from = 0; from < text.length; from += size) {
             const chunk = text.slice(from, from + size)
             onlySays([SyntaxError], () => scan(Buffer.from(chunk)))

@@ -1,8 +1,8 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { lookScript, strikeScript, undoScript } from '../../src/catalog/faults/scripts.ts'
+import { listFaultsScript, injectFaultScript, undoScript } from '../../src/catalog/faults/scripts.ts'
 import { abortJob } from '../../src/hosts/protocol/abort.ts'
-import { remoteSession } from '../../src/hosts/protocol/remote.ts'
+import { createRemoteSession } from '../../src/hosts/protocol/remote.ts'
 import { localLink, SHELLS } from './localShell.ts'
 
 const HOME = '/var/lib/runbook'
@@ -14,7 +14,7 @@ describe.skipIf(cannot).each(SHELLS)('under %s', (_, command) => {
   const machine = spawn('unshare', ['-m', 'sh', '-c', `${DISKS} && echo && exec sleep 600`])
   const inside = ['nsenter', '-m', '-t', String(machine.pid)]
   const link = localLink([...inside, ...command])
-  const session = remoteSession(link, () => link.close())
+  const session = createRemoteSession(link, () => link.close())
   const noFiles = `i=0; while i=$((i + 1)) && { true >${HOME}/fill.$i; } 2>/dev/null; do :; done`
   const noRoom = `cat /dev/zero >${HOME}/fill 2>/dev/null`
   const run = (script: string, job: string, seconds: number) =>
@@ -63,12 +63,12 @@ describe.skipIf(cannot).each(SHELLS)('under %s', (_, command) => {
   }, 60_000)
 
   test('a drill that fills the disk knows that it did, and is undone', async () => {
-    const argv = ['sh', '-c', strikeScript, 'x', 'f1', '15', 'fill-disk', HOME, '0']
+    const argv = ['sh', '-c', injectFaultScript, 'x', 'f1', '15', 'fill-disk', HOME, '0']
     const options = { timeoutMs: 10_000, onLine: () => undefined }
     expect(await session.exec({ argv, env: {} }, { ...options, job: 'strike' })).toMatchObject({ code: 0 })
     execFileSync('nsenter', [...inside.slice(1), 'sh', '-c', `${noRoom}; true`])
     const look = async () =>
-      (await session.probe([{ argv: ['sh', '-c', lookScript], env: {} }], { timeoutMs: 10_000 }))[0]?.stdout
+      (await session.probe([{ argv: ['sh', '-c', listFaultsScript], env: {} }], { timeoutMs: 10_000 }))[0]?.stdout
     expect(await look()).toBe('f1 on\nend\n')
     const undo = { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', 'f1', 'stop'], env: {} }
     expect(await session.exec(undo, { ...options, job: 'undo' })).toMatchObject({ code: 0 })

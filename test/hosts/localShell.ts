@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { Duplex } from 'node:stream'
-import type { Link } from '../../src/hosts/protocol/link.ts'
-import { shellPool } from '../../src/hosts/protocol/pool.ts'
+import type { HostLink } from '../../src/hosts/protocol/link.ts'
+import { createShellPool } from '../../src/hosts/protocol/pool.ts'
 import { openShell, type Shell, type ShellChannel } from '../../src/hosts/protocol/shell.ts'
 
 /** The shells of this machine that can run the prelude: name and command. */
@@ -35,7 +35,7 @@ function spawnShell(command: readonly string[]): {
 /** A link whose shells are processes of this machine. `lose()` cuts all of them, as a dead connection does. */
 export function localLink(
   command: readonly string[],
-): Link & { lose(): void; readonly pids: () => number[] } {
+): HostLink & { lose(): void; readonly pids: () => number[] } {
   const open = new Set<ShellChannel>()
   const children: ChildProcess[] = []
   const shell = (): Promise<Shell> => {
@@ -44,12 +44,12 @@ export function localLink(
     children.push(child)
     return Promise.resolve(openShell(channel, '00112233445566778899aabbccddeeff'))
   }
-  const pool = shellPool(shell)
+  const pool = createShellPool(shell)
   const lose = (): void => {
     for (const channel of open) channel.destroy()
     open.clear()
   }
-  const use: Link['use'] = async task => {
+  const use: HostLink['use'] = async task => {
     for (;;) {
       try {
         return await pool.use(found => task(found, pool, () => undefined))

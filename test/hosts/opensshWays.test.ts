@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { type Session, Unreachable } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
-import { sshConfigReader } from '../../src/hosts/login/sshConfig.ts'
+import { createSshConfigReader } from '../../src/hosts/login/sshConfig.ts'
 import type { Host } from '../../src/plan/step.ts'
 import { one, opensshServers, quiet, run, sh, why } from './opensshServers.ts'
 import { noSshd, type Sshd } from './sshd.ts'
@@ -144,7 +144,7 @@ Host *
 `,
     )
     const connect = connectSsh({
-      config: sshConfigReader({ file: at }),
+      config: createSshConfigReader({ file: at }),
       open: Object.fromEntries(
         ['plain', 'far', 'piped', 'broken'].map(name => [name, ['user', 'port'] as const]),
       ),

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { sshOptions } from '../../src/workflow/reach/sshOptions.ts'
+import { buildSshOptions } from '../../src/workflow/reach/sshOptions.ts'
 import { Unreachable } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
 import type { Host } from '../../src/plan/step.ts'
@@ -70,7 +70,7 @@ test('it comes by the reference of the playbook; without one and without a perso
   const io = { interactive: false, env: {} }
   const secret = (reference: string): string => `value of ${reference}`
   const spec = { connectTimeoutSeconds: 1 }
-  const named = sshOptions(hosts, { ...spec, passphrase: { secret: 'env:P' } }, secret, io)
+  const named = buildSshOptions(hosts, { ...spec, passphrase: { secret: 'env:P' } }, secret, io)
   expect(await named.passphrase?.('key')).toBe('value of env:P')
-  expect(await sshOptions(hosts, spec, secret, io).passphrase?.('key')).toBeUndefined()
+  expect(await buildSshOptions(hosts, spec, secret, io).passphrase?.('key')).toBeUndefined()
 })

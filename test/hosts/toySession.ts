@@ -1,11 +1,11 @@
 import type { Host } from '../../src/plan/step.ts'
 import type { Exit } from '../../src/plan/fact.ts'
-import type { Connect, Line } from '../../src/hosts/session.ts'
+import type { Connect, CommandLine } from '../../src/hosts/session.ts'
 
 export interface Toy {
   readonly connect: Connect
-  readonly probed: Line[]
-  readonly ran: { readonly job: string; readonly line: Line; readonly timeoutMs: number }[]
+  readonly probed: CommandLine[]
+  readonly ran: { readonly job: string; readonly line: CommandLine; readonly timeoutMs: number }[]
   readonly files: Map<string, { readonly content: Uint8Array; readonly mode: string }>
   /** Ends the running jobs. */
   finish(exit: Exit): void
@@ -13,8 +13,8 @@ export interface Toy {
 
 /** A host in memory: probes echo their words, jobs run until told and are remembered by name. */
 export function toyHost(slow = false): Toy {
-  const probed: Line[] = []
-  const ran: { job: string; line: Line; timeoutMs: number }[] = []
+  const probed: CommandLine[] = []
+  const ran: { job: string; line: CommandLine; timeoutMs: number }[] = []
   const files = new Map<string, { content: Uint8Array; mode: string }>()
   const jobs = new Map<string, Promise<Exit>>()
   const waiting: ((exit: Exit) => void)[] = []

@@ -3,14 +3,14 @@ import type { SshOptions } from '../../src/hosts/login/options.ts'
 import { type Session, Unreachable } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
 import type { Host } from '../../src/plan/step.ts'
-import { type Served, type ServeOptions, serveTwin } from '../../src/twin/server.ts'
+import { type TwinServers, type ServeOptions, serveTwin } from '../../src/twin/server.ts'
 import { type Toy, toy } from './toySession.ts'
 
 /** The pretended host behind real SSH, for the tests of one file; what they open is closed after each. */
 export function twinServers(): {
   readonly open: { close(): Promise<void> }[]
-  readonly serve: (host: Toy, options?: ServeOptions, as?: Host) => Promise<Served>
-  readonly session: (served: Served, more?: Partial<SshOptions>, host?: Host) => Promise<Session>
+  readonly serve: (host: Toy, options?: ServeOptions, as?: Host) => Promise<TwinServers>
+  readonly session: (served: TwinServers, more?: Partial<SshOptions>, host?: Host) => Promise<Session>
 } {
   const open: { close(): Promise<void> }[] = []
   afterEach(async () => {
@@ -31,7 +31,7 @@ export function twinServers(): {
   }
 }
 
-export function optionsFor(served: Served, more: Partial<SshOptions> = {}): SshOptions {
+export function optionsFor(served: TwinServers, more: Partial<SshOptions> = {}): SshOptions {
   return {
     knownHostsFiles: [],
     knownHosts: served.knownHosts,

@@ -1,7 +1,7 @@
-import type { Route } from '../../src/hosts/login/route.ts'
+import type { SshRoute } from '../../src/hosts/login/route.ts'
 
 /** A way with no configuration at all. */
-export function aWay(changes: Partial<Route> = {}): Route {
+export function aWay(changes: Partial<SshRoute> = {}): SshRoute {
   return {
     address: 'm1',
     port: 22,

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { SshOptions } from '../../src/hosts/login/options.ts'
 import type { Session } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
-import { sshConfigReader } from '../../src/hosts/login/sshConfig.ts'
+import { createSshConfigReader } from '../../src/hosts/login/sshConfig.ts'
 import type { Host } from '../../src/plan/step.ts'
 import { noSshd, type Sshd, startSshd } from '../hosts/sshd.ts'
 import { userMaker } from '../hosts/users.ts'
@@ -108,7 +108,7 @@ export async function stage(): Promise<Stage> {
     config(text) {
       const file = join(sshd.folder, `config-${randomBytes(4).toString('hex')}`)
       writeFileSync(file, text)
-      return { config: sshConfigReader({ file }), openssh: { file } }
+      return { config: createSshConfigReader({ file }), openssh: { file } }
     },
     end() {
       for (const started of servers) started.stop()

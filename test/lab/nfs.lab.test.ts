@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { marks } from '../../src/catalog/storage/facts.ts'
-import { readCommand, type Target, writeCommand } from '../../src/catalog/storage/target.ts'
+import { markersFact } from '../../src/catalog/storage/facts.ts'
+import { listMarkersCommand, type DirectStorage, writeMarkerCommand } from '../../src/catalog/storage/target.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Command } from '../../src/plan/step.ts'
 import type { Lab } from './harness.ts'
@@ -17,7 +17,7 @@ const line = (command: Command): string =>
 describe.skipIf(reason !== undefined)('a real NFS server', () => {
   let lab: Lab
   let server: string
-  let target: Target
+  let target: DirectStorage
   const configuration = `NFSv4 { Graceless = true; }
 EXPORT { Export_Id = 1; Path = /var/lib/docker/export; Pseudo = /export; Access_Type = RW; Squash = No_Root_Squash;
   SecType = sys; Protocols = 3, 4; Transports = TCP; FSAL { Name = VFS; } }
@@ -54,12 +54,12 @@ EXPORT { Export_Id = 1; Path = /var/lib/docker/export; Pseudo = /export; Access_
   })
 
   test('where the host cannot mount, the proof says so in its words, and never that there is nothing', async () => {
-    const written = await lab.host('d1').exec(line(writeCommand(target, 'lab', 'd1')))
+    const written = await lab.host('d1').exec(line(writeMarkerCommand(target, 'lab', 'd1')))
     expect(written.code).toBe(32)
     expect(written.out).toContain('/var/lib/docker/export')
-    const read = await lab.host('d1').exec(line(readCommand(target, 'lab', ['d1'])))
+    const read = await lab.host('d1').exec(line(listMarkersCommand(target, 'lab', ['d1'])))
     const exit = { code: read.code, stdout: read.out, stderr: read.err }
-    const answer = marks.parse(exit, undefined)
+    const answer = markersFact.parse(exit, undefined)
     expect(answer).toMatchObject({ unreadable: expect.stringMatching(/mount|nfs/i) as string })
     const left = await lab.host('d1').exec('findmnt --noheadings /mnt')
     expect(left.out).toBe('')

@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
 import { products } from '../../src/catalog/index.ts'
-import { processIo } from '../../src/cli/processIo.ts'
-import { holds } from '../../src/plan/check.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
+import { checkHolds } from '../../src/plan/check.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import { showCheck } from '../../src/plan/show.ts'
 import type { Check, FactRef, Json, Plan } from '../../src/plan/step.ts'
-import { observe } from '../../src/run/observe.ts'
+import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { connectWorld } from '../../src/workflow/reach/connect.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
@@ -35,7 +35,7 @@ export async function byHand(
   ssh: string,
 ): Promise<ByHand> {
   const env = { ...process.env, [passwordVariable]: adminPassword, RUNBOOK_SSH: ssh, TERM: 'dumb' }
-  const io: Io = { ...processIo(false), out: () => undefined, err: () => undefined, env, cwd: directory }
+  const io: Io = { ...createProcessIo(false), out: () => undefined, err: () => undefined, env, cwd: directory }
   const { topology, folder } = await loadValidPlaybook(playbook, io)
   const { hosts, ssh: way } = topology
   const secret = (): string => adminPassword
@@ -48,12 +48,12 @@ export async function byHand(
   const isSo = async (words: string): Promise<boolean> => {
     const check = checks.get(words)
     if (check === undefined) throw new Error(`the script asks what the plan does not: ${words}`)
-    return holds(check, (await observe([check], world, sessions)).facts)
+    return checkHolds(check, (await readFactsFromHosts([check], world, sessions)).facts)
   }
   const valueOf = async (fact: string, pick: string, host: string): Promise<string> => {
     const ref = lates.find(one => one.pick === pick && one.fact.fact === fact && one.fact.host === host)?.fact
     if (ref === undefined) throw new Error(`the script wants a value that the plan does not: ${fact} ${pick}`)
-    const seen: Json | undefined = (await observe([ref], world, sessions)).facts.get(factKey(ref))
+    const seen: Json | undefined = (await readFactsFromHosts([ref], world, sessions)).facts.get(factKey(ref))
     const value = pick
       .split('.')
       .reduce<unknown>((inside, name) => (inside as { [name: string]: unknown } | undefined)?.[name], seen)

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { processIo } from '../../src/cli/processIo.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { slowLine } from '../hosts/flights.ts'
 import { admPassword } from './access.ts'
@@ -39,7 +39,7 @@ export async function layLines(lab: Lab, directory: string, names: readonly stri
   })
   return {
     io: {
-      ...processIo(false),
+      ...createProcessIo(false),
       out: () => undefined,
       err: () => undefined,
       terminal: undefined,

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
-import { engineState } from '../../src/catalog/docker/estate.ts'
+import { ensureEngineState } from '../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { built, pair, playbook } from './pairs.ts'
@@ -16,7 +16,7 @@ const failures = ['none', 'stop', 'wipe', 'forget', 'helper'] as const
 function fail(estate: Estate, host: string, failure: (typeof failures)[number]): void {
   const members = twinDtr(estate)?.members ?? {}
   const id = Object.keys(members).find(one => members[one]?.host === host)
-  const engine = engineState(estate, host)
+  const engine = ensureEngineState(estate, host)
   if (failure === 'helper')
     engine.containers['dtr-phase2'] = { image: '', startsMs: 0, healthyMs: null, exitCode: 1, labels: {} }
   if (id === undefined) return

@@ -2,7 +2,7 @@ import { fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { drawNumbers } from '../../src/workflow/review/rehearsal.ts'
+import { sampleIntegers } from '../../src/workflow/review/rehearsal.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { built, cuts, type Ending, pair, playbooks } from './pairs.ts'
 import { type Start, starts } from './starts.ts'
@@ -38,7 +38,7 @@ async function endings(own: number, of: number): Promise<readonly Ending[]> {
   const drawn =
     values.sample === undefined
       ? undefined
-      : drawNumbers(all.length * names.length, Number(values.sample), Number(values.seed))
+      : sampleIntegers(all.length * names.length, Number(values.sample), Number(values.seed))
   const isWanted = (start: Start, name: string): boolean =>
     drawn?.has(all.indexOf(start) * names.length + names.indexOf(name)) ?? true
   const made = new Map<string, Estate>()

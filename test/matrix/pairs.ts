@@ -1,22 +1,22 @@
 import { dtr } from '../../src/catalog/dtr/index.ts'
-import { isRunning, twinDtr } from '../../src/catalog/dtr/state.ts'
+import { isReplicaRunning, twinDtr } from '../../src/catalog/dtr/state.ts'
 import { products } from '../../src/catalog/index.ts'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { type Survey, survey } from '../../src/workflow/reach/survey.ts'
-import { factsOf } from '../../src/workflow/reach/connect.ts'
-import { holds } from '../../src/plan/check.ts'
-import { canonical } from '../../src/plan/canonical.ts'
-import { preview } from '../../src/plan/preview.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { type Survey, surveyHosts } from '../../src/workflow/reach/survey.ts'
+import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
+import { checkHolds } from '../../src/plan/check.ts'
+import { canonicalJson } from '../../src/plan/canonical.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import { showCheck } from '../../src/plan/show.ts'
 import type { Plan } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import { fidelity } from '../../src/run/fidelity.ts'
+import { compareRunWithPlan } from '../../src/run/fidelity.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate, Model } from '../../src/twin/estate.ts'
-import { type Performance, play, type Stage } from '../../src/twin/play.ts'
+import type { Estate, CommandModel } from '../../src/twin/estate.ts'
+import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
 import { example, secret } from '../catalog/dtr/onTwin.ts'
 import type { Start } from './starts.ts'
 
@@ -95,13 +95,13 @@ export interface Ending {
 /** Read-only: what is there, and what would be done about it. @throws when looking has changed anything */
 export async function look(topology: Topology, estate: Estate): Promise<Survey> {
   const stage = stageOf(estate)
-  const clock = virtualClock(estate.clockMs)
+  const clock = createVirtualClock(estate.clockMs)
   const looked = structuredClone(estate)
   const connect = connectTwin(looked, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await survey(topology, 'matrix', products, world, openSessions(topology.hosts, connect))
-  const state = (of: Estate): string => canonical({ ...of, clockMs: 0 })
+  const seen = await surveyHosts(topology, 'matrix', products, world, openSessions(topology.hosts, connect))
+  const state = (of: Estate): string => canonicalJson({ ...of, clockMs: 0 })
   if (state(looked) !== state(estate)) throw new Error('looking has changed the estate')
   return seen
 }
@@ -129,12 +129,12 @@ export async function pair(
     return {
       ...said,
       end: 'wrong',
-      why: `ended ${run.outcome ?? 'nowhere'} at ${failed?.[0] ?? held?.step ?? '?'}: ${canonical(failed?.[1].failure ?? held ?? {}).slice(0, 400)}`,
+      why: `ended ${run.outcome ?? 'nowhere'} at ${failed?.[0] ?? held?.step ?? '?'}: ${canonicalJson(failed?.[1].failure ?? held ?? {}).slice(0, 400)}`,
     }
   }
   const printed = printedMargin(seen)
-  const outlooks = preview(seen.plan, seen.facts)
-  const kept = fidelity(seen.plan, events, outlooks)
+  const outlooks = forecastPlan(seen.plan, seen.facts)
+  const kept = compareRunWithPlan(seen.plan, events, outlooks)
   const { planned, asPlanned, ifNeeded } = kept
   const unseen = outlooks.filter(one => one.will === 'depend' && one.after === undefined).length
   const strays = [
@@ -152,13 +152,13 @@ export async function pair(
   const again = await look(topology, after)
   const errorsAfter = again.findings.filter(one => one.severity === 'error').map(one => one.code)
   if (errorsAfter.length > 0) return { ...said, end: 'wrong', why: `then refused: ${errorsAfter.join(', ')}` }
-  const more = preview(again.plan, again.facts).filter(one => one.will !== 'hold')
+  const more = forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')
   if (more.length > 0)
     return { ...said, end: 'wrong', why: `the second apply would do ${more.map(one => one.step).join(', ')}` }
   const unmet = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.healthy(topology))
-    .filter(check => !holds(check, again.facts))
+    .filter(check => !checkHolds(check, again.facts))
   if (unmet.length > 0)
     return { ...said, end: 'wrong', why: `not as declared: ${unmet.slice(0, 3).map(showCheck).join('; ')}` }
   return { ...said, ...margins, end: 'reached', why: '' }
@@ -168,7 +168,7 @@ export async function pair(
 export function printedMargin({ plan, facts }: Survey): number {
   const name = dtr.quorums(playbooks['three'] ?? example('dtr-ha'), new Map())[0]?.name ?? ''
   return Math.min(
-    ...preview(plan, facts).flatMap(one => [
+    ...forecastPlan(plan, facts).flatMap(one => [
       one.lowest[name]?.spare ?? Infinity,
       one.margins[name]?.spare ?? Infinity,
     ]),
@@ -179,24 +179,24 @@ export function printedMargin({ plan, facts }: Survey): number {
 export async function watched(
   plan: Plan,
   estate: Estate,
-): Promise<{ readonly performance: Performance; readonly lowest: number }> {
+): Promise<{ readonly performance: SimulatedRun; readonly lowest: number }> {
   let lowest = Infinity
-  const spy: Model = (_line, _host, now) => {
+  const spy: CommandModel = (_line, _host, now) => {
     const members = Object.entries(twinDtr(now)?.members ?? {})
-    const up = members.filter(([id, { host }]) => isRunning(now, id, host)).length
+    const up = members.filter(([id, { host }]) => isReplicaRunning(now, id, host)).length
     if (members.length > 0) lowest = Math.min(lowest, up - (Math.floor(members.length / 2) + 1))
     return undefined
   }
   const stage = stageOf(estate)
-  const performance = await play(plan, { ...stage, models: [spy, ...stage.models] }, { guardProbes: true })
+  const performance = await simulateRun(plan, { ...stage, models: [spy, ...stage.models] }, { guardProbes: true })
   return { performance, lowest }
 }
 
-export function stageOf(estate: Estate): Stage {
+export function stageOf(estate: Estate): SimulationSetup {
   return {
     estate,
     models: products.map(product => product.model),
-    facts: factsOf(products),
+    facts: indexFactDefinitions(products),
     secret,
     file: file => `pretend content of ${file}\n`,
     width: 10,
@@ -214,7 +214,7 @@ export async function built(from: Start['from'], cutAfter?: number, before?: str
   }
   const own = hosts[from]
   const topology = playbook(own.length === 0 ? ['d1', 'd2', 'd3'] : own)
-  const bare = { ...bareEstate(topology), clockMs: NOW_MS }
+  const bare = { ...createBareEstate(topology), clockMs: NOW_MS }
   if (from === 'bare' && cutAfter === undefined) return bare
   const { plan } = await look(topology, bare)
   const at = before === undefined ? -1 : plan.steps.findIndex(step => step.kind === before)
@@ -228,7 +228,7 @@ export async function built(from: Start['from'], cutAfter?: number, before?: str
 /** The installation of three replicas, cut after each of its steps. */
 export async function cuts(): Promise<readonly Start[]> {
   const topology = playbook(['d1', 'd2', 'd3'])
-  const { plan } = await look(topology, { ...bareEstate(topology), clockMs: NOW_MS })
+  const { plan } = await look(topology, { ...createBareEstate(topology), clockMs: NOW_MS })
   return plan.steps.slice(0, -1).map((step, i) => ({
     name: `cut after ${step.id}`,
     from: 'three',

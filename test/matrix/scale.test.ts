@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { twinDtr } from '../../src/catalog/dtr/state.ts'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { preview } from '../../src/plan/preview.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { look, playbook, printedMargin, watched } from './pairs.ts'
 
@@ -18,12 +18,12 @@ it(
   'goes from 1 to 3, 5 and 7 replicas and back to 5, one at a time, the margin as printed',
   { timeout: 120_000 },
   async () => {
-    let estate: Estate = { ...bareEstate(of(1)), clockMs: Date.UTC(2026, 0, 1) }
+    let estate: Estate = { ...createBareEstate(of(1)), clockMs: Date.UTC(2026, 0, 1) }
     const done: string[] = []
     for (const count of [1, 3, 5, 7, 5]) {
       const seen = await look(of(count), estate)
       expect(seen.findings.filter(one => one.severity === 'error')).toEqual([])
-      const outlooks = preview(seen.plan, seen.facts).filter(one => one.will !== 'hold')
+      const outlooks = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
       const steps = seen.plan.steps.filter(step => outlooks.some(one => one.step === step.id))
       const { performance, lowest } = await watched(seen.plan, estate)
       expect(performance.run.outcome).toBe('done')
@@ -40,7 +40,7 @@ it(
           .sort(),
       ).toEqual(of(count).roles['dtr'])
       const again = await look(of(count), estate)
-      expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+      expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     }
     expect(done).toEqual(['1: +1 -0', '3: +2 -0', '5: +2 -0', '7: +2 -0', '5: +0 -2'])
   },

@@ -1,8 +1,8 @@
-import { engineState, swarmOf } from '../../src/catalog/docker/estate.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
-import { keepBalancer, peekBalancer } from '../../src/catalog/loadBalancer/state.ts'
-import { osOf } from '../../src/catalog/os/bareHost.ts'
-import { twinUcp, withSetting } from '../../src/catalog/ucp/estate.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../src/catalog/loadBalancer/state.ts'
+import { getOsState } from '../../src/catalog/os/bareHost.ts'
+import { getSimulatedUcp, withTomlSetting } from '../../src/catalog/ucp/estate.ts'
 import type { Estate, MutableJson } from '../../src/twin/estate.ts'
 
 /** One way a cluster may be found: made from a whole one of so many replicas, or by an installation that was cut. */
@@ -18,7 +18,7 @@ export interface Start {
 }
 
 const wipe = (estate: Estate, host: string): void => {
-  const engine = engineState(estate, host)
+  const engine = ensureEngineState(estate, host)
   for (const kind of [engine.containers, engine.volumes])
     for (const name of Object.keys(kind)) if (name.startsWith('dtr-')) Reflect.deleteProperty(kind, name)
 }
@@ -35,7 +35,7 @@ const forget = (estate: Estate, host: string): void => {
 
 const relabel = (estate: Estate, hosts: readonly string[], version: string): void => {
   for (const host of hosts)
-    for (const one of Object.values(engineState(estate, host).containers))
+    for (const one of Object.values(ensureEngineState(estate, host).containers))
       if (one.labels['com.docker.dtr.version'] !== undefined) one.labels['com.docker.dtr.version'] = version
 }
 
@@ -44,7 +44,7 @@ const stop = (estate: Estate, ...hosts: readonly string[]): void => {
 }
 
 const helper = (estate: Estate, host: string, running: boolean): void => {
-  engineState(estate, host).containers['dtr-phase2'] = {
+  ensureEngineState(estate, host).containers['dtr-phase2'] = {
     image: 'docker/dtr:2.7.6',
     startsMs: 0,
     healthyMs: null,
@@ -54,9 +54,9 @@ const helper = (estate: Estate, host: string, running: boolean): void => {
 }
 
 const admin = (estate: Estate, servers: { readonly [server: string]: string }): void => {
-  const found = peekBalancer(estate, 'lb1')
+  const found = getSimulatedBalancer(estate, 'lb1')
   if (!found) throw new Error('no balancer')
-  keepBalancer(estate, 'lb1', { ...found, admin: { ...servers } })
+  setSimulatedBalancer(estate, 'lb1', { ...found, admin: { ...servers } })
 }
 
 /** Every start there is but the cut installations, which `cuts` makes. */
@@ -193,7 +193,7 @@ export const starts: readonly Start[] = [
     name: 'three, volumes of an unknown id',
     from: 'three',
     change: e => {
-      engineState(e, 'w1').volumes['dtr-rethink-ffffffffffff'] = { driver: 'local', options: {}, files: {} }
+      ensureEngineState(e, 'w1').volumes['dtr-rethink-ffffffffffff'] = { driver: 'local', options: {}, files: {} }
     },
   },
   {
@@ -216,7 +216,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     before: 'dtr.install',
     change: e => {
-      engineState(e, 'd1').volumes['dtr-rethink-ffffffffffff'] = { driver: 'local', options: {}, files: {} }
+      ensureEngineState(e, 'd1').volumes['dtr-rethink-ffffffffffff'] = { driver: 'local', options: {}, files: {} }
     },
   },
   {
@@ -267,8 +267,8 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       relabel(e, ['d1', 'd2', 'd3'], '2.7.3')
-      const ucp = twinUcp(e)
-      if (ucp) ucp.toml = withSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
+      const ucp = getSimulatedUcp(e)
+      if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
     },
   },
   {
@@ -292,7 +292,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       Object.assign(twinDtr(e) ?? {}, { certificateEnds: 'Jan  1 00:00:00 2020 GMT' })
-      Object.assign(twinUcp(e) ?? {}, { certificateEnds: 'Jan  1 00:00:00 2020 GMT' })
+      Object.assign(getSimulatedUcp(e) ?? {}, { certificateEnds: 'Jan  1 00:00:00 2020 GMT' })
     },
   },
   {
@@ -300,14 +300,14 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       for (const host of ['m1', 'm2', 'm3', 'd1', 'd2', 'd3', 'd4', 'd5', 'w1', 'w2'])
-        osOf(e, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+        getOsState(e, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     },
   },
   {
     name: 'three, the engine of one replica a version behind and its neighbour stopped',
     from: 'three',
     change: e => {
-      osOf(e, 'd2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+      getOsState(e, 'd2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
       stop(e, 'd3')
     },
   },
@@ -315,7 +315,7 @@ export const starts: readonly Start[] = [
     name: 'three, drift in a key of UCP and a name missing in its certificate',
     from: 'three',
     change: e => {
-      const ucp = twinUcp(e)
+      const ucp = getSimulatedUcp(e)
       if (ucp) ucp.sans = ucp.sans.filter(name => name !== 'ucp.example.com')
     },
   },
@@ -357,9 +357,9 @@ export const starts: readonly Start[] = [
     name: 'three, the balancer knows one only',
     from: 'three',
     change: e => {
-      const found = peekBalancer(e, 'lb1')
+      const found = getSimulatedBalancer(e, 'lb1')
       if (found)
-        keepBalancer(e, 'lb1', {
+        setSimulatedBalancer(e, 'lb1', {
           ...found,
           config: found.config
             .split('\n')
@@ -372,7 +372,7 @@ export const starts: readonly Start[] = [
     name: 'three, the balancer is off',
     from: 'three',
     change: e => {
-      const service = osOf(e, 'lb1').services['haproxy']
+      const service = getOsState(e, 'lb1').services['haproxy']
       if (service) service.active = false
     },
   },
@@ -380,7 +380,7 @@ export const starts: readonly Start[] = [
     name: 'three, the engine of a replica is off',
     from: 'three',
     change: e => {
-      const service = osOf(e, 'd3').services['docker']
+      const service = getOsState(e, 'd3').services['docker']
       if (service) service.active = false
     },
   },
@@ -410,7 +410,7 @@ export const starts: readonly Start[] = [
     name: 'three, a manager off',
     from: 'three',
     change: e => {
-      const service = osOf(e, 'm3').services['docker']
+      const service = getOsState(e, 'm3').services['docker']
       if (service) service.active = false
     },
   },
@@ -419,7 +419,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       for (const host of Object.keys(e.hosts)) {
-        const service = osOf(e, host).services['docker']
+        const service = getOsState(e, host).services['docker']
         if (service) service.active = false
       }
     },
@@ -446,7 +446,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       for (const host of ['m2', 'm3']) {
-        const service = osOf(e, host).services['docker']
+        const service = getOsState(e, host).services['docker']
         if (service) service.active = false
       }
     },
@@ -491,7 +491,7 @@ export const starts: readonly Start[] = [
           agents: [],
         },
       }
-      const engine = engineState(e, 'd2')
+      const engine = ensureEngineState(e, 'd2')
       engine.swarm = 'foreign'
       engine.node = 'n1'
     },
@@ -500,10 +500,10 @@ export const starts: readonly Start[] = [
     name: 'three, a replica host outside its swarm',
     from: 'three',
     change: e => {
-      const swarm = swarmOf(e, 'd3')?.swarm
+      const swarm = findSwarmOfHost(e, 'd3')?.swarm
       for (const [id, node] of Object.entries(swarm?.nodes ?? {}))
         if (node.hostname === 'd3') Reflect.deleteProperty(swarm?.nodes ?? {}, id)
-      engineState(e, 'd3').swarm = null
+      ensureEngineState(e, 'd3').swarm = null
       wipe(e, 'd3')
     },
   },
@@ -511,16 +511,16 @@ export const starts: readonly Start[] = [
     name: 'three, the scheduling switch is off',
     from: 'three',
     change: e => {
-      const ucp = twinUcp(e)
+      const ucp = getSimulatedUcp(e)
       if (ucp)
-        ucp.toml = withSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling', 'false')
+        ucp.toml = withTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling', 'false')
     },
   },
   {
     name: 'three, no curl on a replica',
     from: 'three',
     change: e => {
-      osOf(e, 'd2').curl = false
+      getOsState(e, 'd2').curl = false
     },
   },
 ]

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { canonical, digest } from '../../src/plan/canonical.ts'
+import { canonicalJson, digest } from '../../src/plan/canonical.ts'
 import type { Json } from '../../src/plan/step.ts'
 import { json, reversed } from '../json.ts'
 
@@ -17,23 +17,23 @@ describe('canonical', () => {
     ['a bigint', 1n],
     ['a symbol', Symbol('x')],
   ])('refuses %s, which JSON would lose or change without a word', (_, value) => {
-    expect(() => canonical(value)).toThrow(TypeError)
+    expect(() => canonicalJson(value)).toThrow(TypeError)
   })
 
   it('leaves out undefined members, as if they were not there', () => {
-    expect(canonical({ b: 1, a: undefined })).toBe('{"b":1}')
+    expect(canonicalJson({ b: 1, a: undefined })).toBe('{"b":1}')
   })
 
   it('gives the same bytes whatever the order of keys', () => {
-    fc.assert(fc.property(json, value => canonical(value) === canonical(reversed(value))))
+    fc.assert(fc.property(json, value => canonicalJson(value) === canonicalJson(reversed(value))))
   })
 
   it('loses nothing: it reads back as the same value', () => {
     fc.assert(
       fc.property(json, value => {
-        const back = JSON.parse(canonical(value)) as Json
+        const back = JSON.parse(canonicalJson(value)) as Json
         expect(back).toEqual(JSON.parse(JSON.stringify(value)))
-        expect(canonical(back)).toBe(canonical(value))
+        expect(canonicalJson(back)).toBe(canonicalJson(value))
       }),
     )
   })
@@ -44,13 +44,13 @@ describe('canonical', () => {
         json,
         json,
         (a, b) =>
-          (canonical(a) === canonical(b)) === (JSON.stringify(sorted(a)) === JSON.stringify(sorted(b))),
+          (canonicalJson(a) === canonicalJson(b)) === (JSON.stringify(sorted(a)) === JSON.stringify(sorted(b))),
       ),
     )
   })
 
   it('sorts keys by code unit, not by the language of the machine', () => {
-    expect(canonical({ ä: 1, b: 2, B: 3, '10': 4, '9': 5 })).toBe('{"10":4,"9":5,"B":3,"b":2,"ä":1}')
+    expect(canonicalJson({ ä: 1, b: 2, B: 3, '10': 4, '9': 5 })).toBe('{"10":4,"9":5,"B":3,"b":2,"ä":1}')
   })
 })
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { contradicts, holds, matches } from '../../src/plan/check.ts'
+import { contradicts, checkHolds, matchesSubset } from '../../src/plan/check.ts'
 import { json } from '../json.ts'
 import type { Json } from '../../src/plan/step.ts'
 
@@ -21,7 +21,7 @@ describe('matches', () => {
     ['what every object inherits', { constructor: {} }, {}],
     ['the prototype', JSON.parse('{"__proto__":{}}') as Json, {}],
   ])('is false: %s', (_, wanted, seen) => {
-    expect(matches(wanted, seen)).toBe(false)
+    expect(matchesSubset(wanted, seen)).toBe(false)
   })
 
   it.each<[string, Json, Json]>([
@@ -30,11 +30,11 @@ describe('matches', () => {
     ['nothing asked of an object', {}, { a: 1 }],
     ['items that are objects match in part', [{ a: 1 }], [{ a: 1, b: 2 }]],
   ])('is true: %s', (_, wanted, seen) => {
-    expect(matches(wanted, seen)).toBe(true)
+    expect(matchesSubset(wanted, seen)).toBe(true)
   })
 
   it('holds between every value and itself', () => {
-    fc.assert(fc.property(json, value => matches(value, value)))
+    fc.assert(fc.property(json, value => matchesSubset(value, value)))
   })
 })
 
@@ -54,19 +54,19 @@ describe('contradicts', () => {
   })
 
   it('is never so of what matches', () => {
-    fc.assert(fc.property(json, json, (a, b) => !(matches(a, b) && contradicts(a, b))))
+    fc.assert(fc.property(json, json, (a, b) => !(matchesSubset(a, b) && contradicts(a, b))))
   })
 })
 
 describe('holds', () => {
   const check = { fact: 'f', host: 'h', is: {} }
   it('is false for a fact nobody knows', () => {
-    expect(holds(check, new Map())).toBe(false)
+    expect(checkHolds(check, new Map())).toBe(false)
   })
   it('looks at the answer to the very same question', () => {
     const facts = new Map<string, Json>([['f@h {"port":443}', {}]])
-    expect(holds(check, facts)).toBe(false)
-    expect(holds({ ...check, args: { port: 443 } }, facts)).toBe(true)
-    expect(holds({ ...check, args: { port: 444 } }, facts)).toBe(false)
+    expect(checkHolds(check, facts)).toBe(false)
+    expect(checkHolds({ ...check, args: { port: 443 } }, facts)).toBe(true)
+    expect(checkHolds({ ...check, args: { port: 444 } }, facts)).toBe(false)
   })
 })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { difference, isSame } from '../../src/plan/difference.ts'
+import { comparePlans, arePlansEqual } from '../../src/plan/difference.ts'
 import type { Plan } from '../../src/plan/step.ts'
 import { toyPlan } from '../toy.ts'
 
@@ -7,20 +7,20 @@ const plan = toyPlan(['a', 'b'])
 
 describe('difference', () => {
   it('finds none between equal plans', () => {
-    expect(isSame(difference(plan, toyPlan(['a', 'b'])))).toBe(true)
+    expect(arePlansEqual(comparePlans(plan, toyPlan(['a', 'b'])))).toBe(true)
   })
 
   it('is by id: an inserted step renumbers nobody', () => {
     const [first, ...rest] = plan.steps
     if (first === undefined) throw new Error('the toy has lost its steps')
     const after: Plan = { ...plan, steps: [{ ...first, id: 'web.new@a' }, first, ...rest] }
-    expect(difference(plan, after)).toMatchObject({
+    expect(comparePlans(plan, after)).toMatchObject({
       added: ['web.new@a'],
       removed: [],
       changed: [],
       unchanged: 4,
     })
-    expect(difference(after, plan)).toMatchObject({ added: [], removed: ['web.new@a'] })
+    expect(comparePlans(after, plan)).toMatchObject({ added: [], removed: ['web.new@a'] })
   })
 
   it('names the members and commands that differ', () => {
@@ -29,7 +29,7 @@ describe('difference', () => {
         ? { ...step, run: step.run.map(op => ('write' in op ? { ...op, content: 'version = 3\n' } : op)) }
         : step,
     )
-    const [changed] = difference(plan, { ...plan, steps }).changed
+    const [changed] = comparePlans(plan, { ...plan, steps }).changed
     expect(changed).toMatchObject({ step: 'web.upgrade@b', members: ['run'] })
     expect(changed?.commands.removed).toEqual([expect.stringMatching(/^write \/etc\/web.conf .* sha256:/)])
     expect(changed?.commands.added).toHaveLength(1)
@@ -42,6 +42,6 @@ describe('difference', () => {
       { ...plan, quorums: [] },
       { ...plan, steps: [...plan.steps].reverse() },
     ]
-    for (const other of others) expect(difference(plan, other).inputs).toHaveLength(1)
+    for (const other of others) expect(comparePlans(plan, other).inputs).toHaveLength(1)
   })
 })

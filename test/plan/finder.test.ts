@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { finder } from '../../src/plan/finder.ts'
+import { createFindingFactory } from '../../src/plan/finder.ts'
 
 it('gives a finding its page’s severity, and refuses a code without a page', () => {
-  const find = finder([{ code: 'RB0001', title: 't', severity: 'warning', why: 'w', fix: 'f' }])
+  const find = createFindingFactory([{ code: 'RB0001', title: 't', severity: 'warning', why: 'w', fix: 'f' }])
   expect(find('RB0001', ['a'], 'm', 'h')).toEqual({
     code: 'RB0001',
     severity: 'warning',

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../src/catalog/steps/tools.ts'
-import { effectsOf } from '../../src/plan/effects.ts'
-import { influence } from '../../src/plan/influence.ts'
+import { computeEffects } from '../../src/plan/effects.ts'
+import { predictInfluence } from '../../src/plan/influence.ts'
 import type { Step } from '../../src/plan/step.ts'
 import type { ActionSpec } from '../../src/playbook/steps.ts'
 import { made } from '../catalog/steps/toy.ts'
@@ -71,10 +71,10 @@ const mount: ActionSpec = {
 
 /** What `earlier` does to the first question of `later`. */
 function does(earlier: ActionSpec | Step, later: ActionSpec): string {
-  const [, effects] = effectsOf('id' in earlier ? earlier : made(earlier))[0] ?? []
+  const [, effects] = computeEffects('id' in earlier ? earlier : made(earlier))[0] ?? []
   const asking = made(later)
   const [check] = asking.goal
-  return effects === undefined || check === undefined ? 'none' : influence(effects, check, asking)
+  return effects === undefined || check === undefined ? 'none' : predictInfluence(effects, check, asking)
 }
 
 describe('what a step does to the answer of a later question', () => {
@@ -201,9 +201,9 @@ describe('what a step does to the answer of a later question', () => {
   })
 
   it('a package source, to what can be upgraded', () => {
-    const [, effects] = effectsOf(made(source))[0] ?? []
+    const [, effects] = computeEffects(made(source))[0] ?? []
     const check = { fact: 'step.upgrades', host: 'm1', is: {} }
-    expect(effects && influence(effects, check, made(pkg('a')))).toBe('may')
+    expect(effects && predictInfluence(effects, check, made(pkg('a')))).toBe('may')
   })
 
   it('a step of a product, to what commands ask, but to no file of others', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { factKey } from '../../src/plan/fact.ts'
-import { broken } from '../../src/plan/majority.ts'
+import { findBrokenQuorums } from '../../src/plan/majority.ts'
 import type { Check, Quorum } from '../../src/plan/step.ts'
 
 const up = (host: string, is: boolean): Check => ({ fact: 'web.member', host, is: { joined: true, up: is } })
@@ -25,15 +25,15 @@ describe('a step that takes a member down', () => {
     ['one of two that are up', ['a', 'b'], { a: true, b: true }, []],
     ['one of two, of which the other is down', ['a', 'b'], { a: true, b: false }, ['0 of 2']],
   ] as const)('%s', (_, hosts, states, expected) => {
-    const found = broken({ during: [up('a', false)] }, [], [group(...hosts)], seen(states))
+    const found = findBrokenQuorums({ during: [up('a', false)] }, [], [group(...hosts)], seen(states))
     expect(found.map(one => `${String(one.up)} of ${String(one.members)}`)).toEqual(expected)
   })
 
   it('beside another that does is one too many', () => {
     const all = seen({ a: true, b: true, c: true })
-    expect(broken({ during: [up('a', false)] }, [up('b', false)], [group('a', 'b', 'c')], all)).toHaveLength(
+    expect(findBrokenQuorums({ during: [up('a', false)] }, [up('b', false)], [group('a', 'b', 'c')], all)).toHaveLength(
       1,
     )
-    expect(broken({ during: [] }, [up('b', false)], [group('a', 'b', 'c')], all)).toEqual([])
+    expect(findBrokenQuorums({ during: [] }, [up('b', false)], [group('a', 'b', 'c')], all)).toEqual([])
   })
 })

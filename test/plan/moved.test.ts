@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { Facts } from '../../src/plan/fact.ts'
-import { moved, movedLine, splitKey } from '../../src/plan/moved.ts'
+import { diffFacts, formatFactChange, parseFactKey } from '../../src/plan/moved.ts'
 
-const lines = (before: Facts, after: Facts): readonly string[] => moved(before, after).map(movedLine)
+const lines = (before: Facts, after: Facts): readonly string[] => diffFacts(before, after).map(formatFactChange)
 
 describe('moved', () => {
   it.each([
@@ -34,6 +34,6 @@ describe('moved', () => {
   })
 
   it('takes a key apart', () => {
-    expect(splitKey('f@h {"path":"/a@b c"}')).toEqual({ host: 'h', question: 'f {"path":"/a@b c"}' })
+    expect(parseFactKey('f@h {"path":"/a@b c"}')).toEqual({ host: 'h', question: 'f {"path":"/a@b c"}' })
   })
 })

@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { order } from '../../src/plan/order.ts'
+import { sortByDependencies } from '../../src/plan/order.ts'
 import type { Step } from '../../src/plan/step.ts'
 import { join } from '../toy.ts'
 
 const step = (id: string, ...needs: string[]): Step => ({ ...join('a', needs), id })
 const ids = (steps: readonly Step[]): string =>
-  order(steps)
+  sortByDependencies(steps)
     .map(({ id }) => id)
     .join(' ')
 
@@ -17,7 +17,7 @@ describe('order', () => {
     ['a need of itself', [step('a', 'a')], 'a → a'],
     ['a circle', [step('a', 'c'), step('b', 'a'), step('c', 'b')], 'a → c → b → a'],
   ])('refuses %s', (_, steps, message) => {
-    expect(() => order(steps)).toThrow(message)
+    expect(() => sortByDependencies(steps)).toThrow(message)
   })
 
   it('keeps an order that is right, and pulls only what is needed to the front', () => {
@@ -43,19 +43,19 @@ describe('order', () => {
               .map(([a, b]) => String(Math.min(a, b))),
           ),
         ]
-        const sorted = order(shuffled.map(i => step(String(i), ...needs(i))))
+        const sorted = sortByDependencies(shuffled.map(i => step(String(i), ...needs(i))))
         const at = new Map(sorted.map(({ id }, i) => [id, i]))
         expect(at.size).toBe(shuffled.length)
         for (const one of sorted) {
           for (const need of one.needs) expect(at.get(need)).toBeLessThan(at.get(one.id) ?? -1)
         }
-        expect(order(sorted)).toEqual(sorted)
+        expect(sortByDependencies(sorted)).toEqual(sorted)
       }),
     )
   })
 
   it('gets through a long chain', () => {
     const chain = Array.from({ length: 3000 }, (_, i) => step(`s${i}`, ...(i < 2999 ? [`s${i + 1}`] : [])))
-    expect(order(chain)[0]?.id).toBe('s2999')
+    expect(sortByDependencies(chain)[0]?.id).toBe('s2999')
   })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { plainPath, plainPaths, runsForeign } from '../../src/plan/plainCommand.ts'
+import { normalizePath, findAccessedPaths, runsUnknownCode } from '../../src/plan/plainCommand.ts'
 
-const line = (text: string): unknown => plainPaths(['sh', '-c', text])
+const line = (text: string): unknown => findAccessedPaths(['sh', '-c', text])
 
 describe('the paths that a command touches', () => {
   it.each([
@@ -37,12 +37,12 @@ describe('the paths that a command touches', () => {
   })
 
   it('cannot be told where a word is known only later', () => {
-    expect(plainPaths(['cat', { secret: 'env:FILE' }])).toBeUndefined()
-    expect(plainPaths(['cat', '/etc/a'])).toEqual({ reads: ['/etc/a'], writes: [] })
+    expect(findAccessedPaths(['cat', { secret: 'env:FILE' }])).toBeUndefined()
+    expect(findAccessedPaths(['cat', '/etc/a'])).toEqual({ reads: ['/etc/a'], writes: [] })
   })
 
   it('are named without the usual links', () => {
-    expect(['/var/run/a', '/bin/sh', '/lib', '/library/', '/'].map(plainPath)).toEqual([
+    expect(['/var/run/a', '/bin/sh', '/lib', '/library/', '/'].map(normalizePath)).toEqual([
       '/run/a',
       '/usr/bin/sh',
       '/usr/lib',
@@ -65,11 +65,11 @@ describe('a program that no distribution brings', () => {
     ['$RUN now', true],
     ['ls $(/srv/which)', true],
   ])('%s', (text, expected) => {
-    expect(runsForeign(['sh', '-c', text])).toBe(expected)
+    expect(runsUnknownCode(['sh', '-c', text])).toBe(expected)
   })
 
   it('is told from a list of words too', () => {
-    expect([['/srv/setup'], ['sh', '/srv/setup'], ['systemctl', 'stop', 'a']].map(runsForeign)).toEqual([
+    expect([['/srv/setup'], ['sh', '/srv/setup'], ['systemctl', 'stop', 'a']].map(runsUnknownCode)).toEqual([
       true,
       true,
       false,

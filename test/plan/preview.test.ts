@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { preview } from '../../src/plan/preview.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Check, Json, Plan, Step } from '../../src/plan/step.ts'
 import { join, toyPlan, upgrade } from '../toy.ts'
 
@@ -9,7 +9,7 @@ const up = { joined: true, version: '1', up: true }
 const facts = (seen: { readonly [host: string]: Json }): Map<string, Json> =>
   new Map(Object.entries(seen).map(([host, value]) => [`web.member@${host}`, value]))
 const only = (...steps: readonly Step[]): Plan => ({ ...toyPlan(three), steps })
-const wills = (plan: Plan, seen: Map<string, Json>): string[] => preview(plan, seen).map(({ will }) => will)
+const wills = (plan: Plan, seen: Map<string, Json>): string[] => forecastPlan(plan, seen).map(({ will }) => will)
 const goal = (...goals: readonly Check[]): Step => ({ ...join('a', []), goal: goals })
 const check = (fact: string, is: Json): Check => ({ fact, host: 'a', is })
 
@@ -31,9 +31,9 @@ describe('preview: what could not be told is not absent', () => {
     expect(wills(only(two), new Map<string, Json>([['seen@a', true]]))).toEqual(['depend'])
   })
   it('counts a voter nobody could ask as a member that is down, also while a step is said to touch it', () => {
-    const [first] = preview(only(upgrade('c', [])), facts({ a: up, b: up }))
+    const [first] = forecastPlan(only(upgrade('c', [])), facts({ a: up, b: up }))
     expect(first?.lowest['web']).toEqual({ up: 2, members: 3, spare: 0 })
-    const five = preview(
+    const five = forecastPlan(
       { ...toyPlan([...three, 'd', 'e']), steps: [upgrade('d', []), upgrade('e', [])] },
       facts({ a: up, b: up, c: up }),
     )
@@ -61,7 +61,7 @@ describe('preview: what could not be told is not absent', () => {
           ...(joins ? join(host, []) : upgrade(host, [])),
           id: String(i),
         }))
-        for (const [i, outlook] of preview(only(...steps), seen).entries()) {
+        for (const [i, outlook] of forecastPlan(only(...steps), seen).entries()) {
           const [host, joins] = picks[i] ?? ['a', true]
           const known = seen.get(`web.member@${host}`)
           const earlier = picks.slice(0, i).filter(([other]) => other === host)
@@ -85,7 +85,7 @@ describe('preview', () => {
     const built = facts(
       Object.fromEntries(three.map(host => [host, { joined: true, version: '2', up: true }])),
     )
-    const outlooks = preview(toyPlan(three), built)
+    const outlooks = forecastPlan(toyPlan(three), built)
     expect(new Set(outlooks.map(({ will }) => will))).toEqual(new Set(['hold']))
     expect(new Set(outlooks.map(({ lowest }) => lowest['web']?.spare))).toEqual(new Set([1]))
   })
@@ -100,7 +100,7 @@ describe('preview: what may come true by itself', () => {
     mayFollow: { checks: [part], hosts: ['a'] },
   }
   const outlook = (steps: readonly Step[], seen: { readonly [key: string]: Json }) =>
-    preview(only(...steps), new Map(Object.entries(seen))).map(({ will, after }) => ({ will, after }))
+    forecastPlan(only(...steps), new Map(Object.entries(seen))).map(({ will, after }) => ({ will, after }))
 
   it('is needed only if it has not, when an earlier step has to do with such a host', () => {
     const seen = { 'web.member@a': null, 'web.member@b': null, 'seen@a': true }

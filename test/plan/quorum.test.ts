@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isLost, type Margin, margins, tally } from '../../src/plan/quorum.ts'
+import { isMajorityLost, type Margin, computeMargins, countQuorum } from '../../src/plan/quorum.ts'
 import type { Json, Quorum } from '../../src/plan/step.ts'
 
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
@@ -35,16 +35,16 @@ describe('tally', () => {
       { up: 2, members: 2, spare: 0 },
     ],
   ])('%s', (_, seen, expected) => {
-    expect(tally(quorum(seen.length), facts(...seen))).toEqual(expected)
+    expect(countQuorum(quorum(seen.length), facts(...seen))).toEqual(expected)
   })
 
   it('a guess that does not mention membership leaves it unknown; one that denies it does not', () => {
     const guessed = new Set(['m@c'])
-    expect(tally(quorum(3), facts(up, up, { up: false }))).toMatchObject({ members: 2 })
-    expect(tally(quorum(3), facts(up, up, { up: false }), guessed)).toEqual({ up: 2, members: 3, spare: 0 })
-    expect(tally(quorum(3), facts(up, up, { up: true }), guessed)).toEqual({ up: 3, members: 3, spare: 1 })
-    expect(tally(quorum(3), facts(up, up, null), guessed)).toEqual({ up: 2, members: 2, spare: 0 })
-    expect(tally(quorum(3), facts(up, up, up), guessed)).toEqual({ up: 3, members: 3, spare: 1 })
+    expect(countQuorum(quorum(3), facts(up, up, { up: false }))).toMatchObject({ members: 2 })
+    expect(countQuorum(quorum(3), facts(up, up, { up: false }), guessed)).toEqual({ up: 2, members: 3, spare: 0 })
+    expect(countQuorum(quorum(3), facts(up, up, { up: true }), guessed)).toEqual({ up: 3, members: 3, spare: 1 })
+    expect(countQuorum(quorum(3), facts(up, up, null), guessed)).toEqual({ up: 2, members: 2, spare: 0 })
+    expect(countQuorum(quorum(3), facts(up, up, up), guessed)).toEqual({ up: 3, members: 3, spare: 1 })
   })
 
   it.each<[string, (Json | undefined)[], boolean]>([
@@ -54,15 +54,15 @@ describe('tally', () => {
     ['all are up', [up, up, up], false],
     ['there is no such group', [null, null, null], false],
   ])('a majority is lost only by what was seen: %s', (_, seen, expected) => {
-    expect(isLost(tally(quorum(3), facts(...seen)))).toBe(expected)
+    expect(isMajorityLost(countQuorum(quorum(3), facts(...seen)))).toBe(expected)
   })
 
   it('never gains by knowing less', () => {
     const state = fc.constantFrom<Json>(up, down)
     fc.assert(
       fc.property(fc.array(state, { minLength: 1, maxLength: 7 }), fc.nat(6), (states, hide) => {
-        const all = tally(quorum(states.length), facts(...states))
-        const fewer = tally(
+        const all = countQuorum(quorum(states.length), facts(...states))
+        const fewer = countQuorum(
           quorum(states.length),
           facts(...states.map((one, i) => (i === hide ? undefined : one))),
         )
@@ -75,7 +75,7 @@ describe('tally', () => {
 
 describe('margins', () => {
   it('has every group by its name', () => {
-    const { web, api } = margins([quorum(1), { ...quorum(3), name: 'api' }], facts(up, down, up))
+    const { web, api } = computeMargins([quorum(1), { ...quorum(3), name: 'api' }], facts(up, down, up))
     expect([web, api]).toEqual([
       { up: 1, members: 1, spare: 0 },
       { up: 2, members: 3, spare: 0 },

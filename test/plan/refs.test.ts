@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest'
-import { asked, unique } from '../../src/plan/refs.ts'
+import { listPlanQueries, uniqueQueries } from '../../src/plan/refs.ts'
 import { toyPlan } from '../toy.ts'
 
 it('asks every question of goals, requirements and quorums once, and no late value', () => {
-  expect(asked(toyPlan(['a', 'b']))).toEqual([
+  expect(listPlanQueries(toyPlan(['a', 'b']))).toEqual([
     { fact: 'web.member', host: 'a' },
     { fact: 'web.member', host: 'b' },
   ])
 })
 
 it('asks what a quorum needs to know even when no step asks it', () => {
-  expect(asked({ ...toyPlan(['a']), steps: [] })).toEqual([{ fact: 'web.member', host: 'a' }])
+  expect(listPlanQueries({ ...toyPlan(['a']), steps: [] })).toEqual([{ fact: 'web.member', host: 'a' }])
 })
 
 it('takes questions with other arguments for other questions, whatever the order of their keys', () => {
@@ -21,5 +21,5 @@ it('takes questions with other arguments for other questions, whatever the order
     { ...ref, args: { b: 2, a: 1 } },
     { ...ref, args: null },
   ]
-  expect(unique(refs)).toEqual([ref, { ...ref, args: { b: 2, a: 1 } }, { ...ref, args: null }])
+  expect(uniqueQueries(refs)).toEqual([ref, { ...ref, args: { b: 2, a: 1 } }, { ...ref, args: null }])
 })

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { digest } from '../../src/plan/canonical.ts'
 import type { Facts } from '../../src/plan/fact.ts'
 import {
-  NotSaved,
-  perHost,
+  InvalidSavedPlanError,
+  digestFactsPerHost,
   readSavedPlan,
-  savedBytes,
+  serializeSavedPlan,
   type SavedPlan,
-  savedPlan,
+  createSavedPlan,
 } from '../../src/plan/saved.ts'
 import { toyPlan } from '../toy.ts'
 
@@ -18,8 +18,8 @@ const facts: Facts = new Map([
 const bare = toyPlan(['a', 'b'])
 const plan = { ...bare, from: { ...bare.from, facts: digest(Object.fromEntries(facts)) } }
 const make = (some: Facts, more: Partial<SavedPlan> = {}): string =>
-  savedBytes({
-    ...savedPlan({
+  serializeSavedPlan({
+    ...createSavedPlan({
       tool: '1',
       plan,
       playbook: 'x.yml',
@@ -44,9 +44,9 @@ describe('a saved plan', () => {
   })
 
   it('has one digest for each host', () => {
-    const moved = perHost(new Map([...facts, ['web.member@b', { up: true }]]))
-    expect(moved['a']).toBe(perHost(facts)['a'])
-    expect(moved['b']).not.toBe(perHost(facts)['b'])
+    const moved = digestFactsPerHost(new Map([...facts, ['web.member@b', { up: true }]]))
+    expect(moved['a']).toBe(digestFactsPerHost(facts)['a'])
+    expect(moved['b']).not.toBe(digestFactsPerHost(facts)['b'])
   })
 
   it.each([
@@ -69,6 +69,6 @@ describe('a saved plan', () => {
     ['most of it', (saved: SavedPlan) => ({ format: saved.format })],
   ])('is refused when somebody changed %s', (_, tamper) => {
     const text = JSON.stringify(tamper(JSON.parse(make(facts)) as SavedPlan))
-    expect(() => readSavedPlan(text)).toThrow(NotSaved)
+    expect(() => readSavedPlan(text)).toThrow(InvalidSavedPlanError)
   })
 })

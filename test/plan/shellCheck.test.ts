@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { judgeAnswer, literal } from '../../src/plan/shellCheck.ts'
+import { judgeAnswer, escapeGlob } from '../../src/plan/shellCheck.ts'
 
 const exit = (code: number | undefined, stdout = '', stderr = '') => ({ code, stdout, stderr })
 
@@ -25,7 +25,7 @@ it('makes nothing of an end that nobody saw, or that a time limit made', () => {
 it('takes text for itself, and refuses what shells do not agree on', () => {
   fc.assert(
     fc.property(fc.string(), fc.string(), (text, other) => {
-      const pattern = literal(text)
+      const pattern = escapeGlob(text)
       if (pattern === undefined) return /[\\\0]/.test(text)
       const told = judgeAnswer({ holds: `0|${pattern}|`, known: ['', ''] }, exit(0, other))
       return (told === 'holds') === (other.replace(/\n+$/, '') === text)

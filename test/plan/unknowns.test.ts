@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { preview } from '../../src/plan/preview.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Check, Json, Op, Plan, Step, Value } from '../../src/plan/step.ts'
-import { unknowns } from '../../src/plan/unknowns.ts'
+import { findRuntimeValues } from '../../src/plan/unknowns.ts'
 import { join, toyPlan } from '../toy.ts'
 
 const late = (fact: string, pick: string): Value => ({ fact: { fact, host: 'a' }, pick })
@@ -15,7 +15,7 @@ const step = (id: string, goals: readonly Check[], ...run: readonly Op[]): Step 
 })
 const of = (steps: readonly Step[], seen: { readonly [key: string]: Json } = {}) => {
   const plan: Plan = { ...toyPlan(['a', 'b']), quorums: [], steps }
-  return unknowns(plan, preview(plan, new Map(Object.entries(seen))))
+  return findRuntimeValues(plan, forecastPlan(plan, new Map(Object.entries(seen))))
 }
 const makes = step('makes', [goal('web.up')], exec('x'))
 const uses = step(

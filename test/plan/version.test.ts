@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { atLeast, compareVersions, components, coversVersion } from '../../src/plan/version.ts'
+import { isVersionAtLeast, compareVersions, parseVersionNumbers, coversVersion } from '../../src/plan/version.ts'
 
 describe('versions', () => {
   it('have whole components', () => {
-    expect(components('2.7.15')).toEqual([2, 7, 15])
-    expect(components('19.03.5-ce')).toEqual([19, 3, 5])
+    expect(parseVersionNumbers('2.7.15')).toEqual([2, 7, 15])
+    expect(parseVersionNumbers('19.03.5-ce')).toEqual([19, 3, 5])
   })
 
   it('compare by number, not by letter', () => {
@@ -15,8 +15,8 @@ describe('versions', () => {
       '2.10.0',
     ])
     expect(compareVersions('2.7', '2.7.0')).toBe(0)
-    expect(atLeast('3.2.8', '3.2.8')).toBe(true)
-    expect(atLeast('3.2.7', '3.2.8')).toBe(false)
+    expect(isVersionAtLeast('3.2.8', '3.2.8')).toBe(true)
+    expect(isVersionAtLeast('3.2.7', '3.2.8')).toBe(false)
   })
 
   it('cover by whole components', () => {
@@ -28,7 +28,7 @@ describe('versions', () => {
 })
 
 it('reads rebuilds of an engine as the vendor spells them', () => {
-  expect(components('25.0.8m1-ee')).toEqual([25, 0, 8, 1])
+  expect(parseVersionNumbers('25.0.8m1-ee')).toEqual([25, 0, 8, 1])
   expect(compareVersions('25.0.8m1', '25.0.8')).toBeGreaterThan(0)
   expect(compareVersions('25.0.8m1', '25.0.12')).toBeLessThan(0)
   expect(coversVersion('25.0.8', '25.0.8m1')).toBe(true)

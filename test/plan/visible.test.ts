@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { visible, visibleInside, visibleJson, visibleLine } from '../../src/plan/visible.ts'
+import { escapeForDisplay, escapeStringsDeep, escapeInvisibleInJson, escapeToOneLine } from '../../src/plan/visible.ts'
 
 describe('visible', () => {
   it.each([
@@ -20,8 +20,8 @@ describe('visible', () => {
     ['a command of Azure', 'echo "##vso[task.setvariable]x"', 'echo "#\\x23vso[task.setvariable]x"'],
     ['an old one of GitHub', 'x ##[add-mask]y', 'x #\\x23[add-mask]y'],
   ])('spells out %s', (_what, text, want) => {
-    expect(visible(text)).toBe(want)
-    expect(visible(want)).toBe(want)
+    expect(escapeForDisplay(text)).toBe(want)
+    expect(escapeForDisplay(want)).toBe(want)
   })
 
   it.each([
@@ -34,17 +34,17 @@ describe('visible', () => {
     'two\n\tlines',
     '::1 localhost ip6-localhost\n## [x] std::string a::b::c',
   ])('leaves %j as it is', text => {
-    expect(visible(text)).toBe(text)
-    expect(visibleInside({ text: [text.replaceAll(/\s/g, ' ')] })).toEqual({
+    expect(escapeForDisplay(text)).toBe(text)
+    expect(escapeStringsDeep({ text: [text.replaceAll(/\s/g, ' ')] })).toEqual({
       text: [text.replaceAll(/\s/g, ' ')],
     })
   })
 
-  it('keeps a name on its line', () => expect(visibleLine('a\n::error::b\tc')).toBe('a\\n::error::b\\tc'))
+  it('keeps a name on its line', () => expect(escapeToOneLine('a\n::error::b\tc')).toBe('a\\n::error::b\\tc'))
 
   it('spells JSON out without another meaning', () => {
     const value = { 'a\u202E': ['\\\u009B\u{E0041}##vso[x]', 'é'] }
-    const json = visibleJson(JSON.stringify(value))
+    const json = escapeInvisibleInJson(JSON.stringify(value))
     expect(json).toMatch(/^[\x20-\x7Eé]*$/)
     expect(json).not.toContain('##vso')
     expect(JSON.parse(json)).toEqual(value)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { order } from '../../src/plan/order.ts'
+import { sortByDependencies } from '../../src/plan/order.ts'
 import type { Json, Plan, Step } from '../../src/plan/step.ts'
-import { goWithout } from '../../src/plan/without.ts'
+import { planWithoutHosts } from '../../src/plan/without.ts'
 import { toyPlan } from '../toy.ts'
 
 const joined: Json = { joined: true, up: true, version: '2' }
@@ -16,27 +16,27 @@ describe('a plan without a host', () => {
   const plan = toyPlan(['a', 'b', 'c'])
 
   it('is the same plan when none is named', () => {
-    expect(goWithout(plan, [], new Map()).plan).toBe(plan)
+    expect(planWithoutHosts(plan, [], new Map()).plan).toBe(plan)
   })
 
   it('leaves out its steps, and lets the others pass where only order made them wait', () => {
-    const { plan: part, endangered } = goWithout(plan, ['b'], new Map())
+    const { plan: part, endangered } = planWithoutHosts(plan, ['b'], new Map())
     expect(left(part)).toEqual(['web.join@b: runs on b', 'web.upgrade@b: runs on b'])
     expect(part.steps.find(step => step.id === 'web.join@c')?.needs).toEqual(['web.join@a'])
     expect(endangered).toEqual([])
-    expect(() => order(part.steps)).not.toThrow()
+    expect(() => sortByDependencies(part.steps)).not.toThrow()
   })
 
   it('keeps the voters of the whole', () => {
-    expect(goWithout(plan, ['b'], new Map()).plan.quorums).toEqual(plan.quorums)
+    expect(planWithoutHosts(plan, ['b'], new Map()).plan.quorums).toEqual(plan.quorums)
   })
 
   it('is refused where a group that would change could have no majority', () => {
-    expect(goWithout(plan, ['b', 'c'], new Map()).endangered).toEqual([
+    expect(planWithoutHosts(plan, ['b', 'c'], new Map()).endangered).toEqual([
       { quorum: 'web', up: 1, voters: 3, step: 'web.join@a' },
     ])
     // What holds already changes nothing.
-    expect(goWithout(plan, ['b', 'c'], seen('a')).endangered).toEqual([])
+    expect(planWithoutHosts(plan, ['b', 'c'], seen('a')).endangered).toEqual([])
   })
 
   it('leaves out the same with a barrier between, whatever host that names', () => {
@@ -60,10 +60,10 @@ describe('a plan without a host', () => {
     for (const host of ['a', 'b'])
       for (const seen of [new Map<string, Json>(), new Map([['web.member@c', joined]])])
         for (const out of [['b'], ['a', 'b'], ['a', 'b', 'c']]) {
-          const [plain, made] = [goWithout(whole, out, seen).plan, goWithout(between(host), out, seen).plan]
+          const [plain, made] = [planWithoutHosts(whole, out, seen).plan, planWithoutHosts(between(host), out, seen).plan]
           expect(left(made)).toEqual(left(plain))
           expect(ids(made)).toEqual(ids(plain))
-          expect(() => order(made.steps)).not.toThrow()
+          expect(() => sortByDependencies(made.steps)).not.toThrow()
         }
   })
 
@@ -73,7 +73,7 @@ describe('a plan without a host', () => {
     const only = { ...first, id: 'web.settle@a', host: 'a' }
     const all: Step = { ...only, id: 'all', needs: [only.id], requires: [], goal: [], run: [], barrier: true }
     const steps = [only, all, ...joins.map(step => ({ ...step, needs: ['all'] }))]
-    const { plan: part } = goWithout({ ...plan, steps }, ['a'], new Map())
+    const { plan: part } = planWithoutHosts({ ...plan, steps }, ['a'], new Map())
     expect(left(part)).toEqual([
       'web.settle@a: runs on a',
       'web.join@b: needs web.settle@a',
@@ -135,7 +135,7 @@ describe('a plan without a host', () => {
     const made = extra({ needs: [], ...more })
     const [step] = plan.steps
     const first: Step = { ...(step as Step), id: 'web.first@b', kind: 'web.first', host: 'b', needs: [] }
-    const { plan: part } = goWithout({ ...made, steps: [first, ...made.steps] }, ['b'], new Map())
+    const { plan: part } = planWithoutHosts({ ...made, steps: [first, ...made.steps] }, ['b'], new Map())
     expect(left(part)).toContain(`web.settle@a: ${why}`)
   })
 
@@ -150,7 +150,7 @@ describe('a plan without a host', () => {
       needs: [],
       goal: [{ fact: 'web.member', host: 'a', is: { up: true } }],
     }
-    const { plan: part } = goWithout({ ...made, steps: [first, ...made.steps] }, ['b'], seen('a'))
+    const { plan: part } = planWithoutHosts({ ...made, steps: [first, ...made.steps] }, ['b'], seen('a'))
     expect(part.steps.map(one => one.id)).toContain('web.settle@a')
     expect(part.steps.map(one => one.id)).not.toContain('web.first@b')
   })
@@ -161,7 +161,7 @@ describe('a plan without a host', () => {
     const undone: Step = { ...step, id: 'web.first@b', kind: 'web.first', host: 'b', needs: [], goal }
     const holding: Step = { ...step, needs: [undone.id] }
     const made = extra({ needs: [step.id] }).steps.filter(one => one.id === 'web.settle@a')
-    const { plan: part } = goWithout({ ...plan, steps: [undone, holding, ...made] }, ['b'], seen('a'))
+    const { plan: part } = planWithoutHosts({ ...plan, steps: [undone, holding, ...made] }, ['b'], seen('a'))
     expect(left(part)).toEqual(['web.first@b: runs on b', 'web.settle@a: needs web.first@b'])
   })
 
@@ -180,7 +180,7 @@ describe('a plan without a host', () => {
         },
       ],
     }
-    expect(left(goWithout(named, ['b'], new Map()).plan)).toContain(
+    expect(left(planWithoutHosts(named, ['b'], new Map()).plan)).toContain(
       'web.settle@a: asks about id-b (web.list)',
     )
   })

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { playbookRules } from '../../src/catalog/rules.ts'
-import { type Loaded, loadPlaybook, localReader, readPlaybook } from '../../src/playbook/read.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
+import { type LoadedPlaybook, loadPlaybook, createLocalReader, readPlaybook } from '../../src/playbook/read.ts'
 
 /** What a broken playbook says of itself: which code at which line, and words of the message or its help. */
 export interface Expected {
@@ -13,7 +13,7 @@ export interface Expected {
 export interface Case {
   readonly name: string
   readonly expected: readonly Expected[]
-  readonly loaded: Loaded
+  readonly loaded: LoadedPlaybook
 }
 
 const folder = fileURLToPath(new URL('corpus/', import.meta.url))
@@ -30,8 +30,8 @@ export function corpus(): readonly Case[] {
     .map(name => {
       const text = readFileSync(folder + name, 'utf8')
       const loaded = text.startsWith('# with base\n')
-        ? readPlaybook(withBase(text), folder + name, localReader(folder), playbookRules, given(text))
-        : loadPlaybook(folder + name, playbookRules, given(text))
+        ? readPlaybook(withBase(text), folder + name, createLocalReader(folder), checkPlaybookRules, given(text))
+        : loadPlaybook(folder + name, checkPlaybookRules, given(text))
       return { name, expected: marks(text), loaded }
     })
 }

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
 
 const folder = fileURLToPath(new URL('../../playbooks/', import.meta.url))
 const names = readdirSync(folder).filter(name => name.endsWith('.yml'))
-const load = (name: string) => loadPlaybook(folder + name, playbookRules)
+const load = (name: string) => loadPlaybook(folder + name, checkPlaybookRules)
 
 describe('the worked examples', () => {
   it('are the five that are promised, one of own steps, the open registry, and a swarm without UCP', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type Diagnostic, diagnosticsJson } from '../../src/playbook/diagnostic.ts'
+import { type Diagnostic, diagnosticsToJson } from '../../src/playbook/diagnostic.ts'
 import { renderDiagnostic, renderDiagnostics } from '../../src/playbook/frame.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 
@@ -50,7 +50,7 @@ describe('a diagnostic for people', () => {
     const shown = renderDiagnostics(diagnostics, false)
     expect(shown.match(/^error\[/gm)).toHaveLength(20)
     expect(shown.split('\n').at(-1)).toMatch(/^\d+ errors.*; 11 more not shown$/)
-    expect(diagnosticsJson(diagnostics)).toMatchObject({ format: 'runbook.diagnostics/1', diagnostics })
+    expect(diagnosticsToJson(diagnostics)).toMatchObject({ format: 'runbook.diagnostics/1', diagnostics })
   })
 
   it('masks what looks like a secret, wherever the mistake is', () => {

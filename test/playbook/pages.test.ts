@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { pages as certificatePages } from '../../src/catalog/ownCertificates.ts'
+import { certificateRulePages } from '../../src/catalog/ownCertificates.ts'
 import { rulePages } from '../../src/catalog/rules.ts'
-import { pages } from '../../src/playbook/pages.ts'
+import { playbookPages } from '../../src/playbook/pages.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
 import { loadBalancer } from '../../src/catalog/loadBalancer/index.ts'
 import { corpus } from './corpus.ts'
 
-const all = [...pages, ...rulePages]
+const all = [...playbookPages, ...rulePages]
 const codes = all.map(({ code }) => code)
 /** Of the file as a whole; test/playbook/read.test.ts has one of each. */
 const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104']
@@ -59,6 +59,6 @@ it('every code written in the sources of reader and rules has a page', () => {
   )
   expect(written.size).toBeGreaterThan(70)
   // Files of certificates and the balancers' hosts are needed for these.
-  const known = [...codes, ...[...certificatePages, ...loadBalancer.pages].map(({ code }) => code)]
+  const known = [...codes, ...[...certificateRulePages, ...loadBalancer.pages].map(({ code }) => code)]
   expect([...written].filter(code => !known.includes(code))).toEqual([])
 })

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Topology } from '../../src/playbook/topology.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
-import { replicaIds } from '../../src/playbook/replicaIds.ts'
+import { assignReplicaIds } from '../../src/playbook/replicaIds.ts'
 import { playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
 
 const base = `runbook: 1
@@ -180,11 +180,11 @@ describe('replica ids', () => {
   it('are 12 hex digits, all different, and independent of the order', () => {
     fc.assert(
       fc.property(names, fc.string(), (hosts, playbook) => {
-        const ids = replicaIds(
+        const ids = assignReplicaIds(
           playbook,
           hosts.map(host => ({ host })),
         )
-        const reversed = replicaIds(
+        const reversed = assignReplicaIds(
           playbook,
           hosts.toReversed().map(host => ({ host })),
         )
@@ -198,8 +198,8 @@ describe('replica ids', () => {
   })
 
   it('never take an id the playbook gives to another', () => {
-    const derived = replicaIds('p', [{ host: 'a' }]).get('a') ?? ''
-    const ids = replicaIds('p', [{ host: 'a' }, { host: 'b', id: derived }])
+    const derived = assignReplicaIds('p', [{ host: 'a' }]).get('a') ?? ''
+    const ids = assignReplicaIds('p', [{ host: 'a' }, { host: 'b', id: derived }])
     expect(ids.get('b')).toBe(derived)
     expect(ids.get('a')).toMatch(/^[0-9a-f]{12}$/)
     expect(ids.get('a')).not.toBe(derived)

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { generate } from '../../scripts/schemas.ts'
-import { deref, playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
+import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
 import validate from '../../src/playbook/validate.gen.js'
 
 /** Every schema below a node with the way to it, variants and items included. */
@@ -37,7 +37,7 @@ describe('the schema of playbooks', () => {
   it('says of every property what it is, with an example that it accepts', () => {
     expect(all.length).toBeGreaterThan(100)
     for (const [way, node] of all) {
-      const { description, examples } = deref(node) ?? {}
+      const { description, examples } = resolveSchemaRef(node) ?? {}
       expect(description, way).toMatch(/\S.*[.)]$/s)
       expect(examples?.length, way).toBeGreaterThan(0)
     }
@@ -61,7 +61,7 @@ describe('the schema of playbooks', () => {
     const actions = Object.entries(playbookSchema.$defs['step']?.properties ?? {}).filter(
       ([, one]) => one.$ref,
     )
-    const whole = actions.filter(([, one]) => [deref(one)?.type].flat().includes('string'))
+    const whole = actions.filter(([, one]) => [resolveSchemaRef(one)?.type].flat().includes('string'))
     expect(actions.filter(one => !whole.includes(one)).map(([name]) => name)).toEqual([
       'template',
       'packageSource',
@@ -72,7 +72,7 @@ describe('the schema of playbooks', () => {
     const hosts = { m1: { address: 'a' } }
     const skeleton = { runbook: 1, name: 'a', hosts, docker: { version: '19.03' }, bundle: 'bundle' }
     for (const [section, node] of Object.entries(playbookSchema.properties ?? {})) {
-      for (const example of deref(node)?.examples ?? []) {
+      for (const example of resolveSchemaRef(node)?.examples ?? []) {
         expect(
           validate({ ...skeleton, [section]: example }),
           `${section}: ${JSON.stringify(validate.errors)}`,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadStepTools } from '../../src/catalog/steps/tools.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 
 const hosts = `runbook: 1
@@ -15,14 +15,14 @@ const steps = `steps:
   - name: Have a folder
     file: { path: /srv/data, state: directory }
 `
-const read = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', playbookRules)
+const read = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', checkPlaybookRules)
 
 test('a playbook of steps alone needs no engine and gets none', async () => {
   await loadStepTools()
   const { topology, diagnostics } = read(hosts + steps)
   expect(diagnostics).toEqual([])
   if (topology === undefined) throw new Error('no topology')
-  const { plan } = offline(topology, 'd', products)
+  const { plan } = surveyOffline(topology, 'd', products)
   expect(plan.steps.map(({ id }) => id)).toEqual(['step.file@h1:have-a-folder', 'step.file@h2:have-a-folder'])
 })
 

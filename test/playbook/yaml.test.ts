@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { playbookRules } from '../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { renderDiagnostics } from '../../src/playbook/frame.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
-import { parseForeign, parseYaml } from '../../src/playbook/yaml.ts'
+import { parseForeignYaml, parseYaml } from '../../src/playbook/yaml.ts'
 
 const valueOf = (text: string): unknown => {
   const { root, problems } = parseYaml(text)
@@ -51,7 +51,7 @@ const within = <T>(limitMs: number, work: () => T): T => {
   expect(performance.now() - before).toBeLessThan(limitMs)
   return result
 }
-const read = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', playbookRules)
+const read = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', checkPlaybookRules)
 
 describe('what cannot be seen', () => {
   it.each([
@@ -75,7 +75,7 @@ describe('an expression without quotes', () => {
       { code: 'RB0106', message: `not YAML: '${words}' needs quotes, as it stands in brackets` },
     ])
     expect(problems[0]?.help).toBe(`write "${words}"`)
-    expect(parseForeign(text)).toMatchObject({ line: 1, message: problems[0]?.message })
+    expect(parseForeignYaml(text)).toMatchObject({ line: 1, message: problems[0]?.message })
     expect(parseYaml(text.replace(words, `"${words}"`)).problems).toEqual([])
   })
 })

@@ -5,19 +5,19 @@ import { exits, Quit } from '../../src/workflow/terminal/exit.ts'
 import { runCommand } from '../../src/cli/commands.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
-import { render, reportOfSaved } from '../../src/workflow/review/planFile.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { createSimulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
+import { renderPlan, getPlanReport } from '../../src/workflow/review/planFile.ts'
 import { plan as planVerb } from '../../src/cli/verbs/plan.ts'
-import { readonly } from '../../src/hosts/readonly.ts'
+import { connectReadOnly } from '../../src/hosts/readonly.ts'
 import { showOp } from '../../src/plan/show.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { normal } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/ends.ts'
 import { noPaint } from '../../src/views/layout.ts'
-import { fitted } from '../../src/views/markdown.ts'
-import { movingSteps } from '../../src/views/overview.ts'
+import { renderMarkdownWithinBudget } from '../../src/views/markdown.ts'
+import { listPendingSteps } from '../../src/views/overview.ts'
 import { type Change, changes, planOf, rehearsed, set } from '../changes/changes.ts'
 
 /**
@@ -36,7 +36,7 @@ interface Row {
 
 /** Words of every value that pretended hosts are given for a secret. */
 const CANARY = 'secret of env'
-const minimal = join(packageRoot(), 'playbooks/minimal.yml')
+const minimal = join(findPackageRoot(), 'playbooks/minimal.yml')
 const silent = { cwd: process.cwd(), env: {}, err: () => undefined, coloured: {} } as unknown as Io
 
 const named = (name: string): Change => {
@@ -46,7 +46,7 @@ const named = (name: string): Change => {
 }
 const withSteps = (name: string, steps: readonly object[]): Change => ({ name, after: set('steps', steps) })
 const step = (saved: SavedPlan, start: string) =>
-  movingSteps(reportOfSaved(saved)).find(one => one.id.startsWith(start))
+  listPendingSteps(getPlanReport(saved)).find(one => one.id.startsWith(start))
 const commands = (saved: SavedPlan, start: string): string =>
   (step(saved, start)?.run ?? []).map(showOp).join('\n')
 /** Whether the change runs as planned, on pretended hosts and after one failure. */
@@ -129,7 +129,7 @@ const rows: readonly (() => Promise<Row>)[] = [
   },
   async () => {
     const playbook = await loadValidPlaybook(minimal, silent)
-    const { estate } = await simulatedHosts(playbook, playbook)
+    const { estate } = await createSimulatedHosts(playbook, playbook)
     const { facts, plan } = await surveySimulated(playbook, estate)
     const known = plan.steps.flatMap(one => one.requires).length
     return {
@@ -142,14 +142,14 @@ const rows: readonly (() => Promise<Row>)[] = [
   },
   async () => {
     const playbook = await loadValidPlaybook(minimal, silent)
-    const { estate } = await simulatedHosts(playbook, playbook)
-    const before = createHash('sha256').update(normal(estate)).digest('hex')
+    const { estate } = await createSimulatedHosts(playbook, playbook)
+    const before = createHash('sha256').update(normalizeEstate(estate)).digest('hex')
     await surveySimulated(playbook, estate)
-    const same = createHash('sha256').update(normal(estate)).digest('hex') === before
+    const same = createHash('sha256').update(normalizeEstate(estate)).digest('hex') === before
     const models = products.map(product => product.model)
     const host = Object.values(playbook.topology.hosts)[0]
     if (host === undefined) throw new Error('no host')
-    const session = await readonly(connectTwin(estate, models, virtualClock(0)))(host)
+    const session = await connectReadOnly(connectTwin(estate, models, createVirtualClock(0)))(host)
     let refused = 0
     for (const act of [
       () =>
@@ -186,9 +186,9 @@ const rows: readonly (() => Promise<Row>)[] = [
     ])
     const saved = await planOf(change)
     const all = await Promise.all(
-      (['text', 'md', 'json', 'html', 'bash'] as const).map(form => render(saved, form, noPaint)),
+      (['text', 'md', 'json', 'html', 'bash'] as const).map(form => renderPlan(saved, form, noPaint)),
     )
-    const shown = (await render(saved, 'md', noPaint)).match(/^\+(user|password)=.*$/gm) ?? []
+    const shown = (await renderPlan(saved, 'md', noPaint)).match(/^\+(user|password)=.*$/gm) ?? []
     const { wrong } = await rehearsed(change, 1)
     return {
       number: 8,
@@ -204,7 +204,7 @@ const rows: readonly (() => Promise<Row>)[] = [
   },
   async () => {
     const saved = await planOf({ name: 'again', after: () => undefined })
-    const moving = movingSteps(reportOfSaved(saved)).length
+    const moving = listPendingSteps(getPlanReport(saved)).length
     return {
       number: 9,
       there: 'modules that always say changed',
@@ -217,7 +217,7 @@ const rows: readonly (() => Promise<Row>)[] = [
     const ends: string[] = []
     for (const argv of [
       ['plan', minimal, '--ofline'],
-      ['resume', 'no-such-run', '--runs-dir', join(packageRoot(), 'no-such-folder')],
+      ['resume', 'no-such-run', '--runs-dir', join(findPackageRoot(), 'no-such-folder')],
     ])
       ends.push(
         await runCommand(argv, '0').then(String, (error: unknown) =>
@@ -257,8 +257,8 @@ const rows: readonly (() => Promise<Row>)[] = [
   },
   async () => {
     const saved = await planOf(named('own-steps'))
-    const report = reportOfSaved(saved)
-    const [pattern] = movingSteps(report)
+    const report = getPlanReport(saved)
+    const [pattern] = listPendingSteps(report)
     const [host] = Object.values(saved.plan.hosts)
     if (pattern === undefined || host === undefined) throw new Error('nothing to repeat')
     const names = Array.from({ length: 500 }, (_, i) => `n${i}`)
@@ -269,7 +269,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       steps,
     }
     const outlooks = steps.map(one => ({ step: one.id, will: 'run' as const, lowest: {}, margins: {} }))
-    const text = fitted({ ...report, plan, outlooks }, { playbook: 'site.yml' }, 60_000)
+    const text = renderMarkdownWithinBudget({ ...report, plan, outlooks }, { playbook: 'site.yml' }, 60_000)
     const firstLine = text.split('\n')[0] ?? ''
     return {
       number: 13,

@@ -4,7 +4,7 @@ import { openStore } from '../../src/workflow/reach/store/open.ts'
 import { BLOCK_BYTES } from '../../src/hosts/protocol/calls.ts'
 import type { Session } from '../../src/hosts/session.ts'
 import type { Step, StoreAddress } from '../../src/plan/step.ts'
-import { transfer } from '../../src/run/transfer.ts'
+import { runTransferOp } from '../../src/run/transfer.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import type { StepContext } from '../../src/run/stepContext.ts'
 import type { Sessions, World } from '../../src/run/world.ts'
@@ -80,14 +80,14 @@ function memoryKb(name: 'VmHWM' | 'VmRSS'): number {
 
 const beforeKb = memoryKb('VmRSS')
 const began = Date.now()
-await transfer(
+await runTransferOp(
   step,
   { keep: '/spool/images.tar', as: 'set/images.tar', store, timeoutSeconds: 7200 },
   0,
   place,
 )
 const keptMs = Date.now() - began
-await transfer(
+await runTransferOp(
   step,
   {
     prove: [{ name: 'set/images.tar', proof: { form: 'tar', entries: ['^images/blob$'], atLeast: 1 } }],

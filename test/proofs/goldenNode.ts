@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { products } from '../../src/catalog/index.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
-import { render, toSave } from '../../src/workflow/review/planFile.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { changes, planOf } from '../changes/changes.ts'
@@ -32,21 +32,21 @@ else main()
 
 /** Compares in this process. @returns how many files differ, at most 1 */
 async function here(): Promise<number> {
-  const io = { cwd: packageRoot(), env: {}, err: () => undefined } as unknown as Io
+  const io = { cwd: findPackageRoot(), env: {}, err: () => undefined } as unknown as Io
   let [same, other] = [0, 0]
   const compare = async (saved: SavedPlan, folder: string, name: string): Promise<void> => {
     for (const [format, ending] of forms) {
       const file = join(golden, folder, `${name}.${ending}`)
-      if ((await render(saved, format, noPaint)) === readFileSync(file, 'utf8')) same += 1
+      if ((await renderPlan(saved, format, noPaint)) === readFileSync(file, 'utf8')) same += 1
       else {
         other += 1
         console.log(`  ${folder}/${name}.${ending} is not what the golden file says`)
       }
     }
   }
-  for (const file of readdirSync(join(packageRoot(), 'playbooks')).filter(one => one.endsWith('.yml'))) {
+  for (const file of readdirSync(join(findPackageRoot(), 'playbooks')).filter(one => one.endsWith('.yml'))) {
     const playbook = await loadValidPlaybook(join('playbooks', file), { ...io, cwd: process.cwd() })
-    const saved = toSave(playbook, offline(playbook.topology, playbook.digest, products), 'offline')
+    const saved = buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
     await compare(saved, 'plans', file.replace(/\.yml$/, ''))
   }
   for (const change of changes) await compare(await planOf(change), 'changes', change.name)
@@ -73,7 +73,7 @@ function main(): void {
         const argv = ['--import', 'tsx', fileURLToPath(import.meta.url), '--here']
         const env = { PATH: process.env['PATH'] ?? '', LC_ALL: locale, LANG: locale, TZ: zone }
         try {
-          execFileSync(node, argv, { cwd: packageRoot(), env, stdio: 'inherit' })
+          execFileSync(node, argv, { cwd: findPackageRoot(), env, stdio: 'inherit' })
         } catch {
           failed += 1
         }

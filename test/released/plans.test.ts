@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import type { SavedPlan } from '../../src/plan/saved.ts'
-import { readSaved } from '../../src/workflow/review/planFile.ts'
+import { loadSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { planFormats } from '../../src/views/planFormats.ts'
 import { requireApprovals } from '../../src/workflow/review/approvals.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
@@ -58,7 +58,7 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     expect(await typed(argv, said.io), said.out + said.err).toBe(0)
     return said.out
   }
-  const saved = (file: string): SavedPlan => readSaved(file, said.io)
+  const saved = (file: string): SavedPlan => loadSavedPlan(file, said.io)
   const idsIn = (file: string): readonly string[] => saved(file).plan.steps.map(({ id }) => id)
 
   it.each(ymlIn(join(released, 'playbooks')))('playbooks/%s is valid and has the same steps', async name => {
@@ -101,7 +101,7 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     const { io } = heard(at)
     const check = (plan: SavedPlan): void =>
       requireApprovals({ file: 'plan.json', approvalsFrom: 'main' }, 'site.yml', plan, io)
-    expect(() => check(readSaved('plan.json', io))).not.toThrow()
+    expect(() => check(loadSavedPlan('plan.json', io))).not.toThrow()
     expect(() => check(saved('plans/minimal.json'))).toThrow(/is not approved/)
   })
 })

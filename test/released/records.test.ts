@@ -3,10 +3,10 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { keptDrill, keptPlan } from '../../src/drills/folder.ts'
+import { readSavedDrill, readPhasePlan } from '../../src/drills/folder.ts'
 import { planDigest } from '../../src/plan/canonical.ts'
-import { runOf } from '../../src/workflow/runs/openCommands.ts'
-import { keptRun } from '../../src/workflow/runs/runFolder.ts'
+import { replayJournal } from '../../src/workflow/runs/openCommands.ts'
+import { loadRun } from '../../src/workflow/runs/runFolder.ts'
 import { heard } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
@@ -34,8 +34,8 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     const lines = (await run('history', '--runs-dir', runsDir, '--json')).trim().split('\n')
     expect(lines.map(line => JSON.parse(line) as unknown)).toMatchObject(ids.map(id => ({ id, outcome })))
     for (const id of ids) {
-      const kept = keptRun(join(here, runsDir), id)
-      const { steps } = runOf(kept)
+      const kept = loadRun(join(here, runsDir), id)
+      const { steps } = replayJournal(kept)
       expect(steps.size).toBe(kept.plan.steps.length)
       const open = [...steps.values()].filter(({ state }) => state !== 'done')
       expect(open.length > 0).toBe(outcome !== 'done')
@@ -52,8 +52,8 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     expect(JSON.parse(await drill('report', id, '--format', 'json'))).toMatchObject(then)
     for (const format of ['text', 'md', 'html', 'junit', 'csv', 'chaostoolkit'])
       expect(await drill('report', id, '--format', format)).not.toBe('')
-    const { at, record, past } = keptDrill(join(here, 'drills'), id)
-    const plans = record.drill.phases.flatMap(phase => keptPlan(at, phase.id) ?? [])
+    const { at, record, past } = readSavedDrill(join(here, 'drills'), id)
+    const plans = record.drill.phases.flatMap(phase => readPhasePlan(at, phase.id) ?? [])
     const begun = past.events.flatMap(event => (event.kind === 'run-started' ? [event.plan] : []))
     expect(plans.length).toBeGreaterThan(0)
     expect(begun).toEqual(expect.arrayContaining(plans.map(planDigest)))

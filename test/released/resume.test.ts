@@ -12,8 +12,8 @@ import {
 import { tmpdir, uptime, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { demoClock } from '../../src/workflow/review/demoClock.ts'
-import type { Origin } from '../../src/workflow/runs/runFolder.ts'
+import { createDemoClock } from '../../src/workflow/review/demoClock.ts'
+import type { RunOrigin } from '../../src/workflow/runs/runFolder.ts'
 import { heard } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { noSshd, type Sshd, startSshd } from '../hosts/sshd.ts'
@@ -128,7 +128,7 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
       const runs = join(root, '.runbook/runs')
       const [run = ''] = readdirSync(runs)
       const path = join(runs, run, 'run.json')
-      const origin = JSON.parse(readFileSync(path, 'utf8')) as Origin
+      const origin = JSON.parse(readFileSync(path, 'utf8')) as RunOrigin
       const moved = { ...origin, playbook: join(root, 'site.yml'), ...(isOlder && { tool: '0.0.9' }) }
       writeFileSync(path, JSON.stringify(moved))
 
@@ -138,7 +138,7 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
       servers.push(sshd)
       const said = heard(root, {
         // Eight times as fast: the controller waits 10 s for what may still come about by itself.
-        clock: demoClock(Date.now(), 8),
+        clock: createDemoClock(Date.now(), 8),
         detour: {
           at: host => ({ ...host, port: sshd.port, identityFile: join(sshd.folder, 'client') }),
           options: { knownHosts: sshd.knownHosts },
@@ -173,14 +173,14 @@ it.skipIf(why !== undefined).each(releasesWith('owed'))(
     writeFileSync(join(root, 'tmp/long'), 'done\n')
     const [run = ''] = readdirSync(join(root, '.runbook/runs'))
     const path = join(root, '.runbook/runs', run, 'run.json')
-    const origin = JSON.parse(readFileSync(path, 'utf8')) as Origin
+    const origin = JSON.parse(readFileSync(path, 'utf8')) as RunOrigin
     writeFileSync(path, JSON.stringify({ ...origin, playbook: join(root, 'site.yml') }))
     const ownEtc = `mkdir /run/upper /run/work && echo port=8080 >/run/upper/app.conf &&
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc || exit`
     const sshd = await startSshd([], {}, isolated(root, ownEtc))
     servers.push(sshd)
     const said = heard(root, {
-      clock: demoClock(Date.now(), 8),
+      clock: createDemoClock(Date.now(), 8),
       detour: {
         at: host => ({
           ...host,

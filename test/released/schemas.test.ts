@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { narrowed } from './narrowed.ts'
 import { unpackReleases } from './versions.ts'
 
@@ -11,7 +11,7 @@ const schemasIn = (folder: string): { readonly [name: string]: unknown } =>
   )
 
 describe.each(unpackReleases())('the schemas of %s', (_, released) => {
-  const [then, now] = [schemasIn(join(released, 'schemas')), schemasIn(join(packageRoot(), 'schemas'))]
+  const [then, now] = [schemasIn(join(released, 'schemas')), schemasIn(join(findPackageRoot(), 'schemas'))]
   it.each(Object.keys(then))('%s accepts what it accepted', file => {
     const at = (files: typeof then) => ({ schema: files[file], file, files })
     expect(narrowed(at(then), at(now))).toEqual([])

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { extract } from 'tar'
 import { afterAll } from 'vitest'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
-const archives = join(packageRoot(), 'test/fixtures/released')
+const archives = join(findPackageRoot(), 'test/fixtures/released')
 
 /** Unpacks what each released version wrote, until the calling test file has ended. Returns each version's commit and folder. */
 export function unpackReleases(): readonly (readonly [string, string])[] {

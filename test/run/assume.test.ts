@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { digest } from '../../src/plan/canonical.ts'
 import type { Event } from '../../src/run/event.ts'
-import { fold, fresh } from '../../src/run/fold.ts'
+import { applyEvent, createRunState } from '../../src/run/fold.ts'
 import { toyPlan } from '../toy.ts'
 
 const plan = toyPlan(['a'])
@@ -22,7 +22,7 @@ const doubt: Event[] = [
   { at, kind: 'op-started', step, op: 0, host: 'a', shown: 'x' },
   { ...started, resumed: true },
 ]
-const after = (...events: Event[]) => events.reduce(fold, fresh('R', plan, digest(plan))).steps.get(step)
+const after = (...events: Event[]) => events.reduce(applyEvent, createRunState('R', plan, digest(plan))).steps.get(step)
 
 describe('what a person says about a step in doubt', () => {
   it('done: it is done, and the report says on whose word', () => {

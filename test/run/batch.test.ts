@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest'
 import { Unreachable } from '../../src/hosts/session.ts'
-import { stepByStep } from '../../src/hosts/protocol/batch.ts'
+import { runBatchSequentially } from '../../src/hosts/protocol/batch.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
 import { execute, type ExecuteOptions } from '../../src/run/execute.ts'
 import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
-import { wayBack } from '../../src/run/undo.ts'
+import { planRollback } from '../../src/run/undo.ts'
 import type { World } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate, Model } from '../../src/twin/estate.ts'
+import type { Estate, CommandModel } from '../../src/twin/estate.ts'
 import { type Fault, faultKinds } from '../../src/twin/faults.ts'
-import { play, type Stage } from '../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
 import { rehearse } from '../../src/twin/rehearse.ts'
 import { toyEstate, toyHost } from '../toy.ts'
 
@@ -29,7 +29,7 @@ const fact: Fact = {
     known: ['0|[0-9]*|', '0||'],
   }),
 }
-const model: Model = ({ argv }, host, estate) => {
+const model: CommandModel = ({ argv }, host, estate) => {
   const [program, verb, name = ''] = argv
   if (program !== 'number') return undefined
   const state = estate.hosts[host]?.state ?? {}
@@ -78,7 +78,7 @@ const mixed = planOf(
 const five = planOf(
   ...['p', 'q', 'r', 's', 't'].map((name, i, all) => step(name, all.slice(Math.max(0, i - 1), i))),
 )
-const stage: Stage = {
+const stage: SimulationSetup = {
   estate: toyEstate(['a']),
   models: [model],
   facts: new Map([[fact.name, fact]]),
@@ -99,7 +99,7 @@ async function go(
     ...options
   }: Partial<ExecuteOptions> & { estate?: Estate; heard?: string[]; world?: Partial<World> } = {},
 ): Promise<{ readonly run: Run; readonly events: readonly Event[]; readonly estate: Estate }> {
-  const clock = virtualClock(0)
+  const clock = createVirtualClock(0)
   const connect = connectTwin(estate, [model], clock, {
     heard: (_, { argv }, how) => heard.push(`${how} ${argv.slice(1).join(' ')}`),
   })
@@ -186,7 +186,7 @@ describe('steps in one message', () => {
 
   it('whose end is lost with the line are in doubt, all of them, and come about once each', async () => {
     const estate = structuredClone(stage.estate)
-    const clock = virtualClock(0)
+    const clock = createVirtualClock(0)
     const twin = connectTwin(estate, [model], clock)
     const cut: World['connect'] = async host => {
       const session = await twin(host)
@@ -194,7 +194,7 @@ describe('steps in one message', () => {
         ...session,
         async batch(batch) {
           // The host does all of it, and the controller hears of two.
-          await stepByStep(session, {
+          await runBatchSequentially(session, {
             ...batch,
             listener: {
               ...batch.listener,
@@ -214,7 +214,7 @@ describe('steps in one message', () => {
     expect(run.steps.get('t')).toMatchObject({ state: 'waiting', sent: true })
     const undo = { goal: [], run: [], withinSeconds: 1 }
     const undoable = { ...five, steps: five.steps.map(one => ({ ...one, undo })) }
-    expect(wayBack(undoable, run, events).plan.steps).toHaveLength(5)
+    expect(planRollback(undoable, run, events).plan.steps).toHaveLength(5)
     const resumed = await go(five, { past: events, estate })
     expect(resumed.run.outcome).toBe('done')
     expect([...resumed.run.steps.values()].every(({ how }) => how === 'changed')).toBe(true)
@@ -234,12 +234,12 @@ describe('steps in one message', () => {
     expect(first.run.steps.get('q')).toMatchObject({ state: 'failed' })
     const { run, events } = await go(plan, { past: first.events, estate: first.estate })
     expect(run.outcome).toBe('done')
-    const back = wayBack(plan, run, [...first.events, ...events])
+    const back = planRollback(plan, run, [...first.events, ...events])
     expect(back.plan.steps.map(({ id }) => id)).toEqual(['undo:r', 'undo:q', 'undo:p'])
   })
 
   it('cut off at each call in each way, in the middle of the batch too, come about once each after a resume', async () => {
-    const whole = await play(five, stage, {})
+    const whole = await simulateRun(five, stage, {})
     // Look, effect, look for each of five steps: the cuts are inside of the one message.
     expect(whole.calls.count).toBeGreaterThanOrEqual(15)
     expect(whole.events.filter(event => event.kind === 'sent-ahead')).toHaveLength(1)
@@ -253,7 +253,7 @@ describe('steps in one message', () => {
   it('are in doubt when the controller is killed right after their intents, and none begins twice', async () => {
     for (const kind of ['killed-before', 'killed-after'] as const satisfies readonly Fault['kind'][]) {
       for (let at = 0; at < 15; at++) {
-        const { run, estate } = await play(five, stage, {}, { at, kind })
+        const { run, estate } = await simulateRun(five, stage, {}, { at, kind })
         expect(run.outcome).toBe('done')
         expect(estate.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
       }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Json, Value } from '../../src/plan/step.ts'
-import { bind, bindValue, Unbound, Unresolved } from '../../src/run/bind.ts'
+import { bindCommand, bindValue, UnboundValueError, UnresolvedReferenceError } from '../../src/run/bind.ts'
 import { scripted, setting } from './scripted.ts'
 
 const token = { fact: { fact: 'web.token', host: 'a' }, pick: 'token' }
@@ -18,13 +18,13 @@ describe('argv', () => {
     ['a late value that is secret', token],
     ['one deep inside', { join: ['x', { join: [{ json: token }] }] }],
   ])('never carries %s', async (_, word) => {
-    await expect(bind({ argv: ['web', word] }, world, late({ token: 'x' }))).rejects.toThrow(
+    await expect(bindCommand({ argv: ['web', word] }, world, late({ token: 'x' }))).rejects.toThrow(
       'may not stand in argv',
     )
   })
   it('may carry a late value that is none', async () => {
     const seen = { fact: { fact: 'web.member', host: 'a' }, pick: 'version' }
-    expect(await bind({ argv: ['web', seen] }, world, late({ version: 2 }))).toEqual({
+    expect(await bindCommand({ argv: ['web', seen] }, world, late({ version: 2 }))).toEqual({
       argv: ['web', '2'],
       env: {},
     })
@@ -41,7 +41,7 @@ describe('a late value', () => {
     ['is only what every object has', {}, 'constructor.name'],
     ['is the length of a text', 'text', 'length'],
   ])('that %s binds nothing', async (_, answer, pick) => {
-    await expect(bindValue({ ...token, pick }, world, late(answer))).rejects.toBeInstanceOf(Unbound)
+    await expect(bindValue({ ...token, pick }, world, late(answer))).rejects.toBeInstanceOf(UnboundValueError)
   })
   it.each<[Json, string, string]>([
     [{ token: 'x' }, 'token', 'x'],
@@ -65,12 +65,12 @@ describe('a value', () => {
     'that cannot be resolved says so: %j',
     async value => {
       const gone = setting({}, { secret: never, file: never }).world
-      await expect(bindValue(value, gone, never)).rejects.toBeInstanceOf(Unresolved)
+      await expect(bindValue(value, gone, never)).rejects.toBeInstanceOf(UnresolvedReferenceError)
     },
   )
   it('stands in environment and standard input', async () => {
     expect(
-      await bind(
+      await bindCommand(
         { argv: ['web'], env: { PW: { secret: 's' } }, stdin: { file: 'f', sha256: 'x' } },
         world,
         never,

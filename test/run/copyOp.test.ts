@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { ImageCopy, Step } from '../../src/plan/step.ts'
-import { copyOp } from '../../src/run/copyOp.ts'
-import { type Copied, type CopyImages, type OpenImageCopy, RegistryError } from '../../src/run/images.ts'
+import { runCopyOp } from '../../src/run/copyOp.ts'
+import { type CopyResult, type CopyImages, type OpenImageCopy, RegistryError } from '../../src/run/images.ts'
 import { type StepContext, StepFailed, type UntimedEvent } from '../../src/run/stepContext.ts'
 
 const op: ImageCopy = {
@@ -16,7 +16,7 @@ const op: ImageCopy = {
   except: [],
   timeoutSeconds: 60,
 }
-const copied: Copied = {
+const copied: CopyResult = {
   ...{ repositories: 1, images: 3, same: 1, copied: 2, compared: 3, bytes: 5000 },
   ...{ failed: [], broken: [], others: [] },
 }
@@ -38,7 +38,7 @@ async function done(copyImages: CopyImages, stop = new AbortController()) {
     unlessBroken: <T>(doing: Promise<T>) => doing,
   } as unknown as StepContext
   const late = () => Promise.resolve({ pem: 'AUTHORITY' })
-  const error: unknown = await copyOp({ id: 'copy', host: 'd1' } as Step, op, 0, late, context).catch(
+  const error: unknown = await runCopyOp({ id: 'copy', host: 'd1' } as Step, op, 0, late, context).catch(
     (one: unknown) => one,
   )
   return { events, masked, failure: error instanceof StepFailed ? error.failure : error }

@@ -6,9 +6,9 @@ import type { Event } from '../../src/run/event.ts'
 import { execute, type ExecuteOptions } from '../../src/run/execute.ts'
 import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate, Model } from '../../src/twin/estate.ts'
+import type { Estate, CommandModel } from '../../src/twin/estate.ts'
 import { toyEstate, toyHost } from '../toy.ts'
 
 /** Counts by name how often something was done: 'count up x'. */
@@ -62,10 +62,10 @@ const planOf = (kinds: readonly Kind[]): Plan => ({
 async function part(
   plan: Plan,
   estate: Estate,
-  model: Model,
+  model: CommandModel,
   options: Partial<ExecuteOptions>,
 ): Promise<{ readonly run: Run; readonly events: readonly Event[] }> {
-  const clock = virtualClock(estate.clockMs)
+  const clock = createVirtualClock(estate.clockMs)
   const events: Event[] = []
   const run = await execute(
     plan,
@@ -110,7 +110,7 @@ it('whatever fails and wherever journals end, each command is done once, and a r
         const plan = planOf(kinds)
         const estate = toyEstate(['a', 'b'])
         const left = kinds.map(({ fails }) => fails)
-        const model: Model = ({ argv }, host, at) => {
+        const model: CommandModel = ({ argv }, host, at) => {
           const [program, verb, name = ''] = argv
           if (program !== 'count') return undefined
           const state = at.hosts[host]?.state ?? {}

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Event } from '../../src/run/event.ts'
-import { durations } from '../../src/run/durations.ts'
+import { measureStepDurations } from '../../src/run/durations.ts'
 import { toyPlan } from '../toy.ts'
 
 const plan = toyPlan(['a', 'b'])
@@ -32,14 +32,14 @@ const done = (seconds: number, how: 'changed' | 'already' = 'changed', step = jo
 describe('durations', () => {
   it('are those of steps that were begun once and ended well', () => {
     const share = 15 / join.takes.p50Seconds
-    expect(durations(plan, [run(false), began(1), done(16)])).toEqual([{ kind: join.kind, share }])
+    expect(measureStepDurations(plan, [run(false), began(1), done(16)])).toEqual([{ kind: join.kind, share }])
   })
   it('are not those of what held already, was begun again, or went over the end of a part of the run', () => {
-    expect(durations(plan, [run(false), began(1), done(16, 'already')])).toEqual([])
-    expect(durations(plan, [run(false), began(1), began(9, 2), done(16)])).toEqual([])
-    expect(durations(plan, [run(false), began(1), run(true), done(16)])).toEqual([])
-    expect(durations(plan, [run(false), done(16)])).toEqual([])
-    expect(durations(plan, [run(false), began(1, 1, 'nobody@x'), done(16, 'changed', 'nobody@x')])).toEqual(
+    expect(measureStepDurations(plan, [run(false), began(1), done(16, 'already')])).toEqual([])
+    expect(measureStepDurations(plan, [run(false), began(1), began(9, 2), done(16)])).toEqual([])
+    expect(measureStepDurations(plan, [run(false), began(1), run(true), done(16)])).toEqual([])
+    expect(measureStepDurations(plan, [run(false), done(16)])).toEqual([])
+    expect(measureStepDurations(plan, [run(false), began(1, 1, 'nobody@x'), done(16, 'changed', 'nobody@x')])).toEqual(
       [],
     )
   })

@@ -6,7 +6,7 @@ import { type Exit, factKey } from '../../src/plan/fact.ts'
 import type { Json, Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
 import { digest } from '../../src/plan/canonical.ts'
-import { fold, fresh } from '../../src/run/fold.ts'
+import { applyEvent, createRunState } from '../../src/run/fold.ts'
 import { join, toyFacts, toyPlan, upgrade } from '../toy.ts'
 import { bad, effects, go, kinds, ok, planOf, type Script, scripted, setting, stopped } from './scripted.ts'
 
@@ -526,7 +526,7 @@ describe('the events', () => {
           const first = await go(plan, stage)
           const past = first.events.slice(0, cut)
           for (const played of [first, await go(plan, stage, { past })]) {
-            const again = played.events.reduce(fold, fresh('R', plan, digest(plan)))
+            const again = played.events.reduce(applyEvent, createRunState('R', plan, digest(plan)))
             expect([...again.steps]).toEqual([...played.run.steps])
             expect(again.outcome).toBe(played.run.outcome)
             expect(played.events.at(-1)?.kind).toBe('run-ended')

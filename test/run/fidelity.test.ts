@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import type { Outlook } from '../../src/plan/preview.ts'
+import type { StepForecast } from '../../src/plan/preview.ts'
 import { showOp } from '../../src/plan/show.ts'
 import type { Event } from '../../src/run/event.ts'
-import { fidelity } from '../../src/run/fidelity.ts'
-import { fidelityLine } from '../../src/views/fidelity.ts'
+import { compareRunWithPlan } from '../../src/run/fidelity.ts'
+import { formatPlanFidelity } from '../../src/views/fidelity.ts'
 import { toyPlan } from '../toy.ts'
 
 const plan = toyPlan(['a', 'b'])
@@ -17,10 +17,10 @@ const all: Event[] = plan.steps.flatMap(step =>
     shown: showOp(op),
   })),
 )
-const will = (one: Outlook['will']): Outlook[] =>
+const will = (one: StepForecast['will']): StepForecast[] =>
   plan.steps.map(step => ({ step: step.id, will: one, lowest: {}, margins: {} }))
-const line = (events: readonly Event[], outlooks?: readonly Outlook[]): string =>
-  fidelityLine(fidelity(plan, events, outlooks))
+const line = (events: readonly Event[], outlooks?: readonly StepForecast[]): string =>
+  formatPlanFidelity(compareRunWithPlan(plan, events, outlooks))
 
 describe('fidelity', () => {
   it('is whole when every command was run as it was planned', () => {
@@ -48,7 +48,7 @@ describe('fidelity', () => {
   it('takes a step that is needed only if something does not come true by itself as planned either way, and says so', () => {
     const after = will('depend').map(one => ({ ...one, after: ['x'] }))
     expect(line(all, after)).toBe('Plan fidelity 6/6')
-    expect(fidelity(plan, all, after).ifNeeded).toEqual({ begun: after.length, spared: 0 })
+    expect(compareRunWithPlan(plan, all, after).ifNeeded).toEqual({ begun: after.length, spared: 0 })
     const held = plan.steps.map((step): Event => ({
       at: '',
       kind: 'step-done',

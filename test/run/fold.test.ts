@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { digest } from '../../src/plan/canonical.ts'
 import type { Event, Failure } from '../../src/run/event.ts'
-import { fold, foldAll, fresh, type Run, type StepRun } from '../../src/run/fold.ts'
+import { applyEvent, applyEvents, createRunState, type Run, type StepRun } from '../../src/run/fold.ts'
 import type { UntimedEvent } from '../../src/run/stepContext.ts'
 import { join } from '../toy.ts'
 import { planOf } from './scripted.ts'
@@ -27,7 +27,7 @@ const gone: Failure = { why: 'unreachable', host: 'a', detail: '', help: '' }
 const after = (...happenings: readonly UntimedEvent[]): Run =>
   happenings
     .map((one, i) => ({ at: new Date(i * 1000).toISOString(), ...one }))
-    .reduce(fold, fresh('R', plan, digest(plan)))
+    .reduce(applyEvent, createRunState('R', plan, digest(plan)))
 const s = (...happenings: readonly UntimedEvent[]): StepRun | undefined => after(...happenings).steps.get('s')
 
 describe('an order that cannot be', () => {
@@ -70,7 +70,7 @@ describe('an order that cannot be', () => {
   })
   it('throws on an event from another version', () => {
     expect(() =>
-      fold(fresh('R', plan, digest(plan)), { at: '', kind: 'sampled' } as unknown as Event),
+      applyEvent(createRunState('R', plan, digest(plan)), { at: '', kind: 'sampled' } as unknown as Event),
     ).toThrow('unknown event')
   })
 })
@@ -157,17 +157,17 @@ describe('a resume', () => {
 })
 
 it('leaves the run it was given alone', () => {
-  const run = fresh('R', plan, digest(plan))
+  const run = createRunState('R', plan, digest(plan))
   const before = JSON.stringify([...run.steps])
-  fold(fold(run, { at: '', ...begin }), { at: '', ...started() })
+  applyEvent(applyEvent(run, { at: '', ...begin }), { at: '', ...started() })
   expect(JSON.stringify([...run.steps])).toBe(before)
 })
 
 it('many events folded at once are the run that they are one by one, and use up nothing that was handed in', () => {
   const events = [begin, started(), opStarted(), opEnded(), done].map((one): Event => ({ at: '', ...one }))
-  const from = fresh('R', plan, digest(plan))
-  expect(foldAll(from, events)).toEqual(events.reduce(fold, from))
-  expect(from).toEqual(fresh('R', plan, digest(plan)))
+  const from = createRunState('R', plan, digest(plan))
+  expect(applyEvents(from, events)).toEqual(events.reduce(applyEvent, from))
+  expect(from).toEqual(createRunState('R', plan, digest(plan)))
 })
 
 describe('steps sent to their host together', () => {

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { imagesIn } from '../../src/run/imagesIn.ts'
+import { verifyRegistryArchive } from '../../src/run/imagesIn.ts'
 
 const hex = (text: string): string => createHash('sha256').update(text).digest('hex')
 const named = (text: string): { readonly digest: string } => ({ digest: `sha256:${hex(text)}` })
@@ -34,9 +34,9 @@ const manifest = (repository: string, of: object, tag?: string): string => {
   blob(text)
   return text
 }
-async function seen(): ReturnType<typeof imagesIn> {
+async function seen(): ReturnType<typeof verifyRegistryArchive> {
   const bytes = execFileSync('tar', ['-C', folder, '-cf', '-', 'v2/repositories', 'v2/blobs'])
-  return imagesIn(
+  return verifyRegistryArchive(
     (async function* () {
       // Pieces that end anywhere.
       for (let at = 0; at < bytes.length; at += 1000)

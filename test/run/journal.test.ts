@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { Event } from '../../src/run/event.ts'
-import { openJournal, readJournal, Unwritable } from '../../src/run/journal.ts'
+import { openJournal, readJournal, JournalWriteError } from '../../src/run/journal.ts'
 
 let folder = ''
 let count = 0
@@ -205,7 +205,7 @@ describe('writing', () => {
         expect(() => {
           journal.append(events[0] ?? ({} as Event))
           journal.close()
-        }).toThrow(Unwritable)
+        }).toThrow(JournalWriteError)
       } finally {
         fs.fsyncSync = fsyncSync
         syncBuiltinESMExports()

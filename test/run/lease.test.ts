@@ -3,20 +3,20 @@ import { expect, it } from 'vitest'
 import { Unreachable } from '../../src/hosts/session.ts'
 import type { HostName } from '../../src/plan/step.ts'
 import { takeLease } from '../../src/run/lease.ts'
-import { type Holder, type HostLease, leaseStates } from '../../src/run/leaseState.ts'
+import { type Holder, type HostLease, readLeases } from '../../src/run/leaseState.ts'
 import type { Clock, Sessions } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
-import { actOnLease } from '../../src/twin/lease.ts'
-import type { Custody } from '../../src/twin/estate.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
+import { applyLeaseAction } from '../../src/twin/lease.ts'
+import type { HostLeaseState } from '../../src/twin/estate.ts'
 
 const all = ['h1', 'h2', 'h3', 'h4'] as const
 
 /** Hosts that know leases and nothing else, each so far away on each way. */
 function hosts(clock: Clock): {
-  readonly custody: ReadonlyMap<HostName, Custody>
+  readonly custody: ReadonlyMap<HostName, HostLeaseState>
   readonly from: (delaysMs: readonly number[]) => Sessions
 } {
-  const custody = new Map<HostName, Custody>(all.map(name => [name, { leases: [], audit: [], kept: {} }]))
+  const custody = new Map<HostName, HostLeaseState>(all.map(name => [name, { leases: [], audit: [], kept: {} }]))
   return {
     custody,
     from(delaysMs) {
@@ -25,11 +25,11 @@ function hosts(clock: Clock): {
       return {
         to: name =>
           Promise.resolve({
-            async lease(act: Parameters<typeof actOnLease>[1]) {
+            async lease(act: Parameters<typeof applyLeaseAction>[1]) {
               await clock.sleep(delay())
               const own = custody.get(name)
               if (own === undefined) throw new Error(name)
-              const seen = actOnLease(own, act, Math.floor(clock.now() / 1000))
+              const seen = applyLeaseAction(own, act, Math.floor(clock.now() / 1000))
               await clock.sleep(delay())
               return seen
             },
@@ -46,7 +46,7 @@ function holder(run: string): Holder {
 }
 
 /** What a run leaves that is not over. */
-function leftBy(run: string): Custody['leases'][number] {
+function leftBy(run: string): HostLeaseState['leases'][number] {
   const ended = JSON.stringify({ how: 'left', at: '', who: run })
   return { nonce: run, record: JSON.stringify(holder(run)), beatSeconds: 1, ended }
 }
@@ -76,7 +76,7 @@ it('of runs that reach for overlapping hosts at once at least one gets all of it
   })
   await fc.assert(
     fc.asyncProperty(fc.array(run, { minLength: 2, maxLength: 5 }), fc.boolean(), async (runs, isResumed) => {
-      const clock = virtualClock(1_000_000)
+      const clock = createVirtualClock(1_000_000)
       const { custody, from } = hosts(clock)
       if (isResumed) for (const { leases } of custody.values()) leases.push(leftBy('old'))
       const ends = await Promise.all(
@@ -102,7 +102,7 @@ it('of runs that reach for overlapping hosts at once at least one gets all of it
 })
 
 it('who comes later is told at once who holds it', async () => {
-  const clock = virtualClock(1_000_000)
+  const clock = createVirtualClock(1_000_000)
   const { from } = hosts(clock)
   expect(await reach('r1', ['h1', 'h2'], from([1]), clock)).toBeUndefined()
   const startedMs = clock.now()
@@ -111,7 +111,7 @@ it('who comes later is told at once who holds it', async () => {
 })
 
 it('a run that is not over keeps others off also when it could not be gone on with, since a host was lost just then', async () => {
-  const clock = virtualClock(1_000_000)
+  const clock = createVirtualClock(1_000_000)
   const { custody, from } = hosts(clock)
   for (const name of ['h1', 'h2']) custody.get(name)?.leases.push(leftBy('r1'))
   const sessions = from([1])
@@ -133,7 +133,7 @@ it('a run that is not over keeps others off also when it could not be gone on wi
     await expect(takeLease(['h1', 'h2'], isLost, holder(run), { ...options, nonce: run })).rejects.toThrow(
       'h2 is gone',
     )
-    expect((await leaseStates(['h1'], sessions)).seen).toMatchObject([
+    expect((await readLeases(['h1'], sessions)).seen).toMatchObject([
       { state: 'interrupted', holder: { run: 'r1' } },
     ])
   }
@@ -142,7 +142,7 @@ it('a run that is not over keeps others off also when it could not be gone on wi
 })
 
 it('who saw free hosts, and reads a plan for long, is kept off by a run that came meanwhile and is not over', async () => {
-  const clock = virtualClock(1_000_000)
+  const clock = createVirtualClock(1_000_000)
   const { custody, from } = hosts(clock)
   const sessions = from([1])
   const atMs = clock.now()

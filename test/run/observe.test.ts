@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { ping } from '../../src/catalog/dtr/facts.ts'
+import { pingFact } from '../../src/catalog/dtr/facts.ts'
 import { commandFact } from '../../src/catalog/steps/command.ts'
-import { marks } from '../../src/catalog/storage/facts.ts'
+import { markersFact } from '../../src/catalog/storage/facts.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { FactRef } from '../../src/plan/step.ts'
-import { observe } from '../../src/run/observe.ts'
+import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { Unreachable } from '../../src/hosts/session.ts'
 import { member, token, toyFacts } from '../toy.ts'
@@ -13,7 +13,7 @@ import { bad, type Script, scripted, setting } from './scripted.ts'
 const ref = (host: string, fact = 'web.member'): FactRef => ({ fact, host })
 const look = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts = toyFacts) => {
   const { world } = setting(hosts, { facts })
-  return observe(refs, world, openSessions(world.hosts, world.connect)).then(seen => ({ ...seen, world }))
+  return readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect)).then(seen => ({ ...seen, world }))
 }
 
 describe('observe', () => {
@@ -81,21 +81,21 @@ describe('observe', () => {
       const said = bad(7, `${'x'.repeat(before)}a-Passphrase-of-26-letters`)
       const session = { probe: () => Promise.resolve([said]) } as never
       const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-      const { untold } = await observe([ref('a')], world, sessions)
+      const { untold } = await readFactsFromHosts([ref('a')], world, sessions)
       expect(untold.get('web.member@a')).not.toMatch(/a-P/)
     }
   })
   it.each([
     [commandFact, { argv: ['x'], output: 'fine' }, 2_000],
-    [ping, { port: 1 }, 200],
-    [marks, { target: { kind: 'path', path: '/p' }, cluster: 'c', hosts: [] }, 300],
+    [pingFact, { port: 1 }, 200],
+    [markersFact, { target: { kind: 'path', path: '/p' }, cluster: 'c', hosts: [] }, 300],
   ] as const)('nor in an answer that quotes them: %o', async (fact, args, most) => {
     const { world } = setting({ a: scripted() }, { facts: new Map([[fact.name, fact]]) })
     world.redact.add('a-Passphrase-of-26-letters')
     const said = `${'x'.repeat(most - 10)}a-Passphrase-of-26-letters`
     const session = { probe: () => Promise.resolve([{ code: 28, stdout: said, stderr: said }]) } as never
     const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-    const { facts } = await observe([{ fact: fact.name, host: 'a', args }], world, sessions)
+    const { facts } = await readFactsFromHosts([{ fact: fact.name, host: 'a', args }], world, sessions)
     expect(JSON.stringify([...facts.values()])).toMatch(/xxx‹masked›"/)
   })
   it('asks nobody nothing', async () => {

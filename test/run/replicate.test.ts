@@ -1,9 +1,9 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import type { KeepAct } from '../../src/hosts/agent/lease.ts'
+import type { RunStoreAction } from '../../src/hosts/agent/lease.ts'
 import { createReplica, fetchReplica } from '../../src/run/replicate.ts'
 import type { Sessions } from '../../src/run/world.ts'
-import { actOnKept, leaseOf } from '../../src/twin/lease.ts'
+import { applyRunStoreAction, ensureLeaseState } from '../../src/twin/lease.ts'
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 
@@ -15,12 +15,12 @@ function host(kept: { readonly [path: string]: string } = {}): {
   readonly kept: () => { readonly [path: string]: string }
   readonly asked: string[]
 } {
-  const custody = leaseOf({ up: true, files: {}, jobs: {}, state: {} })
+  const custody = ensureLeaseState({ up: true, files: {}, jobs: {}, state: {} })
   Object.assign(custody.kept, kept)
   const asked: string[] = []
-  const keep = (act: KeepAct): Promise<Uint8Array | undefined> => {
+  const keep = (act: RunStoreAction): Promise<Uint8Array | undefined> => {
     asked.push(act.verb)
-    return Promise.resolve(actOnKept(custody, act))
+    return Promise.resolve(applyRunStoreAction(custody, act))
   }
   const sessions = { to: () => Promise.resolve({ keep } as never), closeAll: () => Promise.resolve() }
   const text = (file: string): string =>

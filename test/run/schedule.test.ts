@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Step, StepId } from '../../src/plan/step.ts'
-import { doubts, hasRoom, mostAwaited } from '../../src/run/schedule.ts'
+import { trackStepsInDoubt, areHostsAndLaneFree, sortByCriticalPath } from '../../src/run/schedule.ts'
 import { join } from '../toy.ts'
 
 const on = (host: string, id: StepId, beside?: readonly StepId[]): Step => ({
@@ -15,8 +15,8 @@ describe('a host has one step at a time', () => {
   const other = on('a', 'other')
 
   it('but for those that a step names, whichever of them came first', () => {
-    expect([hasRoom(enter, [fetch]), hasRoom(fetch, [enter])]).toEqual([true, true])
-    expect([hasRoom(other, [fetch]), hasRoom(fetch, [other]), hasRoom(enter, [fetch, other])]).toEqual([
+    expect([areHostsAndLaneFree(enter, [fetch]), areHostsAndLaneFree(fetch, [enter])]).toEqual([true, true])
+    expect([areHostsAndLaneFree(other, [fetch]), areHostsAndLaneFree(fetch, [other]), areHostsAndLaneFree(enter, [fetch, other])]).toEqual([
       false,
       false,
       false,
@@ -26,7 +26,7 @@ describe('a host has one step at a time', () => {
   it('also where one may still be at work since an earlier run', () => {
     const waiting = new Map([fetch, other, enter].map(step => [step.id, step]))
     const besideOf = (inDoubt: readonly Step[]): readonly StepId[] =>
-      doubts(inDoubt, waiting)
+      trackStepsInDoubt(inDoubt, waiting)
         .beside(enter)
         .map(({ id }) => id)
     expect(besideOf([fetch])).toEqual([])
@@ -41,7 +41,7 @@ describe('where fewer steps may run than could', () => {
     takes: { p50Seconds, p90Seconds: p50Seconds },
     ...more,
   })
-  const orderOf = (...steps: readonly Step[]): readonly StepId[] => mostAwaited(steps).map(({ id }) => id)
+  const orderOf = (...steps: readonly Step[]): readonly StepId[] => sortByCriticalPath(steps).map(({ id }) => id)
 
   it('those begin first that the longest work waits for', () => {
     const [fetchA, fetchB] = [taking('fetch a', 'a', 40), taking('fetch b', 'b', 40)]

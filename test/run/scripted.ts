@@ -1,4 +1,4 @@
-import type { ExecOptions, Line, Session } from '../../src/hosts/session.ts'
+import type { ExecOptions, CommandLine, Session } from '../../src/hosts/session.ts'
 import type { Exit } from '../../src/plan/fact.ts'
 import type { FactRef, Json, Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
@@ -6,7 +6,7 @@ import { execute, type ExecuteOptions } from '../../src/run/execute.ts'
 import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import type { World } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { toyFacts, toyHost, toyPlan } from '../toy.ts'
 
 export const ok = (stdout = ''): Exit => ({ code: 0, stdout, stderr: '' })
@@ -18,7 +18,7 @@ export interface Script {
   /** Answers `web show`: null is no member, undefined is "could not tell". May throw Unreachable. */
   show: () => Json | undefined
   token: () => Exit
-  exec: (line: Line, options: ExecOptions) => Exit | Promise<Exit>
+  exec: (line: CommandLine, options: ExecOptions) => Exit | Promise<Exit>
   write: (path: string, content: string, mode: string) => Exit
   connect: () => void
   readonly calls: string[]
@@ -42,14 +42,14 @@ export interface Setting {
 }
 
 export function setting(hosts: { readonly [name: string]: Script }, changes: Partial<World> = {}): Setting {
-  const clock = virtualClock(Date.UTC(2026, 0, 1))
+  const clock = createVirtualClock(Date.UTC(2026, 0, 1))
   const connect: World['connect'] = async ({ name }) => {
     const script = hosts[name]
     if (!script) throw new Error(`nobody scripted ${name}`)
     script.calls.push('connect')
     script.connect()
     await Promise.resolve()
-    const probe = (line: Line): Exit => {
+    const probe = (line: CommandLine): Exit => {
       script.calls.push(`probe ${line.argv.join(' ')}`)
       if (line.argv[1] === 'token') return script.token()
       const seen = script.show()

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { expect, it } from 'vitest'
 import type { FileUpload, Step } from '../../src/plan/step.ts'
-import { transfer } from '../../src/run/transfer.ts'
+import { runTransferOp } from '../../src/run/transfer.ts'
 import { BLOCK_BYTES as BLOCK } from '../../src/hosts/protocol/calls.ts'
 import type { StepContext, UntimedEvent } from '../../src/run/stepContext.ts'
 
@@ -34,7 +34,7 @@ it('gives a large file its whole time though the clock is put forward meanwhile'
     mode: '0644',
     timeoutSeconds: 600,
   }
-  await transfer({ id: 'send', host: 'h1' } as Step, op, 0, context)
+  await runTransferOp({ id: 'send', host: 'h1' } as Step, op, 0, context)
   expect(happened).toEqual(['op-started', 'op-ended'])
 })
 
@@ -65,7 +65,7 @@ it('sends only the rest of a file whose beginning came before the line broke, an
       ...{ send: 'image', sha256: '', bytes: 10 * BLOCK + 1, to: '/srv/image', mode: '0600' },
       ...{ timeoutSeconds: 600, continues: true },
     }
-    await transfer({ id: 'send', host: 'h1' } as Step, op, 0, context)
+    await runTransferOp({ id: 'send', host: 'h1' } as Step, op, 0, context)
     return taken
   }
   expect(await sent(undefined)).toEqual([[0, 10 * BLOCK + 1]])

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { digest } from '../../src/plan/canonical.ts'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
-import { fold, fresh } from '../../src/run/fold.ts'
-import { heldBy } from '../../src/run/schedule.ts'
-import { wayBack } from '../../src/run/undo.ts'
+import { applyEvent, createRunState } from '../../src/run/fold.ts'
+import { findQuorumHold } from '../../src/run/schedule.ts'
+import { planRollback } from '../../src/run/undo.ts'
 import { toyPlan } from '../toy.ts'
 
 const made = toyPlan(['a', 'b', 'c'])
@@ -42,7 +42,7 @@ const after = (plan: Plan, ...events: Event[]) => {
     resumed: false,
   }
   const all = [started, ...events]
-  return wayBack(plan, all.reduce(fold, fresh('R', plan, digest(plan))), all)
+  return planRollback(plan, all.reduce(applyEvent, createRunState('R', plan, digest(plan))), all)
 }
 
 describe('the way back', () => {
@@ -87,7 +87,7 @@ describe('the way back', () => {
         ['a', 'b', 'c'].map((host, i) => [`web.member@${host}`, { joined: true, up: ups[i] === true }]),
       )
       const [step] = plan.steps
-      return step && heldBy(step, [], plan, { latest: () => believed, isFresh: () => false })
+      return step && findQuorumHold(step, [], plan, { latest: () => believed, isFresh: () => false })
     }
     expect(held([true, true, true])).toBeUndefined()
     expect(held([true, false, true])).toMatchObject({ quorum: 'web', up: 1, members: 2 })

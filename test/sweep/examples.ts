@@ -2,26 +2,26 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { products } from '../../src/catalog/index.ts'
-import { bareEstate } from '../../src/catalog/os/bareHost.ts'
-import { migrating } from '../../src/catalog/migrate/products.ts'
+import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { productsForMigration } from '../../src/catalog/migrate/products.ts'
 import type { Product } from '../../src/catalog/product.ts'
 import { collectProducts } from '../../src/catalog/registry/collecting.ts'
-import { recipeNamed } from '../../src/catalog/recover/index.ts'
+import { findRecipeByName } from '../../src/catalog/recover/index.ts'
 import { resetProducts } from '../../src/catalog/reset/index.ts'
 import type { Digest, HostName, Plan } from '../../src/plan/step.ts'
 import { hasErrors } from '../../src/playbook/diagnostic.ts'
 import type { RegistrySpec, Topology } from '../../src/playbook/topology.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
 import type { Estate } from '../../src/twin/estate.ts'
-import { play, type Stage } from '../../src/twin/play.ts'
-import { factsOf } from '../../src/workflow/reach/connect.ts'
-import { leaveOut } from '../../src/workflow/reach/leaveOut.ts'
+import { simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
+import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
+import { excludeHosts } from '../../src/workflow/reach/leaveOut.ts'
 import { checkPlaybook } from '../../src/workflow/reach/load.ts'
-import { survey } from '../../src/workflow/reach/survey.ts'
-import { ownCommands } from '../../src/workflow/review/ownCommands.ts'
+import { surveyHosts } from '../../src/workflow/reach/survey.ts'
+import { simulateCustomCommands } from '../../src/workflow/review/ownCommands.ts'
 import { backedUp, creating, restoring, wiped } from '../catalog/backup/onTwin.ts'
 import { type Loss, losses } from '../catalog/recover/losses.ts'
 import { type Change, changes, playbooksOf } from '../changes/changes.ts'
@@ -35,7 +35,7 @@ const NOW_MS = Date.UTC(2026, 0, 1)
 export interface Example {
   readonly name: string
   readonly plan: Plan
-  readonly stage: Stage
+  readonly stage: SimulationSetup
 }
 
 /** The names of all worked examples, and the engine's own toy product. */
@@ -104,7 +104,7 @@ export async function example(name: string): Promise<Example> {
   if (hasErrors(diagnostics) || !topology || digest === undefined) {
     throw new Error(`${name}.yml: ${diagnostics.map(({ code, message }) => `${code} ${message}`).join('; ')}`)
   }
-  const stage = stageOf({ ...bareEstate(topology), clockMs: NOW_MS }, file =>
+  const stage = stageOf({ ...createBareEstate(topology), clockMs: NOW_MS }, file =>
     readFileSync(join(folder, file), 'utf8'),
   )
   return { name, ...(await planned(name, topology, digest, stage)) }
@@ -118,10 +118,10 @@ async function changed(change: Change): Promise<Example> {
     if (text === undefined) throw new Error(`${change.name}: no file ${path}`)
     return text
   }
-  const [old, fresh] = [bareEstate(before.topology), bareEstate(after.topology)]
+  const [old, fresh] = [createBareEstate(before.topology), createBareEstate(after.topology)]
   const bare = { ...old, hosts: { ...fresh.hosts, ...old.hosts }, clockMs: NOW_MS }
   const first = await planned(change.name, before.topology, before.digest, stageOf(bare, file))
-  const { run, estate } = await play(first.plan, first.stage, {})
+  const { run, estate } = await simulateRun(first.plan, first.stage, {})
   if (run.outcome !== 'done') throw new Error(`${change.name}: what is before it ended ${run.outcome ?? '?'}`)
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   change.meanwhile?.(estate)
@@ -134,12 +134,12 @@ async function lost(loss: Loss): Promise<Example> {
   const before = losses.find(({ what }) => what === loss.after)
   const whole = await example(before === undefined ? loss.from : lossName(before))
   const { topology, digest } = await checkPlaybook(join(folder, `${loss.from}.yml`))
-  const recipe = recipeNamed(loss.recipe)
+  const recipe = findRecipeByName(loss.recipe)
   if (!topology || digest === undefined || !recipe)
     throw new Error(`${loss.what}: no such playbook or recipe`)
-  const { estate } = await play(whole.plan, whole.stage, {})
+  const { estate } = await simulateRun(whole.plan, whole.stage, {})
   for (const host of Object.values(estate.hosts)) host.jobs = {}
-  loss.change(estate, { ...bareEstate(topology), clockMs: NOW_MS })
+  loss.change(estate, { ...createBareEstate(topology), clockMs: NOW_MS })
   const gone = loss.lost ?? []
   const stage = { ...whole.stage, estate }
   const name = lossName(loss)
@@ -151,7 +151,7 @@ async function taken(name: string, from: string, of = resetProducts): Promise<Ex
   const whole = await example(from)
   const { topology, digest } = await checkPlaybook(join(folder, `${from}.yml`))
   if (!topology || digest === undefined) throw new Error(`${from}.yml is no good playbook`)
-  const { estate } = await play(whole.plan, whole.stage, {})
+  const { estate } = await simulateRun(whole.plan, whole.stage, {})
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   return { name, ...(await planned(name, topology, digest, { ...whole.stage, estate }, of)) }
 }
@@ -166,9 +166,9 @@ async function moved(name: string): Promise<Example> {
   const { lb1: __, lb2: ___, ...members } = given.hosts
   const hosts = { ...members, ...topology.hosts }
   const young = { ...alone, hosts: members, registry: given.registry }
-  const stage = stageOf({ ...bareEstate(young), clockMs: NOW_MS }, old.stage.file)
+  const stage = stageOf({ ...createBareEstate(young), clockMs: NOW_MS }, old.stage.file)
   const made = await planned(name, young, digest, stage)
-  const [a, b] = await Promise.all([play(old.plan, old.stage, {}), play(made.plan, made.stage, {})])
+  const [a, b] = await Promise.all([simulateRun(old.plan, old.stage, {}), simulateRun(made.plan, made.stage, {})])
   const shared = Object.fromEntries(
     [...new Set([...Object.keys(a.estate.shared), ...Object.keys(b.estate.shared)])].map(key => [
       key,
@@ -179,10 +179,10 @@ async function moved(name: string): Promise<Example> {
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   const both = { ...topology, hosts }
   const going = (way: 'cutover' | 'back'): readonly Product[] =>
-    migrating({ way, young: { ...young, hosts }, spec: given.registry as RegistrySpec, also: [], except: [] })
+    productsForMigration({ way, young: { ...young, hosts }, spec: given.registry as RegistrySpec, also: [], except: [] })
   const there = await planned(name, both, digest, { ...old.stage, estate }, going('cutover'))
   if (name.startsWith('cutover')) return { name, ...there }
-  const gone = await play(there.plan, there.stage, {})
+  const gone = await simulateRun(there.plan, there.stage, {})
   if (gone.run.outcome !== 'done') throw new Error(`${name}: the way there ended ${gone.run.outcome ?? '?'}`)
   for (const host of Object.values(gone.estate.hosts)) host.jobs = {}
   return {
@@ -198,21 +198,21 @@ async function keptOf(name: string): Promise<Example> {
   const { topology: plain, digest } = await checkPlaybook(join(folder, `${from}.yml`))
   if (!plain || digest === undefined) throw new Error(`${from}.yml is no good playbook`)
   const topology = backedUp(plain)
-  const { estate } = await play(whole.plan, whole.stage, {})
+  const { estate } = await simulateRun(whole.plan, whole.stage, {})
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   const stage = { ...whole.stage, estate }
   const create = await planned(name, topology, digest, stage, creating(from))
   if (what === 'backup') return { name, ...create }
-  const made = await play(create.plan, create.stage, {})
+  const made = await simulateRun(create.plan, create.stage, {})
   const gone = { ...stage, estate: wiped(topology, made.estate) }
   return { name, ...(await planned(name, topology, digest, gone, restoring(made.estate))) }
 }
 
-function stageOf(estate: Estate, file: Stage['file']): Stage {
+function stageOf(estate: Estate, file: SimulationSetup['file']): SimulationSetup {
   return {
     estate,
     models: products.map(product => product.model),
-    facts: factsOf(products),
+    facts: indexFactDefinitions(products),
     secret: canary,
     file,
     width: 10,
@@ -224,21 +224,21 @@ async function planned(
   name: string,
   topology: Topology,
   digest: Digest,
-  stage: Stage,
+  stage: SimulationSetup,
   of: readonly Product[] = products,
   without: readonly HostName[] = [],
 ): Promise<Pick<Example, 'plan' | 'stage'>> {
-  const clock = virtualClock(stage.estate.clockMs)
+  const clock = createVirtualClock(stage.estate.clockMs)
   const connect = connectTwin(structuredClone(stage.estate), stage.models, clock, { guardProbes: true })
   const { hosts } = topology
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(topology.hosts, connect)
-  const seen = await survey(topology, digest, of, world, sessions, without)
-  const { plan, unreachable, findings } = leaveOut(seen, without)
+  const seen = await surveyHosts(topology, digest, of, world, sessions, without)
+  const { plan, unreachable, findings } = excludeHosts(seen, without)
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
   if (errors.length > 0) throw new Error(`${name}: refused: ${errors.join(', ')}`)
-  const { model } = ownCommands(plan, stage.models, stage.estate)
+  const { model } = simulateCustomCommands(plan, stage.models, stage.estate)
   return { plan, stage: { ...stage, models: [model, ...stage.models] } }
 }

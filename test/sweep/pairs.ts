@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { changeNames, example, exampleNames } from './examples.ts'
-import { type Further, lateCases, pairCases, playAll } from '../../src/twin/cases.ts'
+import { type CaseSummary, buildTimeoutCases, drawFaultPairs, playFaultCases } from '../../src/twin/cases.ts'
 import { random } from '../faults/random.ts'
 
 /**
@@ -27,15 +27,15 @@ const { values, positionals } = parseArgs({
 const names = positionals.length > 0 ? positionals : [...exampleNames(), ...changeNames()]
 const MOST_SHOWN = 12
 
-type Told = { readonly name: string } & ({ readonly found: Further } | { readonly error: string })
+type Told = { readonly name: string } & ({ readonly found: CaseSummary } | { readonly error: string })
 
 async function work(share: string): Promise<void> {
   const [mine = 0, of = 1] = share.split('/').map(Number)
   for (const name of names) {
     try {
       const { plan, stage } = await example(name)
-      const found = await playAll(plan, stage, calls =>
-        [...lateCases(calls), ...pairCases(calls, Number(values.pairs), random(Number(values.seed)))].filter(
+      const found = await playFaultCases(plan, stage, calls =>
+        [...buildTimeoutCases(calls), ...drawFaultPairs(calls, Number(values.pairs), random(Number(values.seed)))].filter(
           (_, i) => i % of === mine,
         ),
       )
@@ -69,7 +69,7 @@ async function main(): Promise<boolean> {
   for (const name of names) {
     const mine = told.filter(one => one.name === name)
     const found = mine.flatMap(one => ('found' in one ? [one.found] : []))
-    const sum = (count: (one: Further) => number): number => found.reduce((all, one) => all + count(one), 0)
+    const sum = (count: (one: CaseSummary) => number): number => found.reduce((all, one) => all + count(one), 0)
     const bad = [
       ...mine.flatMap(one => ('error' in one ? [one.error] : [])),
       ...(mine.length === jobs ? [] : ['a process told nothing']),

@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util'
 import { showCheck } from '../../src/plan/show.ts'
 import type { Fault } from '../../src/twin/faults.ts'
 import { type Rehearsal, rehearse } from '../../src/twin/rehearse.ts'
-import { drawFaults } from '../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../src/workflow/review/rehearsal.ts'
 import {
   backupNames,
   changeNames,
@@ -107,7 +107,7 @@ async function work(share: string): Promise<void> {
     }
     try {
       const { plan, stage } = await example(name)
-      const isDrawn = drawFaults(drawnOf(name), seed)
+      const isDrawn = createFaultSampler(drawnOf(name), seed)
       const sharers = sharersOf(name, of)
       const isMine = ({ at }: Fault): boolean => sharers[at % sharers.length] === mine
       const result = await rehearse(plan, stage, (fault, calls) => isMine(fault) && isDrawn(fault, calls))

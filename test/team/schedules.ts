@@ -1,13 +1,13 @@
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Scheduled } from '../../src/team/requests.ts'
+import type { ScheduleStatus } from '../../src/team/requests.ts'
 import { playbook, start } from '../faults/processes.ts'
 import { team, until } from './team.ts'
 
 export interface SeenSchedules {
   /** What each found while nothing was installed, and after `apply`. */
-  readonly bare: readonly Scheduled[]
-  readonly applied: readonly Scheduled[]
+  readonly bare: readonly ScheduleStatus[]
+  readonly applied: readonly ScheduleStatus[]
   /** First lines of what the team's command got. */
   readonly told: readonly string[]
   /** Names of the backups that were made. */
@@ -45,8 +45,8 @@ schedules:
 `,
   )
   /** What all of them say once none has still to end what it began before. */
-  const said = async (isRight: (one: Scheduled) => boolean): Promise<readonly Scheduled[]> => {
-    let found: readonly Scheduled[] = []
+  const said = async (isRight: (one: ScheduleStatus) => boolean): Promise<readonly ScheduleStatus[]> => {
+    let found: readonly ScheduleStatus[] = []
     await until('all schedules say so', async () => {
       found = (await here.requests.schedules()).filter(({ name }) => known.includes(name))
       return found.length === known.length && found.every(one => one.code !== undefined && isRight(one))

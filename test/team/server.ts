@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { startServer } from '../../src/team/postgres.ts'
+import { startLocalPostgres } from '../../src/team/postgres.ts'
 
 /** A PostgreSQL server for tests, as `runbook team start` makes it. */
 export interface TestServer {
@@ -22,7 +22,7 @@ export const noServer =
 export async function testServer(): Promise<TestServer> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-postgres-'))
   chmodSync(folder, 0o711)
-  const { url, stop } = await startServer(join(folder, 'postgres'))
+  const { url, stop } = await startLocalPostgres(join(folder, 'postgres'))
   const command = `${stop.replace(/^as the user postgres: /, '')} -m immediate -w`
   const halt = (): void => {
     const words = stop.startsWith('as ')
@@ -34,7 +34,7 @@ export async function testServer(): Promise<TestServer> {
     url,
     stop: halt,
     async start() {
-      await startServer(join(folder, 'postgres'))
+      await startLocalPostgres(join(folder, 'postgres'))
     },
     end() {
       try {

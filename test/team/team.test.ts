@@ -3,10 +3,10 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { processIo } from '../../src/cli/processIo.ts'
-import { isNews } from '../../src/team/look.ts'
-import { metricsText } from '../../src/team/metrics.ts'
-import { readSettings } from '../../src/team/settings.ts'
+import { createProcessIo } from '../../src/cli/processIo.ts'
+import { haveProblemsChanged } from '../../src/team/look.ts'
+import { formatMetrics } from '../../src/team/metrics.ts'
+import { readTeamSettings } from '../../src/team/settings.ts'
 import { playbook } from '../faults/processes.ts'
 import { shipped } from '../shipped.ts'
 import { killedApart } from './apart.ts'
@@ -156,31 +156,31 @@ describe('who has no team', () => {
 
   it('is told where its settings are wrong', () => {
     let said = ''
-    const io = { ...processIo(false, true), cwd: folder, err: (text: string) => void (said += text) }
-    expect(readSettings(io)).toBeUndefined()
+    const io = { ...createProcessIo(false, true), cwd: folder, err: (text: string) => void (said += text) }
+    expect(readTeamSettings(io)).toBeUndefined()
     const write = (text: string): void => {
       writeFileSync(join(folder, 'team.yml'), text)
     }
     write("team: 1\nschedules:\n  a: { drift: site.yml, at: '@daily' }\n")
-    expect(readSettings(io)).toEqual({
+    expect(readTeamSettings(io)).toEqual({
       schedules: [{ name: 'a', does: 'drift', file: 'site.yml', at: '@daily' }],
     })
     write("team: 1\nschedules:\n  a: { drfit: site.yml, at: '@daily' }\n")
-    expect(() => readSettings(io)).toThrow('team.yml: 1 error')
+    expect(() => readTeamSettings(io)).toThrow('team.yml: 1 error')
     expect(said).toMatch(/team\.yml:3:8[^]*did you mean 'drift'/)
   })
 })
 
 it('speaks up only when something changed', () => {
-  expect(isNews({ code: 0, wrong: [], said: '' }, undefined)).toBe(false)
-  expect(isNews({ code: 2, wrong: ['a'], said: '' }, undefined)).toBe(true)
-  expect(isNews({ code: 2, wrong: ['a'], said: 'later' }, { wrong: ['a'] })).toBe(false)
-  expect(isNews({ code: 0, wrong: [], said: '' }, { wrong: ['a'] })).toBe(true)
+  expect(haveProblemsChanged({ code: 0, wrong: [], said: '' }, undefined)).toBe(false)
+  expect(haveProblemsChanged({ code: 2, wrong: ['a'], said: '' }, undefined)).toBe(true)
+  expect(haveProblemsChanged({ code: 2, wrong: ['a'], said: 'later' }, { wrong: ['a'] })).toBe(false)
+  expect(haveProblemsChanged({ code: 0, wrong: [], said: '' }, { wrong: ['a'] })).toBe(true)
 })
 
 it('writes metrics that Prometheus can read', () => {
   const schedule = { name: 'drift', does: 'drift' as const, file: 'site.yml', at: '@daily' }
-  const text = metricsText(
+  const text = formatMetrics(
     [],
     [{ ...schedule, code: 2, wrong: ['a', 'b'], endedAt: '2026-01-01T00:00:00.000Z' }],
   )

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Requests } from '../../src/team/requests.ts'
+import { TeamClient } from '../../src/team/requests.ts'
 import { signPlan } from '../../src/workflow/review/approvals.ts'
 import { type Hosts, playbook, serveHosts, start, type Started } from '../faults/processes.ts'
 
@@ -10,7 +10,7 @@ import { type Hosts, playbook, serveHosts, start, type Started } from '../faults
 export interface Team {
   readonly hosts: Hosts
   readonly folder: string
-  readonly requests: Requests
+  readonly requests: TeamClient
   /** Those that live. */
   workers(): readonly Started[]
   /** Starts as many as are missing, and waits until they are ready. @param preload code that they and their children run first */
@@ -89,7 +89,7 @@ export async function team(url: string, count: number): Promise<Team> {
   const env = { RUNBOOK_TEAM_DATABASE: url }
   const started: Started[] = []
   const bare = structuredClone(hosts.estate)
-  let requests: Requests | undefined
+  let requests: TeamClient | undefined
   const self: Team = {
     hosts,
     folder,
@@ -105,7 +105,7 @@ export async function team(url: string, count: number): Promise<Team> {
       )
       started.push(...missing)
       await areReady(missing)
-      requests ??= await Requests.open(url)
+      requests ??= await TeamClient.open(url)
     },
     async workerIn(other) {
       const one = start(other, ['team', 'start'], { env })

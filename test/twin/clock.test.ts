@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { scaledClock, virtualClock } from '../../src/twin/clock.ts'
+import { createScaledClock, createVirtualClock } from '../../src/twin/clock.ts'
 
 describe('virtual time', () => {
   it('wakes everybody in the order of their times, ties in the order they went to sleep', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 12 }), async naps => {
-        const clock = virtualClock(1000)
+        const clock = createVirtualClock(1000)
         const woken: { readonly i: number; readonly atMs: number }[] = []
         await Promise.all(
           naps.map(async (ms, i) => {
@@ -22,7 +22,7 @@ describe('virtual time', () => {
     )
   })
   it('stands still while anybody can go on', async () => {
-    const clock = virtualClock(0)
+    const clock = createVirtualClock(0)
     const slept = clock.sleep(10)
     for (let i = 0; i < 100; i++) await Promise.resolve()
     expect(clock.now()).toBe(0)
@@ -30,18 +30,18 @@ describe('virtual time', () => {
     expect(clock.now()).toBe(10)
   })
   it('goes by in whole milliseconds', async () => {
-    const clock = virtualClock(0)
+    const clock = createVirtualClock(0)
     await clock.sleep(10.4)
     await clock.sleep(0.7)
     expect(clock.now()).toBe(11)
   })
   it('never goes back', async () => {
-    const clock = virtualClock(50)
+    const clock = createVirtualClock(50)
     await clock.sleep(-20)
     expect(clock.now()).toBe(50)
   })
   it('counts a nap from when it began, also when it began in another one', async () => {
-    const clock = virtualClock(0)
+    const clock = createVirtualClock(0)
     const seen: number[] = []
     const nap = async (...naps: readonly number[]): Promise<void> => {
       for (const ms of naps) {
@@ -54,13 +54,13 @@ describe('virtual time', () => {
   })
   it('lets a day go by in no time', async () => {
     const startedMs = performance.now()
-    await virtualClock(0).sleep(86_400_000)
+    await createVirtualClock(0).sleep(86_400_000)
     expect(performance.now() - startedMs).toBeLessThan(1000)
   })
 })
 
 it('time sped up goes by as many times as fast as real time', async () => {
-  const clock = scaledClock(5000, 100)
+  const clock = createScaledClock(5000, 100)
   expect(clock.now()).toBeGreaterThanOrEqual(5000)
   const realMs = performance.now()
   const fromMs = clock.now()

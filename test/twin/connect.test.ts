@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import type { ExecOptions, Line, Session } from '../../src/hosts/session.ts'
+import type { ExecOptions, CommandLine, Session } from '../../src/hosts/session.ts'
 import { Unreachable } from '../../src/hosts/session.ts'
-import { type VirtualClock, virtualClock } from '../../src/twin/clock.ts'
+import { type VirtualClock, createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin, type TwinOptions } from '../../src/twin/connect.ts'
-import type { Estate, Model } from '../../src/twin/estate.ts'
+import type { Estate, CommandModel } from '../../src/twin/estate.ts'
 import { toyEstate, toyHost } from '../toy.ts'
 
-const line = (...argv: string[]): Line => ({ argv, env: {} })
+const line = (...argv: string[]): CommandLine => ({ argv, env: {} })
 const options = (job: string, rest: Partial<ExecOptions> = {}): ExecOptions => ({
   job,
   timeoutMs: 60_000,
@@ -15,7 +15,7 @@ const options = (job: string, rest: Partial<ExecOptions> = {}): ExecOptions => (
 })
 const probing = { timeoutMs: 30_000 }
 /** `count` counts its runs; `slow MS` takes so long and counts at its end; `peek` changes what it should only look at. */
-const model: Model = (asked, host, estate) => {
+const model: CommandModel = (asked, host, estate) => {
   const state = estate.hosts[host]?.state as { count?: number }
   const add = (): number => (state.count = (state.count ?? 0) + 1)
   switch (asked.argv[0]) {
@@ -42,7 +42,7 @@ interface Stage {
 }
 async function stage(twin: TwinOptions = {}): Promise<Stage> {
   const estate = toyEstate(['a'])
-  const clock = virtualClock(estate.clockMs)
+  const clock = createVirtualClock(estate.clockMs)
   return { estate, clock, session: await connectTwin(estate, [model], clock, twin)(toyHost('a')) }
 }
 const count = ({ estate }: Stage): unknown => estate.hosts['a']?.state['count']

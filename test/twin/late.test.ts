@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import type { Exit } from '../../src/plan/fact.ts'
 import type { Session } from '../../src/hosts/session.ts'
-import { withLate } from '../../src/twin/late.ts'
-import { play } from '../../src/twin/play.ts'
+import { injectTimeout } from '../../src/twin/late.ts'
+import { simulateRun } from '../../src/twin/play.ts'
 import { random } from '../faults/random.ts'
-import { lateCases, pairCases, playAll } from '../../src/twin/cases.ts'
+import { buildTimeoutCases, drawFaultPairs, playFaultCases } from '../../src/twin/cases.ts'
 import { toyHost, toyPlan, toyStage } from '../toy.ts'
 
 const line = { argv: ['x'], env: {} }
@@ -24,7 +24,7 @@ test('the call that is due runs into its time limit, and no other; a file is not
   const at = async (late: number, act: (session: Session) => Promise<unknown>): Promise<unknown> => {
     const calls = { count: 0, probes: new Set<number>(), dead: false }
     return act(
-      await withLate(() => Promise.resolve(host), calls, { at: late, kind: 'timed-out' })(toyHost('a')),
+      await injectTimeout(() => Promise.resolve(host), calls, { at: late, kind: 'timed-out' })(toyHost('a')),
     )
   }
   const exec = (session: Session): Promise<Exit> =>
@@ -40,9 +40,9 @@ test('the call that is due runs into its time limit, and no other; a file is not
 })
 
 test('every call of a small plan beyond its time, and pairs of faults: whole after the resume', async () => {
-  const found = await playAll(toyPlan(['a', 'b', 'c']), toyStage(['a', 'b', 'c']), calls => [
-    ...lateCases(calls),
-    ...pairCases(calls, 60, random(1)),
+  const found = await playFaultCases(toyPlan(['a', 'b', 'c']), toyStage(['a', 'b', 'c']), calls => [
+    ...buildTimeoutCases(calls),
+    ...drawFaultPairs(calls, 60, random(1)),
   ])
   expect(found).toMatchObject({ stuck: [], diverged: [], leaks: [] })
   expect(found.cases).toBe(found.calls + 60)
@@ -50,11 +50,11 @@ test('every call of a small plan beyond its time, and pairs of faults: whole aft
 
 test('a command that is stopped half-way is told as a time-out, and the second fault strikes the resume', async () => {
   const plan = toyPlan(['a'])
-  const whole = await play(plan, toyStage(['a']), {})
+  const whole = await simulateRun(plan, toyStage(['a']), {})
   const kinds: string[] = []
   const parts: number[] = []
   for (let at = 0; at < whole.calls.count; at++) {
-    const { events, run } = await play(
+    const { events, run } = await simulateRun(
       plan,
       toyStage(['a']),
       {},

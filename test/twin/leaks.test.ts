@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { createRedact } from '../../src/run/redact.ts'
-import { leaks, remembering } from '../../src/twin/leaks.ts'
+import { findSecretLeaks, recordSecrets } from '../../src/twin/leaks.ts'
 import type { Event } from '../../src/run/event.ts'
 
 const secret = 'hush "&/+ä hush'
@@ -19,22 +19,22 @@ describe('leaks', () => {
     ['in base64', Buffer.from(secret).toString('base64')],
     ['in a URL', encodeURIComponent(secret)],
   ])('finds a secret %s, in events and in argv', (_, text) => {
-    expect(leaks([secret], [output('x'), output(`<${text}>`)], [])).toEqual(['output s'])
-    expect(leaks([secret], [], ['web --x', `web --pw=${text}`])).toEqual(['argv of web'])
+    expect(findSecretLeaks([secret], [output('x'), output(`<${text}>`)], [])).toEqual(['output s'])
+    expect(findSecretLeaks([secret], [], ['web --x', `web --pw=${text}`])).toEqual(['argv of web'])
   })
   it('finds a line of a key', () => {
     expect(
-      leaks(['-----BEGIN X-----\nMIIEvQIBADANBg\n-----END X-----'], [output('MIIEvQIBADANBg')], []),
+      findSecretLeaks(['-----BEGIN X-----\nMIIEvQIBADANBg\n-----END X-----'], [output('MIIEvQIBADANBg')], []),
     ).toHaveLength(1)
   })
   it('finds nothing where there is nothing', () => {
-    expect(leaks([secret], [output('hush')], ['hush'])).toEqual([])
-    expect(leaks([], [output('hush')], ['hush'])).toEqual([])
+    expect(findSecretLeaks([secret], [output('hush')], ['hush'])).toEqual([])
+    expect(findSecretLeaks([], [output('hush')], ['hush'])).toEqual([])
   })
 })
 
 it('what is masked is remembered', () => {
-  const { redact, secrets } = remembering(createRedact())
+  const { redact, secrets } = recordSecrets(createRedact())
   redact.add(secret)
   expect([...secrets]).toEqual([secret])
   expect(redact.text(`a ${secret}`)).toBe('a ‹masked›')

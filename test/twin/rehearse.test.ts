@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { preview } from '../../src/plan/preview.ts'
-import { play } from '../../src/twin/play.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
+import { simulateRun } from '../../src/twin/play.ts'
 import { rehearse } from '../../src/twin/rehearse.ts'
-import type { Model } from '../../src/twin/estate.ts'
+import type { CommandModel } from '../../src/twin/estate.ts'
 import { join, short, toyModel, toyPlan, toyStage } from '../toy.ts'
 
 const three = ['a', 'b', 'c']
@@ -55,7 +55,7 @@ test('a host that forgets its jobs makes a step without a goal run twice, and th
     goal: [],
     run: [{ exec: { argv: ['web', 'bump'] }, timeoutSeconds: 5 }],
   }
-  const count: Model = (line, host, estate) => {
+  const count: CommandModel = (line, host, estate) => {
     if (line.argv[1] !== 'bump') return undefined
     const state = estate.hosts[host]?.state as { count?: number }
     state.count = (state.count ?? 0) + 1
@@ -74,7 +74,7 @@ test('a step that must not be repeated ends in doubt when its host forgot what b
   const remembered = await rehearse(asking, toyStage(['a']))
   expect(remembered).toMatchObject({ stuck: [], diverged: [] })
   let joins = 0
-  const counting: Model = (line, host, estate) => {
+  const counting: CommandModel = (line, host, estate) => {
     if (line.argv[1] === 'join') joins += 1
     return toyModel(line, host, estate)
   }
@@ -87,14 +87,14 @@ test('a step that must not be repeated ends in doubt when its host forgot what b
   for (const kind of ['refused', 'reply-lost', 'killed-before', 'killed-after'] as const) {
     for (let at = 0; at < result.calls; at++) {
       joins = 0
-      await play(blind, forgetful, {}, { at, kind })
+      await simulateRun(blind, forgetful, {}, { at, kind })
       expect(joins, `${kind} at call ${at}`).toBeLessThanOrEqual(1)
     }
   }
 })
 
 test('a goal too weak to tell half done from done is found by the faults', async () => {
-  const early: Model = (line, host, estate) => {
+  const early: CommandModel = (line, host, estate) => {
     const state = estate.hosts[host]?.state as { version?: string }
     if (line.argv[1] === 'upgrade') state.version = line.argv[2] ?? ''
     return toyModel(line, host, estate)
@@ -142,7 +142,7 @@ test.each([
   [three, 1],
   [five, 2],
 ])('upgrades of %j without any order among them: %i at a time', async (names, most) => {
-  const { events } = await play(toyPlan(names), toyStage(names), {})
+  const { events } = await simulateRun(toyPlan(names), toyStage(names), {})
   let running = 0
   let peak = 0
   for (const event of events) {
@@ -154,8 +154,8 @@ test.each([
 })
 
 test('a second run does nothing', async () => {
-  const first = await play(toyPlan(three), toyStage(three), {})
-  const second = await play(toyPlan(three), { ...toyStage(three), estate: first.estate }, {})
+  const first = await simulateRun(toyPlan(three), toyStage(three), {})
+  const second = await simulateRun(toyPlan(three), { ...toyStage(three), estate: first.estate }, {})
   expect([...second.run.steps.values()].every(step => step.how === 'already')).toBe(true)
   expect(second.calls.count).toBe(0)
   expect(second.events.map(event => event.kind)).not.toContain('op-started')
@@ -163,7 +163,7 @@ test('a second run does nothing', async () => {
 
 test('the preview of a bare estate lists every step and the margin while it runs', () => {
   const bare = new Map(three.map(name => [`web.member@${name}`, null]))
-  const outlooks = preview(toyPlan(three), bare)
+  const outlooks = forecastPlan(toyPlan(three), bare)
   expect(outlooks.map(outlook => outlook.will)).toEqual(['run', 'run', 'run', 'run', 'run', 'run'])
   expect(outlooks.map(outlook => outlook.margins['web'])).toMatchObject([
     { up: 1, members: 1, spare: 0 },

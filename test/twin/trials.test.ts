@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { asked } from '../../src/plan/refs.ts'
-import { observe } from '../../src/run/observe.ts'
+import { listPlanQueries } from '../../src/plan/refs.ts'
+import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
-import { virtualClock } from '../../src/twin/clock.ts'
+import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { judge, normal } from '../../src/twin/ends.ts'
-import { type Estate, type Model, SETTLED_MS } from '../../src/twin/estate.ts'
-import { type Fault, faultKinds, sameAs } from '../../src/twin/faults.ts'
-import { play, playOn, type Stage } from '../../src/twin/play.ts'
+import { classifyOutcome, normalizeEstate } from '../../src/twin/ends.ts'
+import { type Estate, type CommandModel, SETTLED_MS } from '../../src/twin/estate.ts'
+import { type Fault, faultKinds, canonicalFault } from '../../src/twin/faults.ts'
+import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../src/twin/play.ts'
 import { createTrials } from '../../src/twin/trials.ts'
 import type { Plan } from '../../src/plan/step.ts'
 import { example } from '../sweep/examples.ts'
@@ -17,20 +17,20 @@ import { join, short, toyModel, toyPlan, toyStage } from '../toy.ts'
 const two = ['a', 'b']
 
 /** Every one of these faults the short way, then from beginning to end: cases that have not the same end, and how many have each end. */
-async function compared(plan: Plan, stage: Stage, isWanted: (fault: Fault) => boolean = () => true) {
+async function compared(plan: Plan, stage: SimulationSetup, isWanted: (fault: Fault) => boolean = () => true) {
   const trials = await createTrials(plan, stage, {})
-  const final = normal(trials.whole.estate)
+  const final = normalizeEstate(trials.whole.estate)
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
-    .filter(fault => isWanted(fault) && sameAs(fault, trials.whole.calls) === fault)
+    .filter(fault => isWanted(fault) && canonicalFault(fault, trials.whole.calls) === fault)
   const ends: { [came: string]: number } = {}
   /** A leak is told once: what follows from a rest was looked through when it was played. */
   const told = new Set(trials.whole.leaks)
   const unlike: unknown[] = []
   for (const fault of faults) {
     const short = await trials.play([fault])
-    const long = await play(plan, stage, {}, fault)
-    const end = judge(plan, final, long)
+    const long = await simulateRun(plan, stage, {}, fault)
+    const end = classifyOutcome(plan, final, long)
     ends[end.came] = (ends[end.came] ?? 0) + 1
     for (const leak of short.leaks) told.add(leak)
     const isTold =
@@ -49,7 +49,7 @@ describe('a case that begins and ends where others have been', () => {
   })
 
   it('has it too where a step takes half done for done', async () => {
-    const early: Model = (line, host, estate) => {
+    const early: CommandModel = (line, host, estate) => {
       const state = estate.hosts[host]?.state as { version?: string }
       if (line.argv[1] === 'upgrade') state.version = line.argv[2] ?? ''
       return toyModel(line, host, estate)
@@ -90,12 +90,12 @@ describe('a case that begins and ends where others have been', () => {
 })
 
 /** All that a plan asks, answered at this moment of the estate's time. */
-async function answers(plan: Plan, stage: Stage, estate: Estate, nowMs: number) {
-  const clock = virtualClock(nowMs)
+async function answers(plan: Plan, stage: SimulationSetup, estate: Estate, nowMs: number) {
+  const clock = createVirtualClock(nowMs)
   const connect = connectTwin(structuredClone(estate), stage.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('nobody is there'))
   const world = { ...stage, hosts: plan.hosts, connect, clock, ask, redact: createRedact() }
-  return (await observe(asked(plan), world, openSessions(plan.hosts, connect))).facts
+  return (await readFactsFromHosts(listPlanQueries(plan), world, openSessions(plan.hosts, connect))).facts
 }
 
 it.each(['dtr-ha', 'upgrade-dtr'])(
@@ -103,7 +103,7 @@ it.each(['dtr-ha', 'upgrade-dtr'])(
   async name => {
     const { plan, stage } = await example(name)
     const rests: { readonly estate: Estate; readonly nowMs: number }[] = []
-    await playOn(plan, stage, {}, [], {
+    await simulateFromCheckpoint(plan, stage, {}, [], {
       atRest({ estate, nowMs }) {
         rests.push({ estate: structuredClone(estate), nowMs })
         return false

@@ -3,28 +3,28 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { asPuller } from '../../src/catalog/acceptance/scripts.ts'
+import { LOG_IN_TO_LOCAL_REPLICA } from '../../src/catalog/acceptance/scripts.ts'
 import {
-  keepalivedConfig,
-  paths as keepalivedPaths,
+  renderKeepalivedConfig,
+  keepalivedPaths,
 } from '../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { checkScript } from '../../src/catalog/loadBalancer/address/checks.ts'
-import { placesOf } from '../../src/catalog/loadBalancer/address/plan.ts'
-import { test as testKeepalived } from '../../src/catalog/loadBalancer/address/scripts.ts'
+import { renderCheckScript } from '../../src/catalog/loadBalancer/address/checks.ts'
+import { locateBalancers } from '../../src/catalog/loadBalancer/address/plan.ts'
+import { testKeepalivedScript } from '../../src/catalog/loadBalancer/address/scripts.ts'
 import {
-  haproxyConfig,
+  renderHaproxyConfig,
   haproxyPaths,
-  haproxyStatusFrontend,
+  renderStatusFrontend,
 } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { nginxConfig } from '../../src/catalog/loadBalancer/nginxConfig.ts'
-import { pools } from '../../src/catalog/loadBalancer/pools.ts'
-import { file, machine } from '../../src/catalog/os/facts.ts'
-import { tools } from '../../src/catalog/storage/facts.ts'
-import { etcd } from '../../src/catalog/ucp/repair.ts'
+import { renderNginxConfig } from '../../src/catalog/loadBalancer/nginxConfig.ts'
+import { listPools } from '../../src/catalog/loadBalancer/pools.ts'
+import { fileFact, machineFact } from '../../src/catalog/os/facts.ts'
+import { storageToolsFact } from '../../src/catalog/storage/facts.ts'
+import { etcdHealthFact } from '../../src/catalog/ucp/repair.ts'
 import { parseSshConfig } from '../../src/hosts/login/sshConfig.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { resolveAddress } from '../../src/playbook/virtualAddress.ts'
+import { resolveVirtualAddress } from '../../src/playbook/virtualAddress.ts'
 import { example } from '../catalog/dtr/onTwin.ts'
 import { command } from '../lab/command.ts'
 import { whyNoLab } from '../lab/machine.ts'
@@ -44,7 +44,7 @@ interface Trial {
 }
 
 /** One pool has its servers by name. */
-const byName = pools(example('dtr-ha')).map(pool =>
+const byName = listPools(example('dtr-ha')).map(pool =>
   pool.name === 'dtr_http'
     ? { ...pool, servers: pool.servers.map(one => ({ ...one, address: 'localhost' })) }
     : pool,
@@ -79,7 +79,7 @@ const trials: readonly Trial[] = [
       put(root, '/etc/nsswitch.conf', 'hosts: files\n')
       put(root, '/etc/hosts', '127.0.0.1 localhost\n')
       put(root, haproxyPaths.state, '1\n')
-      put(root, '/tmp/haproxy.cfg', haproxyConfig('dtr-ha', free, haproxyStatusFrontend(free)).text)
+      put(root, '/tmp/haproxy.cfg', renderHaproxyConfig('dtr-ha', free, renderStatusFrontend(free)).text)
       return good(inRoot(root, ['haproxy', '-c', '-f', '/tmp/haproxy.cfg']), /WARNING|ALERT/)
     },
   },
@@ -88,7 +88,7 @@ const trials: readonly Trial[] = [
     version: ['nginx', '-v'],
     what: 'reads the configuration',
     held: root => {
-      put(root, '/tmp/nginx.conf', nginxConfig('dtr-ha', free, ['d2']).text)
+      put(root, '/tmp/nginx.conf', renderNginxConfig('dtr-ha', free, ['d2']).text)
       return good(inRoot(root, ['nginx', '-t', '-c', '/tmp/nginx.conf']))
     },
   },
@@ -100,14 +100,14 @@ const trials: readonly Trial[] = [
       const hosts = { lb1: { address: '192.0.2.11' }, lb2: { address: '192.0.2.12' } }
       // It looks whether there is such an interface.
       const name = Object.keys(networkInterfaces()).find(one => one !== 'lo') ?? 'eth0'
-      const address = resolveAddress({ ip: '192.0.2.10', interface: name }, ['lb1', 'lb2'], hosts)
-      put(root, keepalivedPaths.check, checkScript('haproxy'), 0o755)
+      const address = resolveVirtualAddress({ ip: '192.0.2.10', interface: name }, ['lb1', 'lb2'], hosts)
+      put(root, keepalivedPaths.check, renderCheckScript('haproxy'), 0o755)
       put(
         root,
         '/tmp/keepalived.conf',
-        keepalivedConfig('x', address, 'lb1', placesOf(address, new Map()), ['ucp', 'dtr']),
+        renderKeepalivedConfig('x', address, 'lb1', locateBalancers(address, new Map()), ['ucp', 'dtr']),
       )
-      const tested = inRoot(root, ['sh', '-c', testKeepalived, 'test', '/tmp/keepalived.conf'])
+      const tested = inRoot(root, ['sh', '-c', testKeepalivedScript, 'test', '/tmp/keepalived.conf'])
       return good(tested, /./)
     },
   },
@@ -119,7 +119,7 @@ const trials: readonly Trial[] = [
       const server = createServer((request, response) => response.end(request.headers.host))
       await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
       const port = String((server.address() as AddressInfo).port)
-      const script = `${asPuller.replaceAll('https://', 'http://')}\nas "$url/v2/"`
+      const script = `${LOG_IN_TO_LOCAL_REPLICA.replaceAll('https://', 'http://')}\nas "$url/v2/"`
       const words = ['sh', '-c', script, 'x', 'dtr.example.com', port, 'a/b', 'c']
       // Not in a way that waits: this process answers.
       const { code, out, err } = await command(['chroot', root, ...words])
@@ -135,9 +135,9 @@ const trials: readonly Trial[] = [
         : ['busybox', 'sh', '-c', 'busybox | head -n 1'],
     what: 'answers what is asked of each host',
     held: root =>
-      answers(root, machine, shell) ??
-      answers(root, tools, shell) ??
-      answers(root, file, shell, { path: '/etc/os-release' }),
+      answers(root, machineFact, shell) ??
+      answers(root, storageToolsFact, shell) ??
+      answers(root, fileFact, shell, { path: '/etc/os-release' }),
   })),
   {
     program: 'etcdctl',
@@ -154,9 +154,9 @@ const trials: readonly Trial[] = [
           '-c',
           `mkdir -p /etc/docker/ssl; [ -s /etc/docker/ssl/${name}.pem ] || ${selfSigned}`,
         ])
-      const [, ...words] = etcd.probe(undefined).argv.map(String)
+      const [, ...words] = etcdHealthFact.probe(undefined).argv.map(String)
       const ended = inRoot(root, ['env', 'PATH=/usr/local/bin:/usr/bin:/bin', 'sh', ...words])
-      const seen = etcd.parse(ended, undefined)
+      const seen = etcdHealthFact.parse(ended, undefined)
       return JSON.stringify(seen) === '{"healthy":false}' ? undefined : JSON.stringify(ended)
     },
   },

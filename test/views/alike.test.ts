@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
-import { hostsNamed, together } from '../../src/views/alike.ts'
+import { formatHostRanges, groupAdjacent } from '../../src/views/alike.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
-import { render, toSave } from '../../src/workflow/review/planFile.ts'
+import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
 
 it.each([
   [['w1', 'w2', 'w3'], 'w1 to w3'],
@@ -21,12 +21,12 @@ it.each([
     'a1.example.com to a3.example.com, a3.example.org',
   ],
 ])('%j are %s', (hosts, words) => {
-  expect(hostsNamed(hosts)).toBe(words)
+  expect(formatHostRanges(hosts)).toBe(words)
 })
 
 it('puts neighbours together where there are many of them', () => {
   const sizes = (text: string): readonly number[] =>
-    together(text.split(''), (a, b) => a === b).map(group => group.length)
+    groupAdjacent(text.split(''), (a, b) => a === b).map(group => group.length)
   expect(sizes('aaaaaabbbbbc')).toEqual([6, 1, 1, 1, 1, 1, 1])
 })
 
@@ -42,8 +42,8 @@ async function shown(steps: string, format: 'text' | 'md'): Promise<string> {
     )
     const io = { cwd: folder, env: {}, err: () => undefined } as unknown as Io
     const playbook = await loadValidPlaybook(path, io)
-    const seen = offline(playbook.topology, playbook.digest, products)
-    return await render(toSave(playbook, seen, 'offline'), format, noPaint)
+    const seen = surveyOffline(playbook.topology, playbook.digest, products)
+    return await renderPlan(buildSavedPlan(playbook, seen, 'offline'), format, noPaint)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }

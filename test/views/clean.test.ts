@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clean, cleanEvent } from '../../src/views/clean.ts'
+import { sanitizeOutput, sanitizeEvent } from '../../src/views/clean.ts'
 
 describe('clean', () => {
   it.each([
@@ -14,12 +14,12 @@ describe('clean', () => {
     ['C1 controls', 'a\u009B31mb\u0085', 'ab\\x85'],
     ['turned reading direction', 'a\u202Etxt.exe', 'a<U+202E>txt.exe'],
     ['plain text', 'naïve – 日本語 ✔', 'naïve – 日本語 ✔'],
-  ])('makes %s harmless', (_what, dirty, want) => expect(clean(dirty)).toBe(want))
+  ])('makes %s harmless', (_what, dirty, want) => expect(sanitizeOutput(dirty)).toBe(want))
 
-  it('keeps lines apart', () => expect(clean('a\nb\r\nc')).toBe('a\nb\nc'))
+  it('keeps lines apart', () => expect(sanitizeOutput('a\nb\r\nc')).toBe('a\nb\nc'))
 
   it('reaches every text of an event', () => {
-    const event = cleanEvent({
+    const event = sanitizeEvent({
       at: '2026-01-01T00:00:00.000Z',
       kind: 'step-failed',
       step: 'a@h',

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { Plan, Step } from '../../src/plan/step.ts'
-import { fresh, type Run, type StepRun } from '../../src/run/fold.ts'
-import { pathWords, spentLine, timeSpent } from '../../src/views/criticalPath.ts'
-import { criticalPath } from '../../src/views/estimate.ts'
+import { createRunState, type Run, type StepRun } from '../../src/run/fold.ts'
+import { summarizePath, describeTimeSpent, measureCriticalPath } from '../../src/views/criticalPath.ts'
+import { estimateCriticalPath } from '../../src/views/estimate.ts'
 import { plan } from './sample.ts'
 
 const sample = plan.steps[1]
@@ -33,7 +33,7 @@ function ranAt(steps: readonly Step[], times: { readonly [id: string]: readonly 
         : { ...done, startedAt: at(began), endedAt: at(ended) },
     ]
   })
-  return { ...fresh('01RUN', plan, 'x'), steps: new Map(states), outcome: 'done' }
+  return { ...createRunState('01RUN', plan, 'x'), steps: new Map(states), outcome: 'done' }
 }
 
 const ids = (path: readonly { readonly step: Step }[]): readonly string[] => path.map(one => one.step.id)
@@ -47,7 +47,7 @@ describe('the critical path of a plan', () => {
       step('all', 'h1', ['a', 'b'], { barrier: true, takes: { p50Seconds: 0, p90Seconds: 0 } }),
       step('c', 'h3', ['all']),
     ]
-    const path = criticalPath(steps)
+    const path = estimateCriticalPath(steps)
     expect(path.map(({ step: { id }, seconds }) => [id, seconds])).toEqual([
       ['b', 60],
       ['c', 10],
@@ -55,9 +55,9 @@ describe('the critical path of a plan', () => {
   })
 
   it('goes on by host and lane where steps wait for no other', () => {
-    expect(ids(criticalPath([step('a', 'h1'), step('b', 'h1')]))).toEqual(['a', 'b'])
+    expect(ids(estimateCriticalPath([step('a', 'h1'), step('b', 'h1')]))).toEqual(['a', 'b'])
     expect(
-      ids(criticalPath([step('a', 'h1', [], { lane: 'x' }), step('b', 'h2', [], { lane: 'x' })])),
+      ids(estimateCriticalPath([step('a', 'h1', [], { lane: 'x' }), step('b', 'h2', [], { lane: 'x' })])),
     ).toEqual(['a', 'b'])
   })
 })
@@ -68,23 +68,23 @@ describe('where the time of a run went', () => {
 
   it('follows the steps that each waited for the one before, also through one that held already', () => {
     const run = ranAt(steps, { a: [0, 20], b: [0, 100], c: [130, 200] })
-    const spent = timeSpent(whole, run, 200)
+    const spent = measureCriticalPath(whole, run, 200)
     expect(ids(spent?.path ?? [])).toEqual(['b', 'c'])
     expect(spent?.betweenSeconds).toBe(30)
-    expect(spentLine(whole, run, 200)).toBe('most of the time: Do b 1m 40s, Do c 1m 10s, between steps 30s')
+    expect(describeTimeSpent(whole, run, 200)).toBe('most of the time: Do b 1m 40s, Do c 1m 10s, between steps 30s')
   })
 
   it('ends where steps of no length began at the same moment', () => {
     const same = [step('a', 'h1'), step('b', 'h1'), step('c', 'h1', ['a'])]
     const run = ranAt(same, { a: [5, 5], b: [5, 5], c: [5, 5] })
-    expect(timeSpent({ ...plan, steps: same }, run, 1)?.path).toHaveLength(3)
+    expect(measureCriticalPath({ ...plan, steps: same }, run, 1)?.path).toHaveLength(3)
   })
 
   it('says nothing of a run that went on after a pause, of a short one, and of one without steps', () => {
     const paused = ranAt(steps, { a: [0, 20], b: [0, 100], c: [9000, 9100] })
-    expect(timeSpent(whole, paused, 110)).toBeUndefined()
-    expect(spentLine(whole, ranAt(steps, { a: [0, 20] }), 20)).toBeUndefined()
-    expect(timeSpent(whole, ranAt(steps, {}), 100)).toBeUndefined()
+    expect(measureCriticalPath(whole, paused, 110)).toBeUndefined()
+    expect(describeTimeSpent(whole, ranAt(steps, { a: [0, 20] }), 20)).toBeUndefined()
+    expect(measureCriticalPath(whole, ranAt(steps, {}), 100)).toBeUndefined()
   })
 })
 
@@ -93,5 +93,5 @@ it('tells of steps of one kind together, the longest first', () => {
     step: one,
     seconds: 70,
   }))
-  expect(pathWords(path)).toBe('a 2m 20s (2 steps), Do b 1m 10s')
+  expect(summarizePath(path)).toBe('a 2m 20s (2 steps), Do b 1m 10s')
 })

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { difference } from '../../src/plan/difference.ts'
+import { comparePlans } from '../../src/plan/difference.ts'
 import type { Plan } from '../../src/plan/step.ts'
-import { differenceMarkdown, differenceText } from '../../src/views/difference.ts'
+import { renderPlanDiffMarkdown, renderPlanDiffText } from '../../src/views/difference.ts'
 import { plan } from './sample.ts'
 
 const script = (word: string): string =>
@@ -15,10 +15,10 @@ function running(word: string): Plan {
   return { ...plan, steps: [{ ...first, run }, ...rest] }
 }
 
-const between = difference(running('this'), running('that'))
+const between = comparePlans(running('this'), running('that'))
 
 it('shows of a long command only the lines that differ, and two around them', () => {
-  const lines = differenceText(between).split('\n')
+  const lines = renderPlanDiffText(between).split('\n')
   const changed = lines.slice(lines.findIndex(line => line.startsWith('~ ')) + 1)
   expect(changed).toEqual([
     '      second',
@@ -33,5 +33,5 @@ it('shows of a long command only the lines that differ, and two around them', ()
     "    + end that'",
     '',
   ])
-  expect(differenceMarkdown(between)).toContain('\n  - do this\n  + do that\n')
+  expect(renderPlanDiffMarkdown(between)).toContain('\n  - do this\n  + do that\n')
 })

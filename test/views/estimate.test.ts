@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { estimate } from '../../src/views/estimate.ts'
+import { estimateDuration } from '../../src/views/estimate.ts'
 import { plan } from './sample.ts'
 
 const [first, second] = plan.steps.slice(1, 3)
@@ -7,24 +7,24 @@ const free = { needs: [], takes: { p50Seconds: 10, p90Seconds: 20 } }
 
 describe('estimate', () => {
   it('adds up what waits for each other', () =>
-    expect(estimate(plan.steps)).toEqual({ p50Seconds: 205, p90Seconds: 520 }))
+    expect(estimateDuration(plan.steps)).toEqual({ p50Seconds: 205, p90Seconds: 520 }))
 
   it('counts what goes side by side once, unless host or lane is shared', () => {
     if (!first || !second) throw new Error('the sample has lost its steps')
     expect(
-      estimate([
+      estimateDuration([
         { ...first, ...free },
         { ...second, ...free },
       ]).p50Seconds,
     ).toBe(10)
     expect(
-      estimate([
+      estimateDuration([
         { ...first, ...free },
         { ...second, ...free, host: first.host },
       ]).p50Seconds,
     ).toBe(20)
     expect(
-      estimate([
+      estimateDuration([
         { ...first, ...free, lane: 'x' },
         { ...second, ...free, lane: 'x' },
       ]).p90Seconds,
@@ -38,16 +38,16 @@ describe('estimate', () => {
       { ...first, ...free },
       { ...second, ...free, host: 'another', run: [elsewhere] },
     ]
-    expect(estimate(steps).p50Seconds).toBe(20)
+    expect(estimateDuration(steps).p50Seconds).toBe(20)
   })
 
   it('lets steps of one host go side by side that may, and what follows waits for both', () => {
     if (!first || !second) throw new Error('the sample has lost its steps')
     const long = { ...first, ...free, takes: { p50Seconds: 30, p90Seconds: 30 } }
     const beside = { ...second, ...free, host: first.host, beside: [first.id] }
-    expect(estimate([long, beside]).p50Seconds).toBe(30)
-    expect(estimate([long, beside, { ...beside, id: 'next', beside: [] }]).p50Seconds).toBe(40)
+    expect(estimateDuration([long, beside]).p50Seconds).toBe(30)
+    expect(estimateDuration([long, beside, { ...beside, id: 'next', beside: [] }]).p50Seconds).toBe(40)
   })
 
-  it('is nothing for no steps', () => expect(estimate([])).toEqual({ p50Seconds: 0, p90Seconds: 0 }))
+  it('is nothing for no steps', () => expect(estimateDuration([])).toEqual({ p50Seconds: 0, p90Seconds: 0 }))
 })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Failure } from '../../src/run/event.ts'
-import { failureDetail, failureLine, lastLines } from '../../src/views/failure.ts'
+import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../src/views/failure.ts'
 
 const check = { fact: 'a', host: 'h', is: true }
 const all = {
@@ -20,14 +20,14 @@ describe('failures', () => {
   it.each(Object.values(all).map(failure => [failure.why, failure] as const))(
     '%s names what is wrong',
     (_why, failure) => {
-      expect(failureLine(failure)).toMatch(/\bh\b/.test(failureLine(failure)) ? /\S/ : /plan left it/)
-      expect(failureDetail(failure).length).toBeGreaterThan(0)
+      expect(describeFailure(failure)).toMatch(/\bh\b/.test(describeFailure(failure)) ? /\S/ : /plan left it/)
+      expect(listFailureDetails(failure).length).toBeGreaterThan(0)
     },
   )
   it('shows what was expected and seen, or what ran', () => {
-    expect(failureDetail(all.diverged)).toEqual(['expected: a@h is true', 'seen:     nothing there'])
-    expect(failureDetail(all.exit)).toEqual(['ran: cmd x'])
-    expect(lastLines(all.exit)).toEqual(['l'])
-    expect(lastLines(all.diverged)).toEqual([])
+    expect(listFailureDetails(all.diverged)).toEqual(['expected: a@h is true', 'seen:     nothing there'])
+    expect(listFailureDetails(all.exit)).toEqual(['ran: cmd x'])
+    expect(getFailureOutputTail(all.exit)).toEqual(['l'])
+    expect(getFailureOutputTail(all.diverged)).toEqual([])
   })
 })

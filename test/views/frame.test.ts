@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ascii, frame, type FrameOptions, type Row, unicode } from '../../src/views/frame.ts'
+import { asciiGlyphs, renderProgressFrame, type FrameOptions, type ProgressRow, unicodeGlyphs } from '../../src/views/frame.ts'
 import { noPaint } from '../../src/views/layout.ts'
 
 const options: FrameOptions = {
@@ -10,15 +10,15 @@ const options: FrameOptions = {
   nowMs: 200_000,
   sinceMs: 0,
   leftSeconds: 754,
-  glyphs: unicode,
+  glyphs: unicodeGlyphs,
   paint: noPaint,
 }
 
 function rows(
   sections: number,
   perSection: number,
-  state: (section: number, i: number) => Row['state'],
-): readonly Row[] {
+  state: (section: number, i: number) => ProgressRow['state'],
+): readonly ProgressRow[] {
   return Array.from({ length: sections * perSection }, (_, n) => {
     const section = Math.floor(n / perSection)
     const now = state(section, n % perSection)
@@ -43,7 +43,7 @@ describe('frame', () => {
     ['80x24', middle, {}],
     ['80x12', middle, { rows: 12 }],
     ['40x8', middle, { columns: 40, rows: 8 }],
-    ['ascii', middle, { glyphs: ascii }],
+    ['ascii', middle, { glyphs: asciiGlyphs }],
     [
       'failed',
       rows(3, 3, (section, i) =>
@@ -53,13 +53,13 @@ describe('frame', () => {
     ],
     ['many', rows(10, 40, () => 'running'), { columns: 120, rows: 40 }],
   ])('draws %s as the golden file has it', async (name, some, more) => {
-    await expect(`${frame(some, { ...options, ...more }).join('\n')}\n`).toMatchFileSnapshot(
+    await expect(`${renderProgressFrame(some, { ...options, ...more }).join('\n')}\n`).toMatchFileSnapshot(
       `../golden/frame-${name}.txt`,
     )
   })
 
   it('never takes more rows or columns than there are', () => {
-    const states = fc.constantFrom<Row['state']>('waiting', 'running', 'done', 'already', 'failed')
+    const states = fc.constantFrom<ProgressRow['state']>('waiting', 'running', 'done', 'already', 'failed')
     const row = fc.record({
       title: fc.string({ maxLength: 120 }),
       host: fc.string({ maxLength: 30 }),
@@ -74,7 +74,7 @@ describe('frame', () => {
         fc.integer({ min: 30, max: 200 }),
         fc.integer({ min: 4, max: 60 }),
         (some, columns, height) => {
-          const lines = frame(some, { ...options, columns, rows: height })
+          const lines = renderProgressFrame(some, { ...options, columns, rows: height })
           expect(lines.length).toBeLessThan(Math.max(4, height))
           for (const line of lines) expect(line.length).toBeLessThan(columns)
         },

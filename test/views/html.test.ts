@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { planHtml } from '../../src/views/html.ts'
+import { renderPlanHtml } from '../../src/views/html.ts'
 import { installed, open } from '../proofs/browser/chromium.ts'
 import { faults, look } from '../proofs/browser/look.ts'
 import { half, report } from './sample.ts'
@@ -20,7 +20,7 @@ describe.skipIf(name === undefined)('the page of a plan in a real browser', () =
         writeFileSync(join(folder, file), html)
         return join(folder, file)
       }
-      const html = planHtml(report(half), 'site.yml')
+      const html = renderPlanHtml(report(half), 'site.yml')
       const seen = await look(chromium, page('plan.html', html), folder)
       const words = ['site: 0 add', 'Quorum timeline', 'group.join@node-2', '2 steps', 'node-3', 'In order']
       expect(faults(seen, words)).toEqual([])

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { digest } from '../../src/plan/canonical.ts'
-import { jsonLines } from '../../src/views/jsonlines.ts'
-import { planDocument } from '../../src/views/json.ts'
+import { createJsonLinesView } from '../../src/views/jsonlines.ts'
+import { renderPlanJson } from '../../src/views/json.ts'
 import { bare, events, half, plan, report } from './sample.ts'
 
 describe('planDocument', () => {
   it('is the same bytes for the same input', () => {
-    expect(planDocument(report(half))).toBe(planDocument(report(new Map([...half].reverse()))))
+    expect(renderPlanJson(report(half))).toBe(renderPlanJson(report(new Map([...half].reverse()))))
   })
   it('says what the text says', () => {
-    const document: unknown = JSON.parse(planDocument(report(bare)))
+    const document: unknown = JSON.parse(renderPlanJson(report(bare)))
     expect(document).toMatchObject({
       format: 'runbook.preview/1',
       digest: digest(plan),
@@ -21,7 +21,7 @@ describe('planDocument', () => {
 describe('jsonLines', () => {
   it('writes every event as one line and names the format once', () => {
     let text = ''
-    const view = jsonLines(
+    const view = createJsonLinesView(
       more => (text += more),
       () => {},
     )

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { count, cut, duration, roughly, table, wrap, wrapCommand } from '../../src/views/layout.ts'
+import { pluralize, truncate, formatDuration, formatMinutes, alignColumns, wrapText, wrapCommand } from '../../src/views/layout.ts'
 
 describe('layout', () => {
   it.each([
@@ -9,23 +9,23 @@ describe('layout', () => {
     [59.6, '1m 00s'],
     [125, '2m 05s'],
     [3720, '1h 02m'],
-  ])('duration(%d)', (seconds, want) => expect(duration(seconds)).toBe(want))
+  ])('duration(%d)', (seconds, want) => expect(formatDuration(seconds)).toBe(want))
 
   it.each([
     [20, 'under 1 min'],
     [61, '1 min'],
     [7500, '2 h 05 min'],
-  ])('roughly(%d)', (seconds, want) => expect(roughly(seconds)).toBe(want))
+  ])('roughly(%d)', (seconds, want) => expect(formatMinutes(seconds)).toBe(want))
 
   it('counts in words', () =>
-    expect([count(1, 'step'), count(2, 'step'), count(2, 'quorum', 'quora')]).toEqual([
+    expect([pluralize(1, 'step'), pluralize(2, 'step'), pluralize(2, 'quorum', 'quora')]).toEqual([
       '1 step',
       '2 steps',
       '2 quora',
     ]))
 
   it('wraps at spaces and loses no word', () => {
-    const lines = wrap('one two three four five', 9, '  ')
+    const lines = wrapText('one two three four five', 9, '  ')
     expect(lines).toEqual(['one two', '  three', '  four', '  five'])
   })
 
@@ -48,11 +48,11 @@ describe('layout', () => {
   })
 
   it('cuts with a mark', () =>
-    expect([cut('abcdef', 6), cut('abcdefg', 6), cut('abc', 2)]).toEqual(['abcdef', 'abc...', 'ab']))
+    expect([truncate('abcdef', 6), truncate('abcdefg', 6), truncate('abc', 2)]).toEqual(['abcdef', 'abc...', 'ab']))
 
   it('lines columns up', () =>
     expect(
-      table([
+      alignColumns([
         ['a', 'b'],
         ['long', 'x'],
       ]),

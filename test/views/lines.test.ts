@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { lines } from '../../src/views/lines.ts'
+import { createLogView } from '../../src/views/lines.ts'
 import { events, plan, startMs } from './sample.ts'
 
-function show(feed: (view: ReturnType<typeof lines>) => void): string {
+function show(feed: (view: ReturnType<typeof createLogView>) => void): string {
   let text = ''
-  const view = lines(plan, more => (text += more))
+  const view = createLogView(plan, more => (text += more))
   feed(view)
   return text
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { hiddenChanges, masked, maskedBefore } from '../../src/views/masked.ts'
+import { countHiddenChanges, maskSecrets, maskOldText } from '../../src/views/masked.ts'
 
 describe('masked', () => {
   it.each([
@@ -38,9 +38,9 @@ describe('masked', () => {
     '-----BEGIN RSA PRIVATE KEY-----\nHunter2x\n-----END RSA PRIVATE KEY-----',
     '-----BEGIN PRIVATE KEY-----\nHunter2x\n',
   ])('hides the secret in %j, and once is enough', text => {
-    expect(masked(text)).toContain('(hidden)')
-    expect(masked(text)).not.toContain('Hunter2x')
-    expect(masked(masked(text))).toBe(masked(text))
+    expect(maskSecrets(text)).toContain('(hidden)')
+    expect(maskSecrets(text)).not.toContain('Hunter2x')
+    expect(maskSecrets(maskSecrets(text))).toBe(maskSecrets(text))
   })
 
   it.each([
@@ -64,11 +64,11 @@ describe('masked', () => {
     'auth,authpriv.* /var/log/auth.log',
     'password: secret://env:KEY',
     'token=${{ facts.token }}',
-  ])('shows %j, where nothing is secret', text => expect(masked(text)).toBe(text))
+  ])('shows %j, where nothing is secret', text => expect(maskSecrets(text)).toBe(text))
 })
 
 describe('maskedBefore', () => {
-  const changed = (before: string, after: string): number => hiddenChanges(maskedBefore(before, after)).values
+  const changed = (before: string, after: string): number => countHiddenChanges(maskOldText(before, after)).values
 
   it.each([
     ['another value', 'password = one\n', 'password = two\n', 1],
@@ -90,14 +90,14 @@ describe('maskedBefore', () => {
     ],
   ])('counts %s', (_what, before, after, count) => {
     expect(changed(before, after)).toBe(count)
-    expect(maskedBefore(before, after)).not.toMatch(/one|two|#/)
+    expect(maskOldText(before, after)).not.toMatch(/one|two|#/)
     // As it is when the plan was saved, and is looked at again.
-    expect(maskedBefore(maskedBefore(before, after), after)).toBe(maskedBefore(before, after))
+    expect(maskOldText(maskOldText(before, after), after)).toBe(maskOldText(before, after))
   })
 
   it('shows of a private text only what the new one has too', () => {
-    const shown = maskedBefore('workers 4\nlisten 80\n', 'workers 8\nlisten 80\n', true)
+    const shown = maskOldText('workers 4\nlisten 80\n', 'workers 8\nlisten 80\n', true)
     expect(shown).toBe('(hidden line)\nlisten 80\n')
-    expect(hiddenChanges(shown).lines).toBe(1)
+    expect(countHiddenChanges(shown).lines).toBe(1)
   })
 })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { preview } from '../../src/plan/preview.ts'
-import { riskRows } from '../../src/views/overview.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
+import { buildRiskRows } from '../../src/views/overview.ts'
 import { built, plan, report } from './sample.ts'
 
 it('says of no step that its goal is checked where it has none', () => {
@@ -10,6 +10,6 @@ it('says of no step that its goal is checked where it has none', () => {
       : step,
   )
   const opaque = { ...plan, steps }
-  const rows = riskRows({ ...report(built), plan: opaque, outlooks: preview(opaque, built) })
+  const rows = buildRiskRows({ ...report(built), plan: opaque, outlooks: forecastPlan(opaque, built) })
   expect(rows).toMatchObject([{ severity: 'error', guard: 'none' }])
 })

@@ -1,7 +1,7 @@
 import { Writable } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { noPaint } from '../../src/views/layout.ts'
-import { progress } from '../../src/views/progress.ts'
+import { createProgressView } from '../../src/views/progress.ts'
 import { events, plan, startMs } from './sample.ts'
 
 /** A terminal that keeps what is written and, as a real one would, what can be seen. */
@@ -36,7 +36,7 @@ const settle = (): Promise<void> => new Promise(resolve => setImmediate(resolve)
 describe('progress', () => {
   it('shows what runs, then what came of it', async () => {
     const term = terminal(80, 24)
-    const view = progress(plan, term)
+    const view = createProgressView(plan, term)
     await settle()
     for (const event of events.slice(0, 6)) view.show(event)
     await settle()
@@ -55,7 +55,7 @@ describe('progress', () => {
 
   it('shows what a run that is gone on with had done before', async () => {
     const term = terminal(80, 24)
-    const view = progress(plan, term, events.slice(0, 6))
+    const view = createProgressView(plan, term, events.slice(0, 6))
     await settle()
     view.tick(startMs + 45_000)
     expect(term.screen().join('\n')).toMatch(/1\/5 site, .*\n✔ Packages +1\/1\n· Group +0\/3\n· Gate +0\/1$/)
@@ -64,7 +64,7 @@ describe('progress', () => {
 
   it('has the terminal cut what is too wide, whatever it takes for the width of a letter', async () => {
     const term = terminal(80, 24)
-    const view = progress(plan, term)
+    const view = createProgressView(plan, term)
     await settle()
     view.tick(startMs)
     expect(term.writes.at(-1)).toMatch(/^\u001B\[\?7l[^]*\u001B\[\?7h\u001B\[J$/)
@@ -73,7 +73,7 @@ describe('progress', () => {
 
   it('draws at most ten times a second and never on an event', async () => {
     const term = terminal(80, 24)
-    const view = progress(plan, term)
+    const view = createProgressView(plan, term)
     await settle()
     for (const event of events.slice(0, 4)) view.show(event)
     const before = term.writes.length
@@ -94,7 +94,7 @@ describe('progress', () => {
     const listeners = process.listenerCount('SIGINT')
     // oxlint-disable-next-line typescript/unbound-method -- only compared
     const own = term.stream.write
-    const view = progress(plan, term)
+    const view = createProgressView(plan, term)
     await settle()
     expect(process.listenerCount('SIGINT')).toBe(listeners)
     term.stream.write('a warning from elsewhere\n')

@@ -1,9 +1,9 @@
 import type { Facts } from '../../src/plan/fact.ts'
 import { digest } from '../../src/plan/canonical.ts'
-import { preview } from '../../src/plan/preview.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Check, Host, Plan, Step } from '../../src/plan/step.ts'
 import type { Event, Failure } from '../../src/run/event.ts'
-import { fold, fresh, type Run } from '../../src/run/fold.ts'
+import { applyEvent, createRunState, type Run } from '../../src/run/fold.ts'
 import type { PlanReport } from '../../src/views/text.ts'
 
 /** A small plan of no product: three nodes that vote, one after another, and a gate before them. */
@@ -137,7 +137,7 @@ export function report(facts: Facts, more: Partial<PlanReport> = {}): PlanReport
     digest: digest(plan),
     facts,
     level: 'live',
-    outlooks: preview(plan, facts),
+    outlooks: forecastPlan(plan, facts),
     findings: [],
     ...more,
   }
@@ -226,5 +226,5 @@ export const events: readonly Event[] = [
 ]
 
 export function runOf(some: readonly Event[]): Run {
-  return some.reduce(fold, fresh('01RUN', plan, digest(plan)))
+  return some.reduce(applyEvent, createRunState('01RUN', plan, digest(plan)))
 }

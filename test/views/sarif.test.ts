@@ -5,9 +5,9 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { reportOfSaved, toSave } from '../../src/workflow/review/planFile.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
-import { planSarif } from '../../src/views/sarif.ts'
+import { getPlanReport, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { renderPlanSarif } from '../../src/views/sarif.ts'
 import { bare, built, half, report } from './sample.ts'
 
 const io = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io
@@ -32,9 +32,9 @@ describe('SARIF is what the schema of SARIF 2.1.0 allows', () => {
     'for the playbook %s',
     async name => {
       const playbook = await loadValidPlaybook(`playbooks/${name}.yml`, io)
-      const saved = toSave(playbook, offline(playbook.topology, playbook.digest, products), 'offline')
+      const saved = buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
       const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
-      expect(faults(planSarif(reportOfSaved(saved), origin))).toEqual([])
+      expect(faults(renderPlanSarif(getPlanReport(saved), origin))).toEqual([])
     },
   )
 
@@ -52,13 +52,13 @@ describe('SARIF is what the schema of SARIF 2.1.0 allows', () => {
     const origin = { playbook: 'a folder/sité #1.yml', places: {}, tool: '1.0.0' }
     for (const facts of [bare, built, half])
       for (const some of [findings, []])
-        expect(faults(planSarif(report(facts, { findings: some }), origin))).toEqual([])
+        expect(faults(renderPlanSarif(report(facts, { findings: some }), origin))).toEqual([])
   })
 
   it('with a fingerprint that GitHub reads, and that stays when lines move', () => {
     const prints = (places: { readonly [step: string]: string }): string[] =>
       (
-        JSON.parse(planSarif(report(bare), { playbook: 'x.yml', places, tool: '1.0.0' })) as {
+        JSON.parse(renderPlanSarif(report(bare), { playbook: 'x.yml', places, tool: '1.0.0' })) as {
           runs: { results: { partialFingerprints: { primaryLocationLineHash: string } }[] }[]
         }
       ).runs.flatMap(run => run.results.map(one => one.partialFingerprints.primaryLocationLineHash))
@@ -70,7 +70,7 @@ describe('SARIF is what the schema of SARIF 2.1.0 allows', () => {
   })
 
   it('which refuses what it does not allow', () => {
-    const text = planSarif(report(bare), { playbook: 'x.yml', places: {}, tool: '1.0.0' })
+    const text = renderPlanSarif(report(bare), { playbook: 'x.yml', places: {}, tool: '1.0.0' })
     expect(faults(text.replace('"level": "warning"', '"level": "fatal"'))).not.toEqual([])
     expect(faults(text.replace('"columnKind"', '"columns"'))).not.toEqual([])
   })

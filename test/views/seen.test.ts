@@ -6,23 +6,23 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { drillRun } from '../../src/cli/verbs/drill.ts'
 import { loadValidDrill } from '../../src/drills/load.ts'
-import { drillPlanReport, drillPlanText } from '../../src/drills/report/planText.ts'
+import { buildDrillPlanReport, renderDrillPlan } from '../../src/drills/report/planText.ts'
 import type { Plan } from '../../src/plan/step.ts'
-import { fold, fresh } from '../../src/run/fold.ts'
-import { lines } from '../../src/views/lines.ts'
+import { applyEvent, createRunState } from '../../src/run/fold.ts'
+import { createLogView } from '../../src/views/lines.ts'
 import { noPaint } from '../../src/views/layout.ts'
-import { statusLine, type StatusReport, statusText } from '../../src/views/status.ts'
-import { summaryText } from '../../src/views/summary.ts'
+import { renderStatusLine, type StatusReport, renderStatusText } from '../../src/views/status.ts'
+import { renderRunSummary } from '../../src/views/summary.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { offline } from '../../src/workflow/reach/survey.ts'
-import { render, toSave } from '../../src/workflow/review/planFile.ts'
+import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { planFormats } from '../../src/views/planFormats.ts'
-import { packageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from '../cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-seen-'))
 afterAll(() => rmSync(folder, { recursive: true }))
-cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
+cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
 const { io } = heard(folder)
 
 /** What a terminal obeys or does not show, and what a CI system takes for a command. */
@@ -54,13 +54,13 @@ const playbook = {
 writeFileSync(join(folder, 'demo.yml'), JSON.stringify(playbook))
 
 const site = await loadValidPlaybook('demo.yml', io)
-const saved = toSave(site, offline(site.topology, site.digest, products), 'offline', {
+const saved = buildSavedPlan(site, surveyOffline(site.topology, site.digest, products), 'offline', {
   present: { 'm1:/etc/x': '\u001B[31mfirst\u001B[8m hidden \u202Ertl\r\n::warning::z\nline3\n' },
 })
 
 describe('a plan with text that would show something else than what runs', () => {
   it.each(planFormats)('spells it out as %s', async format => {
-    const text = await render(saved, format, noPaint)
+    const text = await renderPlan(saved, format, noPaint)
     expectSeen(text)
     if (['text', 'md', 'html', 'runbook.md'].includes(format)) {
       expect(text).toContain('sh #\\r\\x1b[K\\x1b[A\\x1b[K        echo hello\\x1b[8m')
@@ -74,13 +74,13 @@ describe('a plan with text that would show something else than what runs', () =>
   })
 
   it('is the same data as JSON', async () => {
-    const { plan } = JSON.parse(await render(saved, 'json', noPaint)) as { plan: Plan }
+    const { plan } = JSON.parse(await renderPlan(saved, 'json', noPaint)) as { plan: Plan }
     expect(plan).toEqual(saved.plan)
   })
 
   it('has bash run it as it was written', async () => {
     const word = /\nwords=\(sh -c (\$'(?:\\.|[^'\\])*')\)/.exec(
-      (await render(saved, 'bash', noPaint)).replaceAll('\n  words', '\nwords'),
+      (await renderPlan(saved, 'bash', noPaint)).replaceAll('\n  words', '\nwords'),
     )?.[1]
     expect(execFileSync('bash', ['-c', `printf %s ${word ?? ''}`], { encoding: 'utf8' })).toBe(script)
   })
@@ -90,20 +90,20 @@ it('a run, its summary and a status spell out names', () => {
   const step = saved.plan.steps.find(one => one.title.startsWith('Log in'))
   if (step === undefined) throw new Error('the step is gone')
   let said = ''
-  const view = lines(saved.plan, text => void (said += text))
+  const view = createLogView(saved.plan, text => void (said += text))
   const at = '2026-01-01T00:00:00.000Z'
   view.show({ at, kind: 'step-started', step: step.id, attempt: 1 })
   expect(said).toContain('Log in\\x1b[0m CI\\n::error')
   expectSeen(said)
   const failure = { why: 'exit', host: 'm1', op: 0, shown: 'x', code: 1, lastLines: [] } as const
-  const run = fold(fresh('r', saved.plan, saved.digest), {
+  const run = applyEvent(createRunState('r', saved.plan, saved.digest), {
     at,
     kind: 'step-started',
     step: step.id,
     attempt: 1,
   })
-  const failed = fold(run, { at, kind: 'step-failed', step: step.id, failure })
-  expectSeen(summaryText({ plan: saved.plan, run: failed, tookSeconds: 1, next: '' }))
+  const failed = applyEvent(run, { at, kind: 'step-failed', step: step.id, failure })
+  expectSeen(renderRunSummary({ plan: saved.plan, run: failed, tookSeconds: 1, next: '' }))
   const status: StatusReport = {
     name: 'demo',
     at,
@@ -115,8 +115,8 @@ it('a run, its summary and a status spell out names', () => {
     unreachable: {},
     next: [],
   }
-  expectSeen(statusText(status))
-  expectSeen(statusLine(status))
+  expectSeen(renderStatusText(status))
+  expectSeen(renderStatusLine(status))
 })
 
 it('a drill spells out its names in its plan and in every form of its report', async () => {
@@ -134,7 +134,7 @@ it('a drill spells out its names in its plan and in every form of its report', a
   writeFileSync(join(folder, 'answers.yml'), 'm-1: { by: "me\\u202E", answer: "done\\u001B[8m" }\n')
   const drillsDir = join(folder, 'kept')
   const of = await loadValidDrill(file, io, 'tabletop')
-  expectSeen(drillPlanText(drillPlanReport(of.drill, [], new Map()), noPaint))
+  expectSeen(renderDrillPlan(buildDrillPlanReport(of.drill, [], new Map()), noPaint))
   await drillRun({ file, mode: 'tabletop', answers: 'answers.yml', yes: false, drillsDir }, io)
   const [id = ''] = readdirSync(drillsDir)
   const reports = readdirSync(join(drillsDir, id)).filter(name => /^(report|chaos)/.test(name))

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ProductHealth } from '../../src/catalog/product.ts'
-import { overall, statusDocument, statusLine, type StatusReport, statusText } from '../../src/views/status.ts'
+import { getOverallState, renderStatusJson, renderStatusLine, type StatusReport, renderStatusText } from '../../src/views/status.ts'
 
 const well: StatusReport = {
   name: 'site',
@@ -48,7 +48,7 @@ const [ghost] = well.health as [ProductHealth]
 
 describe('status', () => {
   it('draws a table as the golden file has it', async () => {
-    const text = statusText({ ...well, unreachable: { 'node-3': 'no answer within 10 s' } })
+    const text = renderStatusText({ ...well, unreachable: { 'node-3': 'no answer within 10 s' } })
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
     await expect(text).toMatchFileSnapshot('../golden/status.txt')
   })
@@ -73,10 +73,10 @@ describe('status', () => {
     ],
     ['degraded', { ...well, health: [], rows: well.rows.slice(0, 2) }],
     ['degraded', { ...well, rows: well.rows.slice(0, 2), quorums: {} }],
-  ])('is %s', (state, report) => expect(overall(report)).toBe(state))
+  ])('is %s', (state, report) => expect(getOverallState(report)).toBe(state))
 
   it('begins with what is wrong: a small terminal that watches has room for nothing else', () => {
-    const text = statusText({ ...well, unreachable: { 'node-3': 'node-3 (10.0.0.3): no answer' } })
+    const text = renderStatusText({ ...well, unreachable: { 'node-3': 'node-3 (10.0.0.3): no answer' } })
     const places = ['  node-3 (10.0.0.3)', 'PRODUCT', '2/3 up', 'degraded  node', 'ok        group', 'Drift']
     const at = places.map(place => text.indexOf(place))
     expect(at).toEqual([...at].sort((a, b) => a - b))
@@ -84,13 +84,13 @@ describe('status', () => {
   })
 
   it('says it on one line where nothing may be drawn', () => {
-    expect(statusLine(well)).toBe(
+    expect(renderStatusLine(well)).toBe(
       '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 2 changes to the playbook',
     )
   })
 
   it('says the same as JSON', () => {
-    expect(JSON.parse(statusDocument(well))).toMatchObject({
+    expect(JSON.parse(renderStatusJson(well))).toMatchObject({
       format: 'runbook.status/1',
       state: 'degraded',
       name: 'site',

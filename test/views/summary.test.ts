@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { margins } from '../../src/plan/quorum.ts'
-import { summaryText } from '../../src/views/summary.ts'
+import { computeMargins } from '../../src/plan/quorum.ts'
+import { renderRunSummary } from '../../src/views/summary.ts'
 import { built, events, half, plan, runOf } from './sample.ts'
 
 const meaning = (): string => 'another member is ill; a join waits until all are well'
@@ -12,7 +12,7 @@ describe('summaryText', () => {
       {
         run: runOf(events),
         tookSeconds: 81,
-        quorums: margins(plan.quorums, half),
+        quorums: computeMargins(plan.quorums, half),
         meaning,
         next: 'runbook resume 01RUN',
       },
@@ -42,17 +42,17 @@ describe('summaryText', () => {
           { at: '2026-01-02T15:06:00.000Z', kind: 'run-ended', outcome: 'done' },
         ]),
         tookSeconds: 2,
-        quorums: margins(plan.quorums, built),
+        quorums: computeMargins(plan.quorums, built),
         next: 'runbook status site.yml',
       },
     ],
   ])('sums up a run that is %s as the golden file has it', async (name, report) => {
-    await expect(summaryText({ plan, ...report })).toMatchFileSnapshot(`../golden/summary-${name}.txt`)
+    await expect(renderRunSummary({ plan, ...report })).toMatchFileSnapshot(`../golden/summary-${name}.txt`)
   })
 
   it('does not call a majority lost of which nobody could tell', () => {
     const quorums = { 'UCP etcd': { up: 0, members: 3, spare: -2, untold: 3 } }
-    const text = summaryText({ plan, run: runOf(events), tookSeconds: 1, quorums, meaning, next: '' })
+    const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums, meaning, next: '' })
     expect(text).toContain('Is the cluster safe? Nobody could tell of UCP etcd; `runbook status` asks again.')
     expect(text).not.toContain('lost')
   })
@@ -65,20 +65,20 @@ describe('summaryText', () => {
       outcome: 'stopped' as const,
       held,
     }
-    const text = summaryText({ plan, run: runOf([...events.slice(0, 1), ended]), tookSeconds: 1, next: '' })
+    const text = renderRunSummary({ plan, run: runOf([...events.slice(0, 1), ended]), tookSeconds: 1, next: '' })
     expect(text).toContain('held back: group.upgrade@node-2 would take group (2 of 3 up) below its majority')
   })
 
   it('calls nothing safe that does not exist', () => {
     const none = { group: { up: 0, members: 0, spare: 0 } }
-    const text = summaryText({ plan, run: runOf(events), tookSeconds: 1, quorums: none, next: '' })
+    const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums: none, next: '' })
     expect(text).toContain('Is the cluster safe? No quorum exists yet.\n')
     expect(text).not.toContain('0/0')
   })
 
   it('shows the last 15 lines and says when a majority is lost', () => {
     const lost = { group: { up: 1, members: 3, spare: -1 } }
-    const text = summaryText({ plan, run: runOf(events), tookSeconds: 1, quorums: lost, next: '' })
+    const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums: lost, next: '' })
     expect(text).toContain('| line 6\n')
     expect(text).not.toContain('| line 5\n')
     expect(text).toContain('NO, majority lost: group')

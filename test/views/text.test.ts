@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { preview } from '../../src/plan/preview.ts'
+import { forecastPlan } from '../../src/plan/preview.ts'
 import { noPaint } from '../../src/views/layout.ts'
-import { planText } from '../../src/views/text.ts'
+import { renderPlanText } from '../../src/views/text.ts'
 import { bare, built, half, plan, report } from './sample.ts'
 
 const finding = {
@@ -23,34 +23,34 @@ describe('planText', () => {
     ['unseen', report(new Map())],
     ['offline', report(bare, { level: 'offline' })],
   ])('draws %s as the golden file has it', async (name, one) => {
-    await expect(planText(one)).toMatchFileSnapshot(`../golden/plan-${name}.txt`)
+    await expect(renderPlanText(one)).toMatchFileSnapshot(`../golden/plan-${name}.txt`)
   })
 
   it('keeps to 80 columns', () => {
     for (const facts of [bare, half, built]) {
-      for (const line of planText(report(facts, { findings: [finding] })).split('\n'))
+      for (const line of renderPlanText(report(facts, { findings: [finding] })).split('\n'))
         expect(line.length).toBeLessThanOrEqual(80)
     }
   })
 
   it('keeps to a terminal that is narrower, but for what cannot be broken', () => {
     for (const facts of [bare, half, built]) {
-      const text = planText(report(facts, { findings: [finding] }), { ...noPaint, columns: 50 })
+      const text = renderPlanText(report(facts, { findings: [finding] }), { ...noPaint, columns: 50 })
       for (const line of text.split('\n')) if (line.length > 50) expect(line).toMatch(/^ *\S+$/)
     }
   })
 
   it('says what it comes to in the first line', () => {
-    expect(planText(report(built)).split('\n')[0]).toBe('site: no changes, all 5 steps already hold')
-    expect(planText(report(bare))).toMatch(/^site: 4 steps to run, 1 may run/)
+    expect(renderPlanText(report(built)).split('\n')[0]).toBe('site: no changes, all 5 steps already hold')
+    expect(renderPlanText(report(bare))).toMatch(/^site: 4 steps to run, 1 may run/)
   })
 
   it('does not say that nothing is to change where the playbook is refused', () => {
     const refused = { ...finding, finding: { ...finding.finding, severity: 'error' as const } }
-    expect(planText(report(built, { findings: [refused] })).split('\n')[0]).toBe(
+    expect(renderPlanText(report(built, { findings: [refused] })).split('\n')[0]).toBe(
       'site: refused (RB0312), all 5 steps already hold',
     )
-    expect(planText(report(built, { findings: [finding] }))).toMatch(/^site: no changes,/)
+    expect(renderPlanText(report(built, { findings: [finding] }))).toMatch(/^site: no changes,/)
   })
 
   it('says of a step without a goal that it runs every time, and counts it', () => {
@@ -58,7 +58,7 @@ describe('planText', () => {
       ...plan,
       steps: plan.steps.map((step, i) => (i === 0 ? { ...step, goal: [], opaque: true as const } : step)),
     }
-    const text = planText({ ...report(built), plan: opaque, outlooks: preview(opaque, built) })
+    const text = renderPlanText({ ...report(built), plan: opaque, outlooks: forecastPlan(opaque, built) })
     expect(text.replaceAll(/\s+/g, ' ')).toMatch(/^site: 1 step to run.*1 opaque \(runs every time\)/)
     expect(text.replaceAll(/\s+/g, ' ')).toContain('opaque: runs every time]')
   })
@@ -70,14 +70,14 @@ describe('planText', () => {
       voters: plan.quorums[0]?.voters ?? [],
     }))
     const wide = { ...plan, quorums }
-    const text = planText(report(half, { plan: wide, outlooks: preview(wide, half) }))
+    const text = renderPlanText(report(half, { plan: wide, outlooks: forecastPlan(wide, half) }))
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
     for (const { name } of quorums) expect(text).toContain(name)
     const long = {
       ...plan,
       quorums: quorums.slice(0, 2).map(one => ({ ...one, name: `${one.name}, a long name` })),
     }
-    expect(planText(report(half, { plan: long, outlooks: preview(long, half) }))).toContain(
+    expect(renderPlanText(report(half, { plan: long, outlooks: forecastPlan(long, half) }))).toContain(
       'group nr 0, a long name  group nr 1, a long name',
     )
   })
@@ -94,7 +94,7 @@ describe('planText', () => {
       run: [{ exec: { argv: ['sh', '-c', script, 'say', word] }, timeoutSeconds: 5 }],
     }))
     const several = { ...plan, steps }
-    const text = planText({ ...report(bare), plan: several, outlooks: preview(several, bare) })
+    const text = renderPlanText({ ...report(bare), plan: several, outlooks: forecastPlan(several, bare) })
     expect(text.match(/set -u/g)).toHaveLength(1)
     expect(text).toContain("sh -c '(3 lines, as in step 1)' say b")
     expect(text).toContain("sh -c '(3 lines, as in step 1)' say c")
@@ -112,7 +112,7 @@ describe('planText', () => {
         ...rest,
       ],
     }
-    const text = planText(report(bare, { plan: twice, outlooks: preview(twice, bare) }))
+    const text = renderPlanText(report(bare, { plan: twice, outlooks: forecastPlan(twice, bare) }))
     expect(text).toContain('the same commands as step 1, on node-2')
     expect(text.match(/apt-get install -y group=3.2/g)).toHaveLength(2)
   })
@@ -130,14 +130,14 @@ describe('planText', () => {
     })
     const files = { ...plan, steps: [on('node-1'), on('node-2'), on('node-3', 'other\n')] }
     const present = new Map(['node-1', 'node-2', 'node-3'].map(host => [`${host}:/etc/motd`, null]))
-    const text = planText(report(bare, { plan: files, outlooks: preview(files, bare), present }))
+    const text = renderPlanText(report(bare, { plan: files, outlooks: forecastPlan(files, bare), present }))
     expect(text.match(/\+hello/g)).toHaveLength(1)
     expect(text).toContain('the same change as in step 1')
     expect(text).toContain('+other')
   })
 
   it('is the same text every time and shows references, never values', () => {
-    expect(planText(report(half))).toBe(planText(report(new Map([...half].reverse()))))
-    expect(planText(report(bare))).toContain('secret://env:GROUP_TOKEN')
+    expect(renderPlanText(report(half))).toBe(renderPlanText(report(new Map([...half].reverse()))))
+    expect(renderPlanText(report(bare))).toContain('secret://env:GROUP_TOKEN')
   })
 })

@@ -1,11 +1,11 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Value } from '../../plan/step.ts'
-import { member, textArg } from '../os/text.ts'
-import { curlUser } from '../dtr/facts.ts'
+import { getProperty, textArg } from '../os/text.ts'
+import { curlLoginFromArgs } from '../dtr/facts.ts'
 import { pullScript, tagScript } from './scripts.ts'
 
 /** Pulls the test image by digest through the replica on a host. The result is unknown if the replica is down. */
-export const image: Fact = {
+export const testImageFact: Fact = {
   name: 'acceptance.image',
   subject: (_, host) => `the test image on ${host}`,
   about:
@@ -16,7 +16,7 @@ export const image: Fact = {
       ...['sh', '-c', pullScript, 'runbook-acceptance-pull', textArg(args, 'registry')],
       ...[textArg(args, 'port'), textArg(args, 'repository'), textArg(args, 'ref')],
     ],
-    stdin: curlUser(args),
+    stdin: curlLoginFromArgs(args),
   }),
   parse(exit) {
     if (exit.code === 70) return null
@@ -31,7 +31,7 @@ export const image: Fact = {
 }
 
 /** The digest of the test image's tag on one replica. All replicas of a registry must agree on the digest. */
-export const tag: Fact<{ readonly digest: string; readonly same?: boolean }> = {
+export const testTagFact: Fact<{ readonly digest: string; readonly same?: boolean }> = {
   name: 'acceptance.tag',
   subject: (_, host) => `the test image's tag on ${host}`,
   about:
@@ -39,14 +39,14 @@ export const tag: Fact<{ readonly digest: string; readonly same?: boolean }> = {
   scope: 'cluster',
   picks: { digest: "sed -n 's/^digest //p'" },
   probe(args) {
-    const digest = member(args, 'digest') as Value | undefined
+    const digest = getProperty(args, 'digest') as Value | undefined
     return {
       argv: [
         ...['sh', '-c', tagScript, 'runbook-acceptance-tag', textArg(args, 'registry')],
         ...[textArg(args, 'port'), textArg(args, 'repository'), textArg(args, 'ref')],
         ...(digest === undefined ? [] : [digest]),
       ],
-      stdin: curlUser(args),
+      stdin: curlLoginFromArgs(args),
     }
   },
   parse(exit) {
@@ -60,4 +60,4 @@ export const tag: Fact<{ readonly digest: string; readonly same?: boolean }> = {
   },
 }
 
-export const facts: readonly Fact[] = [image, tag]
+export const acceptanceFacts: readonly Fact[] = [testImageFact, testTagFact]

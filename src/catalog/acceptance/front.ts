@@ -1,13 +1,13 @@
-import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { curlUser } from '../dtr/facts.ts'
-import { askSettings, donorOf, wantedOf } from '../dtr/questions.ts'
-import { withoutStorage } from '../dtr/withoutStorage.ts'
-import { asItIs, isMissing, textArg } from '../os/text.ts'
+import { curlLoginFromArgs } from '../dtr/facts.ts'
+import { askSettings, chooseDonorReplica, asDtrTopology } from '../dtr/questions.ts'
+import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
+import { noMasking, isProgramMissing, textArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { canPush, clientOf, imageOf } from './converge.ts'
-import { frontScript } from './scripts.ts'
+import { canPush, pickClientHost, testImageArgs } from './converge.ts'
+import { clientPullScript } from './scripts.ts'
 
 /** Explanations of curl's exit codes. */
 const CURL_FAILURES: { readonly [code: number]: string } = {
@@ -20,9 +20,9 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
   60: 'the certificate is not trusted',
 }
 
-type Pull = { readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'; readonly why?: string }
+type PullResult = { readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'; readonly why?: string }
 
-export const front: Fact<Pull> = {
+export const clientPullFact: Fact<PullResult> = {
   name: 'acceptance.front',
   subject: (_, host) => `a pull by the registry's public name from ${host}`,
   about:
@@ -31,13 +31,13 @@ export const front: Fact<Pull> = {
   volatile: true,
   probe: args => ({
     argv: [
-      ...['sh', '-c', frontScript, 'runbook-acceptance-front'],
+      ...['sh', '-c', clientPullScript, 'runbook-acceptance-front'],
       ...['registry', 'port', 'repository', 'ref'].map(name => textArg(args, name)),
     ],
-    stdin: curlUser(args),
+    stdin: curlLoginFromArgs(args),
   }),
-  parse(exit, _, masked = asItIs) {
-    if (isMissing(exit, 'curl')) return null
+  parse(exit, _, masked = noMasking) {
+    if (isProgramMissing(exit, 'curl')) return null
     if (exit.code === undefined) return undefined
     const [line = ''] = masked(exit.stderr.trim()).split('\n')
     const message = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
@@ -50,39 +50,39 @@ export const front: Fact<Pull> = {
 }
 
 /** Queries a pull by DTR's public name from a reachable client host; undefined if clients do not use DTR. */
-export function askFront(topology: Topology, facts: Facts) {
-  const wanted = wantedOf(topology)
+export function queryClientPull(topology: Topology, facts: Facts) {
+  const wanted = asDtrTopology(topology)
   if (!wanted || !canPush({ topology, facts }) || topology.loadBalancer?.dtr?.servedBy) return undefined
-  const donor = donorOf(wanted, facts)
-  const client = [clientOf(topology, donor), donor.host].find(host =>
-    answerTo(askEngine(topology, host), facts),
+  const donor = chooseDonorReplica(wanted, facts)
+  const client = [pickClientHost(topology, donor), donor.host].find(host =>
+    lookUpAnswer(askEngine(topology, host), facts),
   )
   const port = Number(new URL(wanted.dtr.externalUrl).port || 443)
-  return client === undefined ? undefined : ask(front, client, { ...imageOf(wanted, donor), port })
+  return client === undefined ? undefined : factQuery(clientPullFact, client, { ...testImageArgs(wanted, donor), port })
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
 export function findPullFailure(topology: Topology, facts: Facts): string | undefined {
-  const question = askFront(topology, facts)
-  return question && answerTo(question, facts)?.why
+  const question = queryClientPull(topology, facts)
+  return question && lookUpAnswer(question, facts)?.why
 }
 
 /** Returns why a client's push would fail, as far as read-only checks can show. */
 export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
-  const [wanted, question] = [wantedOf(topology), askFront(topology, facts)]
-  const pull = question && answerTo(question, facts)
+  const [wanted, question] = [asDtrTopology(topology), queryClientPull(topology, facts)]
+  const pull = question && lookUpAnswer(question, facts)
   if (!wanted || !pull) return undefined
   if (pull.pulled === 'failed') return pull.why
-  if (answerTo(askSettings(wanted, donorOf(wanted, facts)), facts)?.readOnly)
+  if (lookUpAnswer(askSettings(wanted, chooseDonorReplica(wanted, facts)), facts)?.readOnly)
     return 'the registry is read-only'
-  const cutOff = withoutStorage(topology, facts)
+  const cutOff = findReplicasWithoutStorage(topology, facts)
   return cutOff.length === wanted.dtr.replicas.length ? 'no replica reaches the storage' : undefined
 }
 
 /** Returns the status rows for a client's pull and push. */
-export function frontRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const question = askFront(topology, facts)
-  const pull = question && answerTo(question, facts)
+export function clientStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const question = queryClientPull(topology, facts)
+  const pull = question && lookUpAnswer(question, facts)
   if (!question || pull === null) return []
   const name = textArg(question.args, 'registry')
   const row = (verb: string, state: StatusRow['state'], detail: string): StatusRow => ({

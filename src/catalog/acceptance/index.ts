@@ -1,30 +1,30 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { wantedOf } from '../dtr/questions.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
 import type { Product, StatusRow } from '../product.ts'
-import { isLicensed } from '../ucp/cluster.ts'
-import { askImage, canPush, converge } from './converge.ts'
-import { facts } from './facts.ts'
-import { askFront, front, frontRows } from './front.ts'
-import { kinds } from './kinds.ts'
-import { model } from './model.ts'
+import { licenseStoredCheck } from '../ucp/cluster.ts'
+import { queryTestImage, canPush, planAcceptanceTest } from './converge.ts'
+import { acceptanceFacts } from './facts.ts'
+import { queryClientPull, clientPullFact, clientStatusRows } from './front.ts'
+import { acceptanceStepKinds } from './kinds.ts'
+import { acceptanceModel } from './model.ts'
 
 /** The end-to-end test of DTR that runs last: log in, push through the load balancer, pull from every replica. */
 export const acceptance: Product = {
   name: 'acceptance',
-  wanted: topology => wantedOf(topology) !== undefined,
-  facts: [...facts, front],
-  asks: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(isLicensed) : []),
-  plays: { converge },
+  wanted: topology => asDtrTopology(topology) !== undefined,
+  facts: [...acceptanceFacts, clientPullFact],
+  asks: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(licenseStoredCheck) : []),
+  plays: { converge: planAcceptanceTest },
   quorums: () => [],
-  healthy,
+  healthy: healthChecks,
   status: (topology, hostFacts) =>
     canPush({ topology, facts: hostFacts })
-      ? [...images(topology).map(check => row(check, hostFacts)), ...frontRows(topology, hostFacts)]
+      ? [...testImageChecks(topology).map(check => testImageStatusRow(check, hostFacts)), ...clientStatusRows(topology, hostFacts)]
       : [],
-  reports: (topology, hostFacts) => [askFront(topology, hostFacts) ?? []].flat(),
+  reports: (topology, hostFacts) => [queryClientPull(topology, hostFacts) ?? []].flat(),
   rules: () => [],
   findings: (topology, hostFacts) =>
     canPush({ topology, facts: hostFacts })
@@ -48,27 +48,27 @@ export const acceptance: Product = {
       fix: 'Give the licence file as ucp.license.',
     },
   ],
-  kinds,
-  model,
+  kinds: acceptanceStepKinds,
+  model: acceptanceModel,
 }
 
-function row(check: Check, hostFacts: Facts): StatusRow {
+function testImageStatusRow(check: Check, hostFacts: Facts): StatusRow {
   const common = { item: 'push and pull', host: check.host }
-  if (holds(check, hostFacts))
+  if (checkHolds(check, hostFacts))
     return { ...common, state: 'ok', detail: 'the proof image comes whole through this replica' }
-  const answer = answerTo(check, hostFacts)
+  const answer = lookUpAnswer(check, hostFacts)
   if (answer === undefined) return { ...common, state: 'unknown', detail: 'could not tell' }
   if (answer === null) return { ...common, state: 'absent', detail: 'no proof image has been pushed' }
   return { ...common, state: 'degraded', detail: 'the proof image does not come whole through this replica' }
 }
 
 /** Returns the checks that every replica serves the test image intact. */
-function images(topology: Topology): readonly Check[] {
-  const wanted = wantedOf(topology)
-  return wanted?.dtr.replicas.map(replica => ({ ...askImage(wanted, replica), is: { whole: true } })) ?? []
+function testImageChecks(topology: Topology): readonly Check[] {
+  const wanted = asDtrTopology(topology)
+  return wanted?.dtr.replicas.map(replica => ({ ...queryTestImage(wanted, replica), is: { whole: true } })) ?? []
 }
 
 /** Returns no health checks if the playbook has no licence, because nothing can be pushed then. */
-function healthy(topology: Topology): readonly Check[] {
-  return topology.ucp?.license === undefined ? [] : images(topology)
+function healthChecks(topology: Topology): readonly Check[] {
+  return topology.ucp?.license === undefined ? [] : testImageChecks(topology)
 }

@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const acceptanceStepKinds: readonly KindPage[] = [
   {
     kind: 'acceptance.trust',
     title: "Make a client trust the registry's certificate",

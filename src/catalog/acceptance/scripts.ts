@@ -31,7 +31,7 @@ docker rmi "$image" >/dev/null 2>&1
 docker --config "$dir" logout "$1" >/dev/null 2>&1
 exit "$code"`
 
-const READ_WORDS = `set -u
+const READ_ARGUMENTS = `set -u
 registry=$1 port=$2 repository=$3 ref=$4
 config=$(cat)
 name=\${registry%:*}
@@ -61,7 +61,7 @@ first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256
  * Script prefix that logs in to the local replica and defines `as` (authenticated curl), `$url` and `$accept`.
  * Arguments: REGISTRY PORT REPOSITORY …. Stdin: a curl configuration with the login.
  */
-export const asPuller = `${READ_WORDS}
+export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
 get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
 challenge=$(get -o /dev/null -D - "$url/v2/") || {
   code=$?
@@ -87,7 +87,7 @@ digest=$(printf '%s\\n' "$head" | sed -n 's/^[Dd]ocker-[Cc]ontent-[Dd]igest: *//
  * Prints `absent`, or `digest D` and then `same` or `other` if DIGEST is given. Arguments: REGISTRY PORT REPOSITORY TAG
  * [DIGEST]. Stdin: a curl configuration with the login.
  */
-export const tagScript = `${asPuller}
+export const tagScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
 echo "digest $digest"
 case \${5-} in '') ;; "$digest") echo same ;; *) echo other ;; esac`
@@ -115,7 +115,7 @@ echo "digest $digest blobs $count"`
  * 70 if the host has no replica. The login is sent only to a token endpoint under the registry's name. Arguments:
  * REGISTRY PORT REPOSITORY TAG-OR-DIGEST. Stdin: a curl configuration with the login.
  */
-export const pullScript = `${asPuller}
+export const pullScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
 ${CHECK_IMAGE}`
 
@@ -123,7 +123,7 @@ ${CHECK_IMAGE}`
  * Like `pullScript`, but through the load balancer. The certificate is verified while the password is sent. Later
  * requests skip that, because layers may come from a store with another CA and their digests are checked.
  */
-export const frontScript = `${READ_WORDS}
+export const clientPullScript = `${READ_ARGUMENTS}
 ca=/etc/docker/certs.d/$registry/ca.crt
 get() {
   if [ -n "\${token-}" ]; then set -- -k "$@"; elif [ -r "$ca" ]; then set -- --cacert "$ca" "$@"; fi

@@ -1,26 +1,26 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
-import { routerIdOf } from '../../plan/ip.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import { deriveRouterId } from '../../plan/ip.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
 import type { FrontendSpec, ManagedBalancer, Playbook } from '../../playbook/schema.gen.ts'
-import { paths } from '../loadBalancer/address/keepalivedConfig.ts'
+import { keepalivedPaths } from '../loadBalancer/address/keepalivedConfig.ts'
 import { haproxyPaths } from '../loadBalancer/haproxyConfig.ts'
-import { fileText } from '../os/facts.ts'
+import { fileTextFact } from '../os/facts.ts'
 
-type Say = (path: Remark['path'], text: string) => void
+type AddRemark = (path: Remark['path'], text: string) => void
 type BalancerSection = NonNullable<Playbook['loadBalancer']>
 
-const askConfig = (host: HostName) => ask(fileText, host, { path: haproxyPaths.config })
+const queryHaproxyConfig = (host: HostName) => factQuery(fileTextFact, host, { path: haproxyPaths.config })
 
-const askShared = (host: HostName) => ask(fileText, host, { path: paths.config })
+const queryKeepalivedConfig = (host: HostName) => factQuery(fileTextFact, host, { path: keepalivedPaths.config })
 
 export function balancerQuestions(hosts: readonly HostName[]): readonly FactRef[] {
-  return hosts.flatMap(host => [askConfig(host), askShared(host)])
+  return hosts.flatMap(host => [queryHaproxyConfig(host), queryKeepalivedConfig(host)])
 }
 
 /** Builds the `loadBalancer` section from HAProxy configurations written by runbook. Otherwise adds a to-do. */
-export function balancerOf(hosts: readonly HostName[], facts: Facts, todo: Say): BalancerSection | undefined {
-  const texts = hosts.map(host => answerTo(askConfig(host), facts)?.text ?? '')
+export function draftBalancerSection(hosts: readonly HostName[], facts: Facts, todo: AddRemark): BalancerSection | undefined {
+  const texts = hosts.map(host => lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? '')
   const foreign = hosts.filter((_, i) => !texts[i]?.startsWith('# Written by runbook for '))
   if (foreign.length > 0) {
     todo(
@@ -30,15 +30,15 @@ export function balancerOf(hosts: readonly HostName[], facts: Facts, todo: Say):
     return undefined
   }
   const fronts = texts.map(text => ({
-    ucp: frontend(text, 'ucp_https'),
-    dtr: frontend(text, 'dtr_https'),
-    registry: frontend(text, 'registry'),
+    ucp: parseFrontend(text, 'ucp_https'),
+    dtr: parseFrontend(text, 'dtr_https'),
+    registry: parseFrontend(text, 'registry'),
   }))
   const [first] = fronts
   if (first === undefined) return undefined
   if (fronts.some(front => JSON.stringify(front) !== JSON.stringify(first)))
     todo(['loadBalancer'], 'the balancers are not configured alike; the first one is written here')
-  const address = sharedAddress(hosts.map(host => answerTo(askShared(host), facts)?.text ?? ''))
+  const address = parseVirtualAddress(hosts.map(host => lookUpAnswer(queryKeepalivedConfig(host), facts)?.text ?? ''))
   return {
     kind: 'haproxy',
     hosts: [...hosts],
@@ -50,13 +50,13 @@ export function balancerOf(hosts: readonly HostName[], facts: Facts, todo: Say):
 }
 
 /** Returns a pool's servers and their addresses, from the first load balancer that has the pool. */
-export function serversOf(
+export function readPoolServers(
   hosts: readonly HostName[],
   pool: string,
   facts: Facts,
 ): { readonly [host: HostName]: string } {
   for (const host of hosts) {
-    const text = answerTo(askConfig(host), facts)?.text ?? ''
+    const text = lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? ''
     const backend = new RegExp(`^backend ${pool}\\n((?: .*\\n)*)`, 'm').exec(text)?.[1] ?? ''
     const servers = [...backend.matchAll(/^ +server (\S+) \[?([^\s\]]+?)\]?:\d+ /gm)]
     if (servers.length > 0)
@@ -66,16 +66,16 @@ export function serversOf(
 }
 
 /** Reads the virtual IP address from a keepalived configuration written by runbook. */
-function sharedAddress(texts: readonly string[]): ManagedBalancer['address'] {
+function parseVirtualAddress(texts: readonly string[]): ManagedBalancer['address'] {
   const text = texts.find(config => config.startsWith('# Written by runbook for ')) ?? ''
   const ip = /virtual_ipaddress \{\s+(\S+)/.exec(text)?.[1]
   const routerId = Number(/virtual_router_id (\d+)/.exec(text)?.[1])
   if (ip === undefined) return undefined
-  return routerId === routerIdOf(ip.split('/')[0] ?? '') ? ip : { ip, routerId }
+  return routerId === deriveRouterId(ip.split('/')[0] ?? '') ? ip : { ip, routerId }
 }
 
 /** Reads a pool's bind address, port and health-check host name from a configuration written by runbook. */
-function frontend(text: string, pool: string): FrontendSpec | undefined {
+function parseFrontend(text: string, pool: string): FrontendSpec | undefined {
   // Earlier versions named the frontend like its backend and put the host name in `option httpchk`.
   const listens = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm').exec(text)
   const name = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm').exec(text)?.[1]

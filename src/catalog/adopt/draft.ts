@@ -1,20 +1,20 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Draft, Remark } from '../../playbook/draft.ts'
 import type { DtrSection, Playbook, SshDefaults, UcpSection } from '../../playbook/schema.gen.ts'
-import { DEFAULT_PODS } from '../ucp/atOdds.ts'
-import { balancerOf } from './balancer.ts'
-import { plainSwarm } from './plainSwarm.ts'
-import { type Admin, controllerPort, type FoundReplica, podsOf, replicasOf, settingsOf } from './questions.ts'
-import { storageOf } from './storage.ts'
-import { askNode, webNames } from '../ucp/facts.ts'
+import { DEFAULT_POD_CIDR } from '../ucp/atOdds.ts'
+import { draftBalancerSection } from './balancer.ts'
+import { draftSwarmSection } from './plainSwarm.ts'
+import { type Admin, findControllerPort, type FoundReplica, queryPodRange, listReplicas, queryDtrSettings } from './questions.ts'
+import { draftStorageSection } from './storage.ts'
+import { askUcpNode, certificateNamesFact } from '../ucp/facts.ts'
 import { askStoredLicense } from '../ucp/cluster.ts'
 import type { MemberNode } from '../docker/swarmFacts.ts'
-import { engine } from '../docker/facts.ts'
+import { engineFact } from '../docker/facts.ts'
 
 /** Everything discovered about a cluster, and how its hosts were reached. */
-export interface Found {
+export interface DiscoveredCluster {
   readonly name: string
   /** Explains to the user where the name came from. */
   readonly nameFrom: string
@@ -34,7 +34,7 @@ export interface Found {
 }
 
 /** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a remark. */
-export function draftOf(cluster: Found): Draft {
+export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const { nodes, facts, unreachable, admin } = cluster
   const remarks: Remark[] = []
   const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
@@ -55,23 +55,23 @@ export function draftOf(cluster: Found): Draft {
       )
   }
   const managers = kept.filter(node => node.role === 'manager').map(node => node.hostname)
-  const replicas = replicasOf(names, facts)
+  const replicas = listReplicas(names, facts)
   const carriers = new Set(replicas.map(replica => replica.host))
   const workers = names.filter(name => !managers.includes(name) && !carriers.has(name))
-  const linux = ucpOf(cluster, managers, workers, names, todo, note)
+  const linux = draftUcpSection(cluster, managers, workers, names, todo, note)
   const keeping = keepNodes.length > 0 && { keepNodes }
   const ucp = linux && { ...linux, ...keeping }
   // Conclude that the swarm has no UCP only if a manager was reachable.
   const isPlain = !ucp && managers.some(host => unreachable[host] === undefined)
-  const swarm = isPlain ? { ...plainSwarm(managers, workers, facts), ...keeping } : undefined
+  const swarm = isPlain ? { ...draftSwarmSection(managers, workers, facts), ...keeping } : undefined
   if (keepNodes.length > 0)
     note(
       ucp ? ['ucp', 'keepNodes'] : swarm ? ['swarm', 'keepNodes'] : ['hosts'],
       `runbook leaves Windows nodes alone: ${keepNodes.join(', ')}`,
     )
-  const dtr = ucp && dtrOf(cluster, replicas, todo, note)
+  const dtr = ucp && draftDtrSection(cluster, replicas, todo, note)
   const balancers = Object.keys(cluster.balancers)
-  const loadBalancer = balancerOf(balancers, facts, todo)
+  const loadBalancer = draftBalancerSection(balancers, facts, todo)
   if (balancers.length === 0 && !swarm)
     todo(
       ['loadBalancer'],
@@ -85,11 +85,11 @@ export function draftOf(cluster: Found): Draft {
       ...kept.map(({ hostname, address }) => [hostname, { address: address ?? hostname }] as const),
       ...Object.entries(cluster.balancers).map(([name, address]) => [name, { address }] as const),
     ]),
-    docker: { version: engineVersion(names, facts, todo) },
+    docker: { version: chooseEngineVersion(names, facts, todo) },
     ...(ucp && { ucp }),
     ...(swarm && { swarm }),
     ...(dtr && { dtr }),
-    ...(dtr && { storage: storageOf(settings(cluster, replicas)?.storage, todo, note) }),
+    ...(dtr && { storage: draftStorageSection(findDtrSettings(cluster, replicas)?.storage, todo, note) }),
     ...(loadBalancer && { loadBalancer }),
   }
   note(
@@ -104,11 +104,11 @@ export function draftOf(cluster: Found): Draft {
   return { playbook, remarks, head: cluster.head }
 }
 
-type Say = (path: Remark['path'], text: string) => void
+type AddRemark = (path: Remark['path'], text: string) => void
 
-function engineVersion(names: readonly HostName[], facts: Facts, todo: Say): string {
+function chooseEngineVersion(names: readonly HostName[], facts: Facts, todo: AddRemark): string {
   const seen = names.flatMap(host => {
-    const version = answerTo(ask(engine, host), facts)?.version
+    const version = lookUpAnswer(factQuery(engineFact, host), facts)?.version
     return version === undefined ? [] : [version.replace(/[-+~].*$/, '')]
   })
   const versions = [...new Set(seen)].sort(compareVersions)
@@ -125,16 +125,16 @@ function engineVersion(names: readonly HostName[], facts: Facts, todo: Say): str
   return versions.at(-1) ?? first
 }
 
-function ucpOf(
-  cluster: Found,
+function draftUcpSection(
+  cluster: DiscoveredCluster,
   managers: readonly HostName[],
   workers: readonly HostName[],
   names: readonly HostName[],
-  todo: Say,
-  note: Say,
+  todo: AddRemark,
+  note: AddRemark,
 ): UcpSection | undefined {
   const { facts, nodes, admin } = cluster
-  const seen = names.flatMap(host => answerTo(askNode(host), facts) ?? [])
+  const seen = names.flatMap(host => lookUpAnswer(askUcpNode(host), facts) ?? [])
   const versions = [...new Set(seen.map(node => node.version))].sort(compareVersions)
   const version = versions.at(-1)
   if (version === undefined) {
@@ -150,8 +150,8 @@ function ucpOf(
       ['ucp', 'version'],
       `nodes run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
     )
-  const repository = prefix(seen.find(node => node.version === version)?.image ?? '')
-  const port = controllerPort(names, facts)
+  const repository = repositoryPrefixOf(seen.find(node => node.version === version)?.image ?? '')
+  const port = findControllerPort(names, facts)
   if (port === undefined) todo(['ucp'], 'controllerPort: no controller that was asked runs; 443 is taken')
   const known = new Set([
     ...managers,
@@ -165,7 +165,7 @@ function ucpOf(
     'kubernetes.default.svc.cluster.local',
   ])
   const lists = managers
-    .map(host => answerTo(ask(webNames, host, { port: port ?? 443 }), facts)?.names)
+    .map(host => lookUpAnswer(factQuery(certificateNamesFact, host, { port: port ?? 443 }), facts)?.names)
     .filter(names => names !== undefined)
   // Skip names that only some managers have; they are specific to a host.
   const sans = [...new Set(lists.flat())]
@@ -177,13 +177,13 @@ function ucpOf(
       'sans: the names in the certificate of UCP could not be read (openssl on a manager tells them); add those of its balancer',
     )
   const pods = names
-    .map(host => answerTo(podsOf(host, port ?? 443, admin), facts)?.podCidr)
+    .map(host => lookUpAnswer(queryPodRange(host, port ?? 443, admin), facts)?.podCidr)
     .find(range => range !== undefined)
   note(
     ['ucp'],
     `${pods === undefined ? 'podCidr, ' : ''}certificates, extraFlags and config are not read: they matter when UCP is installed or when you declare what they shall be`,
   )
-  const licensed = managers.some(host => answerTo(askStoredLicense(host), facts))
+  const licensed = managers.some(host => lookUpAnswer(askStoredLicense(host), facts))
   note(
     ['ucp'],
     licensed
@@ -199,15 +199,15 @@ function ucpOf(
     adminPassword: admin.password.secret,
     ...(sans.length > 0 && { sans }),
     ...(port !== undefined && port !== 443 && { controllerPort: port }),
-    ...(pods !== undefined && pods !== DEFAULT_PODS && { podCidr: pods }),
+    ...(pods !== undefined && pods !== DEFAULT_POD_CIDR && { podCidr: pods }),
   }
 }
 
-function dtrOf(
-  cluster: Found,
+function draftDtrSection(
+  cluster: DiscoveredCluster,
   replicas: readonly FoundReplica[],
-  todo: Say,
-  note: Say,
+  todo: AddRemark,
+  note: AddRemark,
 ): DtrSection | undefined {
   const versions = [
     ...new Set(replicas.map(replica => replica.version).filter(replica => replica !== '')),
@@ -219,7 +219,7 @@ function dtrOf(
       ['dtr', 'version'],
       `replicas run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
     )
-  const dtrSettings = settings(cluster, replicas)
+  const dtrSettings = findDtrSettings(cluster, replicas)
   const placed = dtrSettings?.replicas ?? {}
   const why =
     cluster.noLogin ??
@@ -252,14 +252,14 @@ function dtrOf(
 }
 
 /** Returns DTR's settings from the first replica that accepted the login, or else the first error response. */
-function settings({ facts, admin }: Found, replicas: readonly FoundReplica[]) {
+function findDtrSettings({ facts, admin }: DiscoveredCluster, replicas: readonly FoundReplica[]) {
   const answers = replicas.flatMap(
-    ({ host, httpsPort }) => answerTo(settingsOf(host, httpsPort ?? 443, admin), facts) ?? [],
+    ({ host, httpsPort }) => lookUpAnswer(queryDtrSettings(host, httpsPort ?? 443, admin), facts) ?? [],
   )
   return answers.find(answer => answer.host !== undefined) ?? answers[0]
 }
 
 /** Returns an image's repository prefix, such as 'mirantis' for 'mirantis/ucp-agent:3.3.2'. */
-function prefix(image: string): string {
+function repositoryPrefixOf(image: string): string {
   return image.split('/').slice(0, -1).join('/')
 }

@@ -1,11 +1,11 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
-import { engine } from '../docker/facts.ts'
-import { askSwarm, type MemberNode, members } from '../docker/swarmFacts.ts'
-import { ports, replica, settings } from '../dtr/facts.ts'
+import { engineFact } from '../docker/facts.ts'
+import { askSwarm, type MemberNode, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { portsFact, replicaFact, settingsFact } from '../dtr/facts.ts'
 import { askMachine } from '../os/facts.ts'
 import { askStoredLicense } from '../ucp/cluster.ts'
-import { askNode, config, front, webNames } from '../ucp/facts.ts'
+import { askUcpNode, ucpConfigFact, controllerPortFact, certificateNamesFact } from '../ucp/facts.ts'
 
 /** The administrator account for queries that need a login. */
 export interface Admin {
@@ -15,19 +15,19 @@ export interface Admin {
 
 /** Returns the queries for the manager whose address the user gave. */
 export function firstQuestions(host: HostName): readonly FactRef[] {
-  return [askMachine(host), askSwarm(host), ask(members, host)]
+  return [askMachine(host), askSwarm(host), factQuery(swarmMembersFact, host)]
 }
 
 /** Returns the swarm's nodes sorted by hostname; undefined if the host is not a manager or sees no leader. */
-export function nodesOf(host: HostName, facts: Facts): readonly MemberNode[] | undefined {
-  const nodes = answerTo(ask(members, host), facts)
+export function listSwarmNodes(host: HostName, facts: Facts): readonly MemberNode[] | undefined {
+  const nodes = lookUpAnswer(factQuery(swarmMembersFact, host), facts)
   return nodes && nodes.length > 0 ? nodes : undefined
 }
 
 export function nodeQuestions(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
-    ...[askMachine(host), ask(engine, host), askSwarm(host), askNode(host), ask(front, host)],
-    ...[ask(replica, host), ask(ports, host), askStoredLicense(host)],
+    ...[askMachine(host), factQuery(engineFact, host), askSwarm(host), askUcpNode(host), factQuery(controllerPortFact, host)],
+    ...[factQuery(replicaFact, host), factQuery(portsFact, host), askStoredLicense(host)],
   ])
 }
 
@@ -41,19 +41,19 @@ export interface FoundReplica {
   readonly repository: string
 }
 
-export function replicasOf(hosts: readonly HostName[], facts: Facts): readonly FoundReplica[] {
+export function listReplicas(hosts: readonly HostName[], facts: Facts): readonly FoundReplica[] {
   const unknown = { httpPort: null, httpsPort: null, repository: '' }
   return hosts.flatMap(host => {
-    const fronts = answerTo(ask(ports, host), facts)
-    return Object.entries(answerTo(ask(replica, host), facts) ?? {})
+    const fronts = lookUpAnswer(factQuery(portsFact, host), facts)
+    return Object.entries(lookUpAnswer(factQuery(replicaFact, host), facts) ?? {})
       .filter(([, { containers }]) => containers > 0)
       .map(([id, { version, running }]) => ({ host, id, version, running, ...(fronts?.[id] ?? unknown) }))
   })
 }
 
 /** Returns the UCP controller's port from the first host that reports it. */
-export function controllerPort(hosts: readonly HostName[], facts: Facts): number | undefined {
-  return hosts.map(host => answerTo(ask(front, host), facts)?.port).find(port => port) ?? undefined
+export function findControllerPort(hosts: readonly HostName[], facts: Facts): number | undefined {
+  return hosts.map(host => lookUpAnswer(factQuery(controllerPortFact, host), facts)?.port).find(port => port) ?? undefined
 }
 
 /** Returns the queries for UCP's certificate names and, with a login, the pod range and DTR's settings. */
@@ -62,26 +62,26 @@ export function productQuestions(
   facts: Facts,
   admin: Admin | undefined,
 ): readonly FactRef[] {
-  const port = controllerPort(hosts, facts)
-  const managers = hosts.filter(host => answerTo(ask(front, host), facts))
+  const port = findControllerPort(hosts, facts)
+  const managers = hosts.filter(host => lookUpAnswer(factQuery(controllerPortFact, host), facts))
   return [
-    ...(port === undefined ? [] : managers.map(host => ask(webNames, host, { port }))),
+    ...(port === undefined ? [] : managers.map(host => factQuery(certificateNamesFact, host, { port }))),
     ...(port === undefined || admin === undefined
       ? []
-      : managers.slice(0, 1).map(host => podsOf(host, port, admin))),
-    ...replicasOf(hosts, facts).flatMap(replica =>
+      : managers.slice(0, 1).map(host => queryPodRange(host, port, admin))),
+    ...listReplicas(hosts, facts).flatMap(replica =>
       admin === undefined || replica.httpsPort === null
         ? []
-        : [settingsOf(replica.host, replica.httpsPort, admin)],
+        : [queryDtrSettings(replica.host, replica.httpsPort, admin)],
     ),
   ]
 }
 
 /** Queries a section of UCP's configuration; the answer includes the pod address range. */
-export function podsOf(host: HostName, port: number, { username, password }: Admin) {
-  return ask(config, host, { port, username, password: { ...password }, section: 'cluster_config' })
+export function queryPodRange(host: HostName, port: number, { username, password }: Admin) {
+  return factQuery(ucpConfigFact, host, { port, username, password: { ...password }, section: 'cluster_config' })
 }
 
-export function settingsOf(host: HostName, port: number, { username, password }: Admin) {
-  return ask(settings, host, { port, username, password: { ...password } })
+export function queryDtrSettings(host: HostName, port: number, { username, password }: Admin) {
+  return factQuery(settingsFact, host, { port, username, password: { ...password } })
 }

@@ -1,16 +1,16 @@
-import { answerTo, ask, factKey, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { Draft, Remark } from '../../playbook/draft.ts'
 import type { Playbook, RegistrySection, SshDefaults } from '../../playbook/schema.gen.ts'
 import { askMachine } from '../os/facts.ts'
-import { member, objectOf, textOf } from '../os/text.ts'
-import { paths } from '../registry/paths.ts'
-import { askSettings, type SeenRegistry } from '../registry/settings.ts'
+import { getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
+import { registryPaths } from '../registry/paths.ts'
+import { askSettings, type RegistrySettings } from '../registry/settings.ts'
 import { mountFact } from '../steps/mount.ts'
-import { balancerOf, serversOf } from './balancer.ts'
-import { storageOf as storeOf } from './storage.ts'
+import { draftBalancerSection, readPoolServers } from './balancer.ts'
+import { draftStorageSection } from './storage.ts'
 
-type Say = (path: Remark['path'], text: string) => void
+type AddRemark = (path: Remark['path'], text: string) => void
 
 /** Returns the queries that detect an open registry on a host. */
 export function registryQuestions(host: HostName): readonly FactRef[] {
@@ -18,15 +18,15 @@ export function registryQuestions(host: HostName): readonly FactRef[] {
 }
 
 /** True if the host runs an open registry; undefined if its configuration could not be read. */
-export function isMember(host: HostName, facts: Facts): boolean | undefined {
-  const settings = answerTo(askSettings(host), facts)
+export function hasOpenRegistry(host: HostName, facts: Facts): boolean | undefined {
+  const settings = lookUpAnswer(askSettings(host), facts)
   return settings === undefined ? undefined : settings !== null
 }
 
 /** Returns the query for the file system that is mounted at the registry's image folder. */
 export function folderQuestions(host: HostName, facts: Facts): readonly FactRef[] {
-  const path = textOf(answerTo(askSettings(host), facts)?.storage['rootdirectory'])
-  return path.startsWith('/') ? [ask(mountFact, host, { path })] : []
+  const path = stringOrEmpty(lookUpAnswer(askSettings(host), facts)?.storage['rootdirectory'])
+  return path.startsWith('/') ? [factQuery(mountFact, host, { path })] : []
 }
 
 /** An open registry, discovered from one of its members. */
@@ -42,18 +42,18 @@ export interface FoundRegistry {
 }
 
 /** Drafts a playbook for the registry. Members do not know each other, so the list comes from the load balancer. */
-export function registryDraft(found: FoundRegistry): Draft {
+export function draftRegistryPlaybook(found: FoundRegistry): Draft {
   const { facts, address, balancers } = found
-  const settings = answerTo(askSettings(address), facts)
+  const settings = lookUpAnswer(askSettings(address), facts)
   if (!settings) throw new Error(`${address} has no registry to tell of`)
   const remarks: Remark[] = []
-  const todo: Say = (path, text) => void remarks.push({ path, text, todo: true })
-  const note: Say = (path, text) => void remarks.push({ path, text })
+  const todo: AddRemark = (path, text) => void remarks.push({ path, text, todo: true })
+  const note: AddRemark = (path, text) => void remarks.push({ path, text })
   note(['name'], found.nameFrom)
   const balancerHosts = Object.keys(balancers)
-  const loadBalancer = balancerOf(balancerHosts, facts, todo)
-  const servers = Object.entries(serversOf(balancerHosts, 'registry', facts))
-  const ownHostname = answerTo(askMachine(address), facts)?.hostname ?? address
+  const loadBalancer = draftBalancerSection(balancerHosts, facts, todo)
+  const servers = Object.entries(readPoolServers(balancerHosts, 'registry', facts))
+  const ownHostname = lookUpAnswer(askMachine(address), facts)?.hostname ?? address
   const members = servers.some(([, at]) => at === address)
     ? servers
     : [[ownHostname, address] as const, ...servers]
@@ -70,23 +70,23 @@ export function registryDraft(found: FoundRegistry): Draft {
       ...members.map(([host, at]) => [host, { address: at }] as const),
       ...Object.entries(balancers).map(([host, at]) => [host, { address: at }] as const),
     ]),
-    registry: sectionOf(
+    registry: draftRegistrySection(
       settings,
       members.map(([host]) => host),
       todo,
       note,
     ),
-    storage: storageOf(settings, bootMount(address, facts), todo, note),
+    storage: draftRegistryStorage(settings, findFstabEntry(address, facts), todo, note),
     ...(loadBalancer && { loadBalancer }),
   }
   return { playbook, remarks, head: found.head }
 }
 
-function sectionOf(
-  settings: SeenRegistry,
+function draftRegistrySection(
+  settings: RegistrySettings,
   hosts: readonly HostName[],
-  todo: Say,
-  note: Say,
+  todo: AddRemark,
+  note: AddRemark,
 ): RegistrySection {
   const { port, uid, users, tls, mirrorOf, image, tokenServer } = settings
   todo(
@@ -98,12 +98,12 @@ function sectionOf(
   if (tls)
     todo(
       ['registry', 'certificates'],
-      `put copies of the certificate, its key and its authority here (on the members: ${paths.certificate}, ${paths.key})`,
+      `put copies of the certificate, its key and its authority here (on the members: ${registryPaths.certificate}, ${registryPaths.key})`,
     )
   if (tokenServer)
     todo(
       ['registry', 'tokenServer'],
-      `put copies of what its tokens are verified by here (on the members: ${paths.tokenCertificates}, ${paths.tokenKeys}), and name a user who may push 'runbook/check'`,
+      `put copies of what its tokens are verified by here (on the members: ${registryPaths.tokenCertificates}, ${registryPaths.tokenKeys}), and name a user who may push 'runbook/check'`,
     )
   note(['registry'], 'what else its configuration says is replaced: `runbook plan` shows the difference')
   return {
@@ -114,7 +114,7 @@ function sectionOf(
     ...adoptExternalUrl(settings, todo),
     ...(settings.redirect !== undefined && { redirect: settings.redirect }),
     ...(users !== null &&
-      users.length > 0 && { users: Object.fromEntries(users.map(name => [name, passwordOf(name)])) }),
+      users.length > 0 && { users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])) }),
     ...(tls && {
       certificates: {
         ca: 'files/registry-ca.pem',
@@ -146,8 +146,8 @@ function sectionOf(
 
 /** Keeps `http.host`, and reports the parts of the registry's URL that a playbook cannot express. */
 function adoptExternalUrl(
-  { externalUrl, prefix }: SeenRegistry,
-  todo: Say,
+  { externalUrl, prefix }: RegistrySettings,
+  todo: AddRemark,
 ): Pick<RegistrySection, 'externalUrl'> {
   if (prefix !== undefined)
     todo(
@@ -164,32 +164,32 @@ function adoptExternalUrl(
 }
 
 /** Returns the secret reference for a user's password, such as 'env:ALICE_PASSWORD'. */
-function passwordOf(user: string): string {
+function passwordReferenceFor(user: string): string {
   return `env:${user.toUpperCase().replaceAll(/[^A-Z0-9]+/g, '_')}_PASSWORD`
 }
 
 /** Returns the fstab entry for the image folder, which has the mount options as originally written. */
-function bootMount(host: HostName, facts: Facts): { readonly [name: string]: Json } {
+function findFstabEntry(host: HostName, facts: Facts): { readonly [name: string]: Json } {
   const [question] = folderQuestions(host, facts)
-  return objectOf(member(question && facts.get(factKey(question)), 'boot'))
+  return objectOrEmpty(getProperty(question && facts.get(factKey(question)), 'boot'))
 }
 
-function storageOf(
-  { driver, storage }: SeenRegistry,
+function draftRegistryStorage(
+  { driver, storage }: RegistrySettings,
   mount: { readonly [name: string]: Json },
-  todo: Say,
-  note: Say,
+  todo: AddRemark,
+  note: AddRemark,
 ): NonNullable<Playbook['storage']> {
-  if (driver !== 'filesystem') return storeOf({ ...storage, kind: driver }, todo, note)
-  const folder = textOf(storage['rootdirectory'])
-  const options = textOf(mount['options'])
-  const [, server, path] = /^(.+?):(\/.*)$/.exec(textOf(mount['source'])) ?? []
+  if (driver !== 'filesystem') return draftStorageSection({ ...storage, kind: driver }, todo, note)
+  const folder = stringOrEmpty(storage['rootdirectory'])
+  const options = stringOrEmpty(mount['options'])
+  const [, server, path] = /^(.+?):(\/.*)$/.exec(stringOrEmpty(mount['source'])) ?? []
   // runbook mounts an NFS export only at its own standard folder.
-  if (folder === paths.shared && server !== undefined && path !== undefined)
+  if (folder === registryPaths.shared && server !== undefined && path !== undefined)
     return {
       kind: 'nfs',
       url: `nfs://${server}${path}`,
       ...(options !== 'defaults' && { options }),
     }
-  return folder === paths.data ? { kind: 'local' } : { kind: 'path', path: folder }
+  return folder === registryPaths.data ? { kind: 'local' } : { kind: 'path', path: folder }
 }

@@ -1,21 +1,21 @@
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
 import type { Playbook } from '../../playbook/schema.gen.ts'
-import { textOf } from '../os/text.ts'
+import { stringOrEmpty } from '../os/text.ts'
 
-type Say = (path: Remark['path'], text: string) => void
+type AddRemark = (path: Remark['path'], text: string) => void
 type StorageSection = NonNullable<Playbook['storage']>
 
-const KEYS =
+const MISSING_KEYS_REMARK =
   'the registry does not give its keys away: set these where runbook runs, or name other references'
 
 /** Builds the `storage` section from a registry's storage settings, which are undefined if unreadable. */
-export function storageOf(
+export function draftStorageSection(
   storage: { readonly [name: string]: Json } | undefined,
-  todo: Say,
-  note: Say,
+  todo: AddRemark,
+  note: AddRemark,
 ): StorageSection {
-  const text = (name: string): string => textOf(storage?.[name])
+  const text = (name: string): string => stringOrEmpty(storage?.[name])
   switch (text('kind')) {
     case 'local':
       return { kind: 'local' }
@@ -28,7 +28,7 @@ export function storageOf(
       )
       return { kind: 'nfs', url: text('url') }
     case 's3': {
-      todo(['storage'], `${KEYS}; leave both out where the role of the machine gives access`)
+      todo(['storage'], `${MISSING_KEYS_REMARK}; leave both out where the role of the machine gives access`)
       return {
         kind: 's3',
         bucket: text('bucket'),
@@ -43,7 +43,7 @@ export function storageOf(
       }
     }
     case 'azure':
-      todo(['storage'], KEYS)
+      todo(['storage'], MISSING_KEYS_REMARK)
       return {
         kind: 'azure',
         accountName: text('accountname'),
@@ -52,7 +52,7 @@ export function storageOf(
         ...(text('realm') !== '' && { realm: text('realm') }),
       }
     case 'gcs':
-      todo(['storage'], KEYS)
+      todo(['storage'], MISSING_KEYS_REMARK)
       return {
         kind: 'gcs',
         bucket: text('bucket'),
@@ -60,7 +60,7 @@ export function storageOf(
         ...(text('rootdirectory') !== '' && { rootDirectory: text('rootdirectory') }),
       }
     case 'swift':
-      todo(['storage'], text('username') === '' ? `${KEYS}; the user name is not told either` : KEYS)
+      todo(['storage'], text('username') === '' ? `${MISSING_KEYS_REMARK}; the user name is not told either` : MISSING_KEYS_REMARK)
       return {
         kind: 'swift',
         authUrl: text('authurl'),

@@ -1,13 +1,13 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import { fieldsOf, isObject, member, parseJson, textArg } from '../os/text.ts'
-import { STORED } from './openScripts.ts'
+import { parseKeyValueLines, isObject, getProperty, parseJson, textArg } from '../os/text.ts'
+import { PRINT_STORAGE_STATE } from './openScripts.ts'
 import { NAMES, PART, SET, SETS } from './scripts.ts'
 
 /** Folder in which every manager records the backup sets, so that any manager can report the newest. */
-export const LEDGER = '/var/lib/runbook/backups'
+export const BACKUP_RECORDS_DIR = '/var/lib/runbook/backups'
 
-export const part: Fact<{ readonly kept: boolean; readonly staged: boolean }> = {
+export const backupPartFact: Fact<{ readonly kept: boolean; readonly staged: boolean }> = {
   name: 'backup.part',
   about:
     'An archive of a set on the host that makes it, args {folder, file}: null, or {kept: it is in the store, staged: it lies here}.',
@@ -16,19 +16,19 @@ export const part: Fact<{ readonly kept: boolean; readonly staged: boolean }> = 
     argv: ['sh', '-c', PART, 'runbook-backup-part', textArg(args, 'folder'), textArg(args, 'file')],
   }),
   parse(exit) {
-    const seen = fieldsOf(exit.stdout)
+    const seen = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || seen.get('end') !== '1') return undefined
     const [kept, staged] = [seen.has('kept'), seen.has('staged')]
     return kept || staged ? { kept, staged } : null
   },
 }
 
-export const set: Fact = {
+export const backupSetFact: Fact = {
   name: 'backup.set',
   about:
     'A backup set as this host remembers it, args {set}: null, or {set, complete, verified, parts, versions}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', SET, 'runbook-backup-set', LEDGER, textArg(args, 'set')] }),
+  probe: args => ({ argv: ['sh', '-c', SET, 'runbook-backup-set', BACKUP_RECORDS_DIR, textArg(args, 'set')] }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end=1') return undefined
@@ -40,7 +40,7 @@ export const set: Fact = {
 }
 
 /** A backup set as recorded on a manager. */
-export type KnownSet = {
+export type BackupRecord = {
   readonly set: string
   readonly ageSeconds: number
   readonly complete?: boolean
@@ -54,61 +54,61 @@ export type KnownSet = {
 }
 
 /** Ages are computed with the host's own clock, so clock skew does not matter. */
-export const sets: Fact<readonly KnownSet[]> = {
+export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   name: 'backup.sets',
   about:
     'All backup sets that this host remembers, newest first: [{set, complete, verified, parts, versions, ageSeconds}]. Changes by itself, so it is used only for findings.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', SETS, 'runbook-backup-sets', LEDGER] }),
+  probe: () => ({ argv: ['sh', '-c', SETS, 'runbook-backup-sets', BACKUP_RECORDS_DIR] }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     const now = Number(/^now=(\d+)$/.exec(lines[0] ?? '')?.[1] ?? Number.NaN)
     if (exit.code !== 0 || lines.at(-1) !== 'end=1' || Number.isNaN(now)) return undefined
-    const found: KnownSet[] = []
+    const found: BackupRecord[] = []
     for (const line of lines.slice(1, -1)) {
       const [, at = '', text = ''] = /^set=(\d+) (.*)$/.exec(line) ?? []
       const seen = parseJson(text)
       // Skip unreadable records; the other records stay valid.
       if (isObject(seen))
-        found.push({ ...(seen as Omit<KnownSet, 'ageSeconds'>), ageSeconds: now - Number(at) })
+        found.push({ ...(seen as Omit<BackupRecord, 'ageSeconds'>), ageSeconds: now - Number(at) })
     }
     return found.sort((a, b) => a.ageSeconds - b.ageSeconds)
   },
 }
 
 /** Volatile, because creating a backup must not make a saved plan stale. */
-export const names: Fact<readonly string[]> = {
+export const backupNamesFact: Fact<readonly string[]> = {
   name: 'backup.names',
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', NAMES, 'runbook-backup-names', LEDGER] }),
+  probe: () => ({ argv: ['sh', '-c', NAMES, 'runbook-backup-names', BACKUP_RECORDS_DIR] }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     return exit.code === 0 && lines.pop() === 'end=1' ? lines.sort() : undefined
   },
 }
 
-export const stored: Fact<'some' | 'begun' | 'restored'> = {
+export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
   name: 'backup.stored',
   subject: (_, host) => `the images in the storage, seen from ${host}`,
   about:
     "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', STORED, 'runbook-backup-stored', textArg(args, 'at'), textArg(args, 'set')],
+    argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', textArg(args, 'at'), textArg(args, 'set')],
   }),
   parse({ code, stdout }, args) {
     const found = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
     if (code !== 0 || found === undefined) return undefined
-    if (found === 'some' && member(args, 'keepsImages') === true) return 'restored'
+    if (found === 'some' && getProperty(args, 'keepsImages') === true) return 'restored'
     return found === 'none' ? null : (found as 'some')
   },
 }
 
-export const facts: readonly Fact[] = [part, set, sets, names, stored]
+export const backupFacts: readonly Fact[] = [backupPartFact, backupSetFact, backupSetsFact, backupNamesFact, storedImagesFact]
 
-export function isKept(host: HostName, folder: string, file: string): Check {
-  return { ...ask(part, host, { folder, file }), is: { kept: true, staged: false } }
+export function archiveUploadedCheck(host: HostName, folder: string, file: string): Check {
+  return { ...factQuery(backupPartFact, host, { folder, file }), is: { kept: true, staged: false } }
 }

@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const backupStepKinds: readonly KindPage[] = [
   {
     kind: 'backup.papers',
     title: 'Save the playbook, the authorities, the licence and the unlock key',

@@ -1,19 +1,19 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
-import { preview } from '../../plan/preview.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { swarmSays } from '../docker/preflight.ts'
-import { membersOf } from '../dtr/members.ts'
-import { askReplica, wantedOf } from '../dtr/questions.ts'
-import { objectOf } from '../os/text.ts'
+import { getSwarmField } from '../docker/preflight.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { objectOrEmpty } from '../os/text.ts'
 import type { RecipeName } from '../recover/recipe.ts'
-import { askMember, sees } from '../registry/facts.ts'
-import { marksRef } from '../storage/facts.ts'
-import { directTarget } from '../storage/target.ts'
-import { sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { askNode } from '../ucp/facts.ts'
-import { askImages } from './plays/openImages.ts'
+import { askMember, seesTestImageCheck } from '../registry/facts.ts'
+import { askMarkers } from '../storage/facts.ts'
+import { findDirectStorage } from '../storage/target.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { askUcpNode } from '../ucp/facts.ts'
+import { queryStoredImages } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
 
 /** A part of the cluster that is missing on the hosts. Only the backup store shows whether it ever existed. */
@@ -28,7 +28,7 @@ export interface Loss {
   readonly isIn: (set: BackupSet) => boolean
 }
 
-interface Surveyed {
+interface PlanWithFacts {
   readonly plan: Plan
   readonly facts: Facts
 }
@@ -36,7 +36,7 @@ interface Surveyed {
 /** Returns the missing parts that the plan would install empty, in restore order. */
 export function findLosses(
   topology: Topology,
-  surveyed: Surveyed,
+  surveyed: PlanWithFacts,
   leftOut: readonly HostName[],
 ): readonly Loss[] {
   return [
@@ -48,26 +48,26 @@ export function findLosses(
 }
 
 /** Returns the extra facts that `findLosses` needs; none for a healthy cluster. */
-export function lossQuestions(topology: Topology, surveyed: Surveyed): readonly FactRef[] {
-  const registry = registryInDoubt(topology, surveyed)
-  return registry?.hosts.flatMap(host => askImages(topology, '', host) ?? []) ?? []
+export function lossQuestions(topology: Topology, surveyed: PlanWithFacts): readonly FactRef[] {
+  const registry = findSuspectRegistry(topology, surveyed)
+  return registry?.hosts.flatMap(host => queryStoredImages(topology, '', host) ?? []) ?? []
 }
 
-function wouldRun({ plan, facts }: Surveyed, kind: RegExp): boolean {
-  return preview(plan, facts).some(({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''))
+function wouldRun({ plan, facts }: PlanWithFacts, kind: RegExp): boolean {
+  return forecastPlan(plan, facts).some(({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''))
 }
 
 function findSwarmLoss(
   topology: Topology,
-  surveyed: Surveyed,
+  surveyed: PlanWithFacts,
   leftOut: readonly HostName[],
 ): Loss | undefined {
-  const managers = (swarmIn(topology)?.managers ?? []).filter(host => !leftOut.includes(host))
-  const isGone = managers.every(host => swarmSays(surveyed.facts, host, 'state') === 'inactive')
+  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !leftOut.includes(host))
+  const isGone = managers.every(host => getSwarmField(surveyed.facts, host, 'state') === 'inactive')
   if (managers.length === 0 || !isGone || !wouldRun(surveyed, /^(ucp\.install|swarm\.init)$/))
     return undefined
   return {
-    recipe: `${sectionOf(topology)}-total-loss`,
+    recipe: `${getClusterSectionName(topology)}-total-loss`,
     code: 'RB1120',
     seen: 'no manager belongs to a swarm',
     part: 'cluster',
@@ -76,14 +76,14 @@ function findSwarmLoss(
 }
 
 function swarmIdsOf(topology: Topology, facts: Facts): readonly string[] {
-  return (swarmIn(topology)?.managers ?? []).flatMap(host => swarmSays(facts, host, 'clusterId') ?? [])
+  return (getClusterSpec(topology)?.managers ?? []).flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
 }
 
 /** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
-function findUcpLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
+function findUcpLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefined {
   const { facts } = surveyed
   const swarmIds = swarmIdsOf(topology, facts)
-  const isGone = topology.ucp?.managers.every(host => answerTo(askNode(host), facts) === null) === true
+  const isGone = topology.ucp?.managers.every(host => lookUpAnswer(askUcpNode(host), facts) === null) === true
   if (swarmIds.length === 0 || !isGone || !wouldRun(surveyed, /^ucp\.install$/)) return undefined
   return {
     recipe: 'ucp-total-loss',
@@ -94,13 +94,13 @@ function findUcpLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
   }
 }
 
-function findDtrLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
+function findDtrLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefined {
   const { facts } = surveyed
-  const wanted = wantedOf(topology)
+  const wanted = asDtrTopology(topology)
   const swarmIds = swarmIdsOf(topology, facts)
   if (!wanted || swarmIds.length === 0) return undefined
-  const { database, carried } = membersOf(wanted, facts)
-  const allAnswered = wanted.dtr.replicas.every(replica => answerTo(askReplica(replica), facts) !== undefined)
+  const { database, carried } = observeMembership(wanted, facts)
+  const allAnswered = wanted.dtr.replicas.every(replica => lookUpAnswer(askReplica(replica), facts) !== undefined)
   if (!allAnswered || database !== 'silent' || carried.length > 0) return undefined
   if (!wouldRun(surveyed, /^dtr\.install$/)) return undefined
   return {
@@ -114,17 +114,17 @@ function findDtrLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
 }
 
 /** Returns the open registry if the plan would start members and no member finds its test image. */
-function registryInDoubt(topology: Topology, surveyed: Surveyed): RegistrySpec | undefined {
+function findSuspectRegistry(topology: Topology, surveyed: PlanWithFacts): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
-  if (registry.hosts.some(host => holds(sees(topology, registry, host, host), surveyed.facts)))
+  if (registry.hosts.some(host => checkHolds(seesTestImageCheck(topology, registry, host, host), surveyed.facts)))
     return undefined
   return wouldRun(surveyed, /^registry\./) ? registry : undefined
 }
 
-function findImageLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
-  const registry = registryInDoubt(topology, surveyed)
-  const storage = registry && judgeStorage(topology, registry, surveyed)
+function findImageLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefined {
+  const registry = findSuspectRegistry(topology, surveyed)
+  const storage = registry && classifyStorage(topology, registry, surveyed)
   if (storage === undefined) return undefined
   return {
     recipe: 'registry-total-loss',
@@ -143,32 +143,32 @@ function findImageLoss(topology: Topology, surveyed: Surveyed): Loss | undefined
 }
 
 /** Returns undefined if the storage is intact or unreachable; other recovery procedures handle the latter. */
-function judgeStorage(
+function classifyStorage(
   topology: Topology,
   registry: RegistrySpec,
-  { plan, facts }: Surveyed,
+  { plan, facts }: PlanWithFacts,
 ): 'empty' | 'partial' | 'refilled' | 'unseen' | undefined {
   const isMounted = (host: HostName): boolean =>
     plan.steps
       .filter(step => step.kind === 'registry.mount' && step.host === host)
-      .every(({ goal }) => goal.every(check => holds(check, facts)))
+      .every(({ goal }) => goal.every(check => checkHolds(check, facts)))
   const folders = registry.hosts.map(host => {
-    const question = askImages(topology, '', host)
-    return { isMounted: isMounted(host), has: question && answerTo(question, facts) }
+    const question = queryStoredImages(topology, '', host)
+    return { isMounted: isMounted(host), has: question && lookUpAnswer(question, facts) }
   })
   if (folders.some(({ has }) => has === 'begun')) return 'partial'
   if (folders.some(({ has }) => has)) {
     const lacksTestImage = (host: HostName): boolean =>
-      holds({ ...sees(topology, registry, host, host), is: 'absent' }, facts)
+      checkHolds({ ...seesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
     return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
   }
 
-  const target = directTarget(topology.storage)
-  const views = target ? registry.hosts.map(host => answerTo(marksRef(topology, target, host), facts)) : []
+  const target = findDirectStorage(topology.storage)
+  const views = target ? registry.hosts.map(host => lookUpAnswer(askMarkers(topology, target, host), facts)) : []
   const markerCounts = views.flatMap(view =>
-    view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOf(view.marks)).length] : [],
+    view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOrEmpty(view.marks)).length] : [],
   )
-  const isBare = registry.hosts.every(host => answerTo(askMember(registry, host), facts) === null)
+  const isBare = registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
   // If installed members cannot reach the storage, the connection is broken and the images may be intact.
   if (!isBare && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.has === null)) return 'empty'

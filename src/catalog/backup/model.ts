@@ -1,19 +1,19 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, EstateHost, Model, Pending } from '../../twin/estate.ts'
-import { engineIsUp, engineState, engineStops, peekEngine, swarmOf } from '../docker/estate.ts'
-import { notFound } from '../docker/model.ts'
-import { hostSeconds, twinDtr } from '../dtr/state.ts'
-import { osOf } from '../os/bareHost.ts'
+import type { Estate, EstateHost, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import { isEngineUp, ensureEngineState, simulateEngineStop, peekEngine, findSwarmOfHost } from '../docker/estate.ts'
+import { commandNotFound } from '../docker/model.ts'
+import { hostUnixTime, twinDtr } from '../dtr/state.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { controllerOn, licenseIn, twinUcp } from '../ucp/estate.ts'
+import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../ucp/estate.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
-import { archiveOfDtr, archiveOfSwarm, archiveOfUcp } from './modelArchives.ts'
-import { clear, restoreSwarm, restoreUcp } from './modelRestore.ts'
-import { modelOpen } from './modelOpen.ts'
-import { pretendTar, pretendUntar } from './pretendTar.ts'
+import { buildDtrArchive, buildSwarmArchive, buildUcpArchive } from './modelArchives.ts'
+import { simulateClearLeftovers, simulateSwarmRestore, simulateUcpRestore } from './modelRestore.ts'
+import { simulateRegistryBackupScript } from './modelOpen.ts'
+import { packTextTar, unpackTextTar } from './pretendTar.ts'
 
 /** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
-export const model: Model = (line, host, estate) => {
+export const backupModel: CommandModel = (line, host, estate) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
   if (program !== 'sh' || flag !== '-c') return undefined
   const hostState = estate.hosts[host]
@@ -35,7 +35,7 @@ export const model: Model = (line, host, estate) => {
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-sets':
-      return sets(files, folder, estate, host)
+      return simulateListSets(files, folder, estate, host)
     case 'runbook-backup-names': {
       const begun = Object.keys(files).filter(
         path => path.startsWith(`${folder}/`) && path.endsWith('.begun'),
@@ -60,48 +60,48 @@ export const model: Model = (line, host, estate) => {
       files[`${folder}/images.wanted.kept`] = { content: '', mode: '0600' }
       return exit(0)
   }
-  const open = modelOpen(scriptName, args, host, estate)
+  const open = simulateRegistryBackupScript(scriptName, args, host, estate)
   if (open) return open
-  if (!engineIsUp(estate, host)) return notFound('docker')
+  if (!isEngineUp(estate, host)) return commandNotFound('docker')
   switch (scriptName) {
     case 'runbook-backup-papers':
-      return papers(files, folder, file, estate, host)
+      return simulateConfigBackup(files, folder, file, estate, host)
     case 'runbook-backup-swarm':
-      return swarm(folder, host, estate)
+      return simulateSwarmBackup(folder, host, estate)
     case 'runbook-backup-ucp':
-      return ucp(args, line.stdin ?? '', host, estate)
+      return simulateUcpApiBackup(args, line.stdin ?? '', host, estate)
     case 'runbook-backup-printed':
-      return printed(line, args, host, estate)
+      return simulateStreamedBackup(line, args, host, estate)
     case 'runbook-backup-images': {
       const tags = twinDtr(estate)?.tags ?? {}
-      return put(
+      return writePrivateFile(
         files,
         `${folder}/images.tar`,
-        pretendTar({ 'docker/registry/v2/tags': JSON.stringify(tags) }),
+        packTextTar({ 'docker/registry/v2/tags': JSON.stringify(tags) }),
       )
     }
     case 'runbook-restore-swarm':
-      return restoreSwarm(folder, file, host, estate)
+      return simulateSwarmRestore(folder, file, host, estate)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
-      return clear(host, estate)
+      return simulateClearLeftovers(host, estate)
     case 'runbook-restore-ucp':
-      return restoreUcp(folder, args.slice(1), host, estate)
+      return simulateUcpRestore(folder, args.slice(1), host, estate)
     case 'runbook-restore-images': {
-      if (!pretendUntar(files[`${folder}/images.tar`]?.content ?? ''))
+      if (!unpackTextTar(files[`${folder}/images.tar`]?.content ?? ''))
         return exit(2, '', 'tar: not a tar archive\n')
       Reflect.deleteProperty(files, `${folder}/images.tar`)
-      return broughtBack(files, folder, file, estate, host)
+      return markImagesRestored(files, folder, file, estate, host)
     }
     case 'runbook-restore-mark':
       Reflect.deleteProperty(files, `${folder}/images.wanted.kept`)
-      return broughtBack(files, folder, file, estate, host)
+      return markImagesRestored(files, folder, file, estate, host)
   }
   return undefined
 }
 
 /** Marks a replica's images as restored. The marker disappears with the replica's volumes. */
-function broughtBack(
+function markImagesRestored(
   files: EstateHost['files'],
   folder: string,
   id: string,
@@ -109,19 +109,19 @@ function broughtBack(
   host: string,
 ): Exit {
   const [name = '', volume] =
-    Object.entries(engineState(estate, host).volumes).find(([volumeName]) => volumeName.endsWith(`-${id}`)) ??
+    Object.entries(ensureEngineState(estate, host).volumes).find(([volumeName]) => volumeName.endsWith(`-${id}`)) ??
     []
   if (volume) volume.files[folder] = 'restored'
-  return put(files, `${folder}/images.restored.kept`, name)
+  return writePrivateFile(files, `${folder}/images.restored.kept`, name)
 }
 
-function put(files: EstateHost['files'], path: string, content: string): Exit {
+function writePrivateFile(files: EstateHost['files'], path: string, content: string): Exit {
   files[path] = { content, mode: '0600' }
   return exit(0)
 }
 
-function sets(files: EstateHost['files'], folder: string, estate: Estate, host: string): Exit {
-  const now = hostSeconds(estate, host)
+function simulateListSets(files: EstateHost['files'], folder: string, estate: Estate, host: string): Exit {
+  const now = hostUnixTime(estate, host)
   const lines = Object.entries(files)
     .filter(([path]) => path.startsWith(`${folder}/`) && path.endsWith('.json'))
     .map(([, { content }]) => `set=${String(now)} ${content.replaceAll('\n', '')}\n`)
@@ -129,23 +129,23 @@ function sets(files: EstateHost['files'], folder: string, estate: Estate, host: 
 }
 
 /** @param port the UCP controller's port; '' without UCP */
-function papers(
+function simulateConfigBackup(
   files: EstateHost['files'],
   folder: string,
   port: string,
   estate: Estate,
   host: string,
 ): Exit {
-  const found = port === '' ? undefined : controllerOn(estate, host)
-  const swarm = swarmOf(estate, host)
+  const found = port === '' ? undefined : findControllerOnHost(estate, host)
+  const swarm = findSwarmOfHost(estate, host)
   if (!swarm || (port !== '' && !found)) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
-  const license = licenseIn(swarm.swarm)
+  const license = getStoredLicense(swarm.swarm)
   const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
   Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
-  return put(
+  return writePrivateFile(
     files,
     `${folder}/papers.tar`,
-    pretendTar({
+    packTextTar({
       // Simulated archives are strings, so they may contain only ASCII.
       'playbook.yml': playbook.replaceAll(/[^\n -~]/g, '?'),
       'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256(swarm.id)}\n-----END CERTIFICATE-----\n`,
@@ -155,29 +155,29 @@ function papers(
   )
 }
 
-const STOPPED_MS = 15_000
+const ENGINE_DOWNTIME_MS = 15_000
 
 /** Simulates the swarm backup, during which the Docker engine is stopped. */
-function swarm(folder: string, host: string, estate: Estate): Exit | Pending {
-  const archive = archiveOfSwarm(estate, host)
+function simulateSwarmBackup(folder: string, host: string, estate: Estate): Exit | PendingCommand {
+  const archive = buildSwarmArchive(estate, host)
   if (archive === undefined) return exit(3, '', 'runbook: there is no /var/lib/docker/swarm\n')
-  const { services } = osOf(estate, host)
+  const { services } = getOsState(estate, host)
   const unit = services['docker']
-  engineStops(estate, host)
+  simulateEngineStop(estate, host)
   if (unit) unit.active = false
   return {
-    tookMs: STOPPED_MS,
+    tookMs: ENGINE_DOWNTIME_MS,
     finish(now) {
-      const started = osOf(now, host).services['docker']
+      const started = getOsState(now, host).services['docker']
       if (started) started.active = true
-      return put(now.hosts[host]?.files ?? {}, `${folder}/swarm.tar`, archive)
+      return writePrivateFile(now.hosts[host]?.files ?? {}, `${folder}/swarm.tar`, archive)
     },
   }
 }
 
-function ucp(args: readonly string[], stdin: string, host: string, estate: Estate): Exit | Pending {
+function simulateUcpApiBackup(args: readonly string[], stdin: string, host: string, estate: Estate): Exit | PendingCommand {
   const [port = '', folder = ''] = args
-  const found = controllerOn(estate, host)
+  const found = findControllerOnHost(estate, host)
   if (!found || String(found.ucp.controllerPort) !== port)
     return exit(7, '', `curl: (7) Failed to connect to 127.0.0.1 port ${port}: Connection refused\n`)
   const [login = '', request = ''] = stdin.split('\n')
@@ -193,20 +193,20 @@ function ucp(args: readonly string[], stdin: string, host: string, estate: Estat
   return {
     tookMs: 60_000,
     finish: now => {
-      const after = twinUcp(now)
+      const after = getSimulatedUcp(now)
       if (after) after.backedUpMs = now.clockMs
-      return put(now.hosts[host]?.files ?? {}, `${folder}/ucp.tar`, archiveOfUcp(now))
+      return writePrivateFile(now.hosts[host]?.files ?? {}, `${folder}/ucp.tar`, buildUcpArchive(now))
     },
   }
 }
 
 /** Simulates a UCP or DTR backup command that writes the archive to stdout. */
-function printed(
-  line: Parameters<Model>[0],
+function simulateStreamedBackup(
+  line: Parameters<CommandModel>[0],
   args: readonly string[],
   host: string,
   estate: Estate,
-): Exit | Pending {
+): Exit | PendingCommand {
   const [folder = '', file = '', ...command] = args
   const at = command.findIndex(word => /(^|\/)(dtr|ucp):\d/.test(word))
   const image = command[at] ?? ''
@@ -216,12 +216,12 @@ function printed(
   if (command[command.indexOf('--log-driver') + 1] !== 'none')
     return exit(1, '', 'not modelled: a log driver that keeps the stream\n')
   const archive = /(^|\/)dtr:/.test(image)
-    ? archiveOfDtr(estate, image, flag('--existing-replica-id'), line.env)
-    : flag('--id') === twinUcp(estate)?.swarm
-      ? archiveOfUcp(estate)
+    ? buildDtrArchive(estate, image, flag('--existing-replica-id'), line.env)
+    : flag('--id') === getSimulatedUcp(estate)?.swarm
+      ? buildUcpArchive(estate)
       : exit(1, '', 'level=fatal msg="the instance id does not match the one of this cluster"\n')
   if (typeof archive !== 'string') return archive
-  if (/(^|\/)ucp:/.test(image) && engineState(estate, host).containers['ucp'])
+  if (/(^|\/)ucp:/.test(image) && ensureEngineState(estate, host).containers['ucp'])
     return exit(
       125,
       '',
@@ -229,6 +229,6 @@ function printed(
     )
   return {
     tookMs: 60_000,
-    finish: now => put(now.hosts[host]?.files ?? {}, `${folder}/${file}`, archive),
+    finish: now => writePrivateFile(now.hosts[host]?.files ?? {}, `${folder}/${file}`, archive),
   }
 }

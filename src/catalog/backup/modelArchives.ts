@@ -1,13 +1,13 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate } from '../../twin/estate.ts'
-import { nodeOf, swarmOf, type TwinSwarm } from '../docker/estate.ts'
-import { NO_NODES } from '../dtr/messages.ts'
-import { refuse, unfitEntry } from '../dtr/modelReplica.ts'
+import { findNodeOfHost, findSwarmOfHost, type TwinSwarm } from '../docker/estate.ts'
+import { NO_NODES_ERROR } from '../dtr/messages.ts'
+import { fatalExit, validateExistingReplica } from '../dtr/modelReplica.ts'
 import { type TwinDtr, twinDtr } from '../dtr/state.ts'
-import { osOf } from '../os/bareHost.ts'
-import { settingOf, twinUcp } from '../ucp/estate.ts'
+import { getOsState } from '../os/bareHost.ts'
+import { readTomlSetting, getSimulatedUcp } from '../ucp/estate.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
-import { pretendTar } from './pretendTar.ts'
+import { packTextTar } from './pretendTar.ts'
 
 export interface SwarmState {
   readonly id: string
@@ -19,27 +19,27 @@ export interface SwarmState {
 export type DtrState = Pick<TwinDtr, 'version' | 'externalHost' | 'repositories' | 'tags' | 'storage' | 'ca'>
 
 /** Builds a swarm archive with the real file names. The raft snapshot file holds the simulated state. */
-export function archiveOfSwarm(estate: Estate, host: string): string | undefined {
-  const found = swarmOf(estate, host)
-  const node = nodeOf(estate, host)
+export function buildSwarmArchive(estate: Estate, host: string): string | undefined {
+  const found = findSwarmOfHost(estate, host)
+  const node = findNodeOfHost(estate, host)
   if (!found || !node) return undefined
   const state: SwarmState = {
     id: found.id,
     node: node.id,
-    address: osOf(estate, host).address,
+    address: getOsState(estate, host).address,
     swarm: found.swarm,
   }
-  return pretendTar({
+  return packTextTar({
     'swarm/docker-state.json': '{"LocalAddr":""}',
     'swarm/state.json': JSON.stringify([{ addr: `${state.address}:2377` }]),
     'swarm/certificates/swarm-node.crt': 'certificate\n',
-    'swarm/raft/snap-v3-encrypted/1.snap': ascii(state),
+    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJson(state),
     'swarm/raft/wal-v3-encrypted/0.wal': 'wal\n',
   })
 }
 
-export function archiveOfUcp(estate: Estate): string {
-  const ucp = twinUcp(estate)
+export function buildUcpArchive(estate: Estate): string {
+  const ucp = getSimulatedUcp(estate)
   const containers = [
     'auth-api',
     'auth-store',
@@ -55,9 +55,9 @@ export function archiveOfUcp(estate: Estate): string {
     `ucp-${name}/key.pem`,
   ])
   const own = ['ca', 'cert', 'client_ca', 'key'].map(name => `ucp-controller-server-certs/${name}.pem`)
-  return pretendTar({
+  return packTextTar({
     ...Object.fromEntries([...containers, ...more].map(name => [`./ucp-${name}.json`, '{}'])),
-    './ucp-backup/1/etcd.backup.db': ascii(ucp ?? {}),
+    './ucp-backup/1/etcd.backup.db': toAsciiJson(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...names, ...own].map(name => [`./${name}`, 'pem\n'])),
     // The manuals of UCP 3.1 and earlier verify a backup by these files.
@@ -68,36 +68,36 @@ export function archiveOfUcp(estate: Estate): string {
   })
 }
 
-export function archiveOfDtr(
+export function buildDtrArchive(
   estate: Estate,
   image: string,
   id: string,
   env: { readonly [name: string]: string },
 ): string | Exit {
   const dtr = twinDtr(estate)
-  const ucp = twinUcp(estate)
-  if (!dtr) return refuse(`Replica ${id} was not found`)
-  const unfit = unfitEntry(estate, dtr, id, image)
-  if (unfit !== undefined) return refuse(unfit)
+  const ucp = getSimulatedUcp(estate)
+  if (!dtr) return fatalExit(`Replica ${id} was not found`)
+  const unfit = validateExistingReplica(estate, dtr, id, image)
+  if (unfit !== undefined) return fatalExit(unfit)
   if (
     env['UCP_USERNAME'] !== ucp?.adminUsername ||
     sha256(env['UCP_PASSWORD'] ?? '') !== ucp?.adminPasswordSha256
   )
-    return refuse('Failed to authenticate with UCP: unauthorized')
-  if (settingOf(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
-    return refuse(NO_NODES)
+    return fatalExit('Failed to authenticate with UCP: unauthorized')
+  if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
+    return fatalExit(NO_NODES_ERROR)
   const { externalHost, repositories, tags, storage, ca } = dtr
   const version = image.slice(image.lastIndexOf(':') + 1)
   const state: DtrState = { version, externalHost, repositories, tags, storage, ca }
   const root = `dtr-backup-v${version}-online/rethink`
-  return pretendTar({
-    [`${root}/properties/0`]: ascii(state),
+  return packTextTar({
+    [`${root}/properties/0`]: toAsciiJson(state),
     ...Object.fromEntries(repositories.map((name, i) => [`${root}/repositories/${String(i)}`, name])),
   })
 }
 
 /** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
-function ascii(value: unknown): string {
+function toAsciiJson(value: unknown): string {
   return JSON.stringify(value, (key, member: unknown) => (/Ms$/.test(key) ? undefined : member)).replaceAll(
     /[^ -~]/g,
     char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,

@@ -1,18 +1,18 @@
 import { SPARE_MB } from './scripts.ts'
 
 /** Path of the images relative to the registry's storage folder. */
-const ROOT = 'docker/registry/v2'
+const IMAGES_ROOT = 'docker/registry/v2'
 /** Time for which an NFS client may serve a cached directory listing. */
-export const SETTLE_SECONDS = 60
+export const NFS_CACHE_SECONDS = 60
 
 /**
  * Defines `held`, which prints the state of folder $at: `none`, `some`, or `begun` or `restored` according to the
  * restore marker $mark. Test images do not count. Fails if the folder cannot be read.
  */
-const HELD = `any() {
+const STORAGE_STATE_FUNCTIONS = `any() {
   said=$(LC_ALL=C ls "$at" 2>&1 >/dev/null) || case $said in *'No such file'*) return 0 ;; *) echo "$said" >&2; return 1 ;; esac
-  [ ! -e "$at/${ROOT}/repositories" ] ||
-    find "$at/${ROOT}/repositories" -type f -path '*/_manifests/revisions/*' ! -path '*/repositories/runbook/check/*' -print -quit
+  [ ! -e "$at/${IMAGES_ROOT}/repositories" ] ||
+    find "$at/${IMAGES_ROOT}/repositories" -type f -path '*/_manifests/revisions/*' ! -path '*/repositories/runbook/check/*' -print -quit
 }
 held() {
   image=$(any) || return
@@ -23,7 +23,7 @@ held() {
 }`
 
 /** Archives the playbook and the registry's certificate, key and users. Arguments: FOLDER. */
-export const OPEN_PAPERS = `set -u; umask 077
+export const ARCHIVE_REGISTRY_CONFIG = `set -u; umask 077
 cd "$1/papers" || exit
 for one in cert.pem key.pem users; do [ ! -e "/etc/docker/registry/$one" ] || cp "/etc/docker/registry/$one" . || exit; done
 tar -cf ../.papers.tar.tmp * || exit
@@ -33,7 +33,7 @@ cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
  * Prints the tags whose blobs are missing, as left by 2.x garbage collection; they must not fail the backup. Argument:
  * the blob folder. Stdin: lines of TAG MANIFEST.
  */
-const INCOMPLETE = `
+const LIST_INCOMPLETE_TAGS = `
 my ($blobs) = @ARGV;
 my %lacks;
 sub place { $blobs . "/" . substr($_[0], 0, 2) . "/$_[0]/data" }
@@ -57,14 +57,14 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\\n" if lacks($name) }
  * to expire. Half-written tags are read again, and tags of deleted images are skipped. tar exits with 1 if a file
  * changed while it was read.
  */
-export const OPEN_IMAGES = `set -u; umask 077
+export const ARCHIVE_REGISTRY_IMAGES = `set -u; umask 077
 folder=$1 at=$2 seconds=$3
-[ -d "$at/${ROOT}/repositories" ] ||
+[ -d "$at/${IMAGES_ROOT}/repositories" ] ||
   { echo "runbook: there are no images in $at, so the storage is not mounted there" >&2; exit 3; }
 # Of sets that never came into their store. Others' archives of that name have no such mark.
 for old in "\${folder%/*}"/*/images.tar.begun; do rm -f "\${old%.begun}" "$old"; done
 mkdir -p "$folder" && : >"$folder/images.tar.begun" || exit
-need=$(du -sm "$at/${ROOT}" 2>/dev/null | cut -f 1)
+need=$(du -sm "$at/${IMAGES_ROOT}" 2>/dev/null | cut -f 1)
 free=$(df -Pm "$folder" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$((need + need / 50 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the images take $need MB, and $free MB are free in $folder: name a larger disk as backup.spool" >&2; exit 3; }
@@ -74,7 +74,7 @@ trap 'exit 143' TERM INT HUP
 pack() { tar -C "$at" --exclude='_uploads/????????-????-*' "$@" || [ $? -eq 1 ] || exit 2; }
 tries=0
 while :; do
-  pack --exclude='_layers/sha256' --exclude='_manifests/revisions' -cf "$tags.tar" ${ROOT}/repositories
+  pack --exclude='_layers/sha256' --exclude='_manifests/revisions' -cf "$tags.tar" ${IMAGES_ROOT}/repositories
   rm -rf "$tags" && mkdir "$tags" && tar -C "$tags" -xf "$tags.tar" || exit
   cut=$(find "$tags" -type f -path '*/current/link' -size -71c | head -n 1)
   [ -n "$cut" ] || break
@@ -83,25 +83,25 @@ while :; do
   sleep 1
 done
 sleep "$seconds"
-pack --exclude='_manifests/tags' -cf "$tmp" ${ROOT}/repositories
+pack --exclude='_manifests/tags' -cf "$tmp" ${IMAGES_ROOT}/repositories
 tar -tf "$tmp" >"$tags.tar" || exit
 (cd "$tags" && find . -type f -path '*/_manifests/tags/*/current/link' -exec grep -H '' {} +) |
   sed 's,^\\./,,; s,/current/link:sha256:, ,' >"$tmp.links"
 awk 'NR == FNR { there[$0]; next }
 { repository = $1; sub("/_manifests/tags/[^/]*$", "", repository)
   if (!((repository "/_manifests/revisions/sha256/" $2 "/link") in there)) print $1 }' "$tags.tar" "$tmp.links" >"$tmp.gone" || exit
-while read -r tag; do echo "left out, since its image is deleted: \${tag#${ROOT}/repositories/}"; rm -rf "$tags/$tag"; done <"$tmp.gone"
-broken=${ROOT}/incomplete
-{ ! command -v perl >/dev/null || perl -e '${INCOMPLETE}' "$at/${ROOT}/blobs/sha256" <"$tmp.links"; } >"$tags/$broken" || exit
-sed 's,^${ROOT}/repositories/,copied as it is\\, since the registry itself has not all of it: ,' "$tags/$broken"
-tar -C "$tags" -rf "$tmp" ${ROOT}/repositories "$broken" || exit
-pack -rf "$tmp" ${ROOT}/blobs
+while read -r tag; do echo "left out, since its image is deleted: \${tag#${IMAGES_ROOT}/repositories/}"; rm -rf "$tags/$tag"; done <"$tmp.gone"
+broken=${IMAGES_ROOT}/incomplete
+{ ! command -v perl >/dev/null || perl -e '${LIST_INCOMPLETE_TAGS}' "$at/${IMAGES_ROOT}/blobs/sha256" <"$tmp.links"; } >"$tags/$broken" || exit
+sed 's,^${IMAGES_ROOT}/repositories/,copied as it is\\, since the registry itself has not all of it: ,' "$tags/$broken"
+tar -C "$tags" -rf "$tmp" ${IMAGES_ROOT}/repositories "$broken" || exit
+pack -rf "$tmp" ${IMAGES_ROOT}/blobs
 mv -f "$tmp" "$folder/images.tar"`
 
 /** Prints the state of the storage (see `held`). Without SET, any interrupted restore counts. Arguments: AT SET. */
-export const STORED = `at=$1 mark=$1/.runbook-restore-$2
+export const PRINT_STORAGE_STATE = `at=$1 mark=$1/.runbook-restore-$2
 [ -n "$2" ] || for begun in "$mark"*.begun; do [ ! -e "$begun" ] || { echo begun; exit; }; done
-${HELD}
+${STORAGE_STATE_FUNCTIONS}
 held`
 
 /**
@@ -111,7 +111,7 @@ held`
 export const RESTORE_OPEN_IMAGES = `set -u
 folder=$1 at=$2 uid=$3
 mark=$at/.runbook-\${folder##*/}
-${HELD}
+${STORAGE_STATE_FUNCTIONS}
 as() { setpriv --reuid="$uid" --regid="$uid" --clear-groups "$@"; }
 now=$(held) || exit
 case $now in

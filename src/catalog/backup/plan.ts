@@ -1,18 +1,18 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
-import { askEngine, swarmSays } from '../docker/preflight.ts'
-import { membersOf } from '../dtr/members.ts'
-import { type Wanted, wantedOf } from '../dtr/questions.ts'
-import { type ClusterSpec, swarmIn } from '../swarm/swarmIn.ts'
-import { founder } from '../ucp/cluster.ts'
-import { type OpenPart, openPartOf, rememberingMembers } from './openRegistry.ts'
+import { askEngine, getSwarmField } from '../docker/preflight.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
+import { type ClusterSpec, getClusterSpec } from '../swarm/swarmIn.ts'
+import { pickPrimaryManager } from '../ucp/cluster.ts'
+import { type RegistryBackup, planRegistryBackup, listReachableMembers } from './openRegistry.ts'
 import type { BackupSet, PartName } from './set.ts'
-import { versionOn } from '../ucp/facts.ts'
+import { getUcpVersion } from '../ucp/facts.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 
 /** Everything needed to build the backup steps: the hosts to read from and the description of the set. */
-export interface Making {
+export interface BackupContext {
   readonly topology: Topology
   readonly facts: Facts
   readonly spec: BackupSpec
@@ -20,8 +20,8 @@ export interface Making {
   readonly ucp?: UcpSpec
   /** The hosts that record the set. */
   readonly managers: readonly HostName[]
-  readonly registry?: Wanted & { readonly replica: ReplicaSpec; readonly version: string }
-  readonly open?: OpenPart
+  readonly registry?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
+  readonly open?: RegistryBackup
   /** The manager that provides the configuration and UCP's archive; without a swarm, a registry member. */
   readonly manager: HostName
   /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
@@ -32,17 +32,17 @@ export interface Making {
 }
 
 /** Returns undefined if the playbook has no `backup` section, or neither a swarm nor an open registry. */
-export function makingOf(topology: Topology, facts: Facts, name: string): Making | undefined {
+export function createBackupContext(topology: Topology, facts: Facts, name: string): BackupContext | undefined {
   const { ucp, backup: spec } = topology
-  const nodes = swarmIn(topology)
+  const nodes = getClusterSpec(topology)
   if (!spec) return undefined
-  const open = openPartOf(topology, facts)
+  const open = planRegistryBackup(topology, facts)
   const folder = `${spec.spool}/${name}`
   if (!nodes)
     return (
       open && {
         ...{ topology, facts, spec, open, folder },
-        managers: rememberingMembers(open, facts),
+        managers: listReachableMembers(open, facts),
         manager: open.host,
         set: {
           format: 'runbook.backup/1',
@@ -57,12 +57,12 @@ export function makingOf(topology: Topology, facts: Facts, name: string): Making
         },
       }
     )
-  const manager = founder(nodes, facts)
-  const swarmHost = spec.swarmHost ?? followerOf(nodes, manager, facts)
-  const registry = registryOf(topology, facts)
-  const running = versionOn(manager, facts)
-  const engine = answerTo(askEngine(topology, swarmHost), facts)?.version
-  const clusterId = swarmSays(facts, manager, 'clusterId')
+  const manager = pickPrimaryManager(nodes, facts)
+  const swarmHost = spec.swarmHost ?? pickNonLeader(nodes, manager, facts)
+  const registry = pickDtrReplica(topology, facts)
+  const running = getUcpVersion(manager, facts)
+  const engine = lookUpAnswer(askEngine(topology, swarmHost), facts)?.version
+  const clusterId = getSwarmField(facts, manager, 'clusterId')
   const { images } = spec
   const parts: readonly PartName[] = [
     'papers',
@@ -109,19 +109,19 @@ export function makingOf(topology: Topology, facts: Facts, name: string): Making
 }
 
 /** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
-function followerOf({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
-  const nodes = answerTo(askNodes(manager), facts) ?? []
+function pickNonLeader({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
+  const nodes = lookUpAnswer(askNodes(manager), facts) ?? []
   const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
   return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
 }
 
 /** Picks the configured or first healthy replica, and its version, which may differ after an interrupted upgrade. */
-function registryOf(topology: Topology, facts: Facts): Making['registry'] {
-  const wanted = wantedOf(topology)
+function pickDtrReplica(topology: Topology, facts: Facts): BackupContext['registry'] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return undefined
   const { replicaHost } = topology.backup ?? {}
   const { replicas } = wanted.dtr
-  const { members, version } = membersOf(wanted, facts)
+  const { members, version } = observeMembership(wanted, facts)
   const state = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
   const replica =
     replicas.find(spec => spec.host === replicaHost) ??

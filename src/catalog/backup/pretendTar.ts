@@ -1,14 +1,14 @@
 /** Builds a tar archive as a string. The contents must be ASCII, so that characters equal bytes. */
-export function pretendTar(files: { readonly [name: string]: string }): string {
+export function packTextTar(files: { readonly [name: string]: string }): string {
   const blocks = Object.entries(files).map(([name, text]) => {
     const padded = text.padEnd(Math.ceil(text.length / 512) * 512, '\0')
-    return header(name, text.length) + (text === '' ? '' : padded)
+    return buildTarHeader(name, text.length) + (text === '' ? '' : padded)
   })
   return `${blocks.join('')}${'\0'.repeat(1024)}`
 }
 
 /** Extracts the files from a tar string. Returns undefined if the string is not a tar archive. */
-export function pretendUntar(tar: string): { readonly [name: string]: string } | undefined {
+export function unpackTextTar(tar: string): { readonly [name: string]: string } | undefined {
   const files: { [name: string]: string } = {}
   for (let offset = 0; ;) {
     const head = tar.slice(offset, offset + 512)
@@ -22,7 +22,7 @@ export function pretendUntar(tar: string): { readonly [name: string]: string } |
   }
 }
 
-function header(name: string, size: number): string {
+function buildTarHeader(name: string, size: number): string {
   const fields = [
     name.padEnd(100, '\0'),
     '0000600\0',

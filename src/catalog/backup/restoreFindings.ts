@@ -1,31 +1,31 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine, swarmSays, waysBack } from '../docker/preflight.ts'
+import { askEngine, getSwarmField, describeSwarmRecovery } from '../docker/preflight.ts'
 import { askSwarm } from '../docker/swarmFacts.ts'
 import { askReplica } from '../dtr/questions.ts'
-import { sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { askNode, versionOn } from '../ucp/facts.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { askUcpNode, getUcpVersion } from '../ucp/facts.ts'
 import { restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
 
-const find = finder(restorePages)
+const createFinding = createFindingFactory(restorePages)
 
-function asks(topology: Topology): readonly FactRef[] {
-  const spec = swarmIn(topology)
+function restoreQueries(topology: Topology): readonly FactRef[] {
+  const spec = getClusterSpec(topology)
   if (!spec) return []
   return [...new Set([...spec.managers, ...spec.workers])].flatMap(host => [
     askSwarm(host),
-    ...(topology.ucp ? [askNode(host)] : []),
+    ...(topology.ucp ? [askUcpNode(host)] : []),
     askEngine(topology, host),
     ...(topology.ucp ? [askReplica({ host })] : []),
   ])
 }
 
 /** Checks that versions and addresses match the set, and that no other running cluster is in the way. */
-function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const { ucp, dtr, storage, hosts } = topology
   const found: Finding[] = []
   const checkVersion = (
@@ -36,7 +36,7 @@ function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Fi
   ): void => {
     if (archived === '' || declared === archived) return
     found.push(
-      find(
+      createFinding(
         'RB0531',
         path,
         `set ${set.set} is of ${product} ${archived}, the playbook says ${declared}`,
@@ -44,23 +44,23 @@ function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Fi
       ),
     )
   }
-  const spec = swarmIn(topology)
+  const spec = getClusterSpec(topology)
   const hadUcp = set.parts.includes('ucp')
   if (!spec || hadUcp !== (ucp !== undefined))
     return [
-      find(
+      createFinding(
         'RB0531',
         [],
         `set ${set.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`,
         'restore with the playbook stored in the backup set (papers.tar)',
       ),
     ]
-  const path = [sectionOf(topology), 'managers']
+  const path = [getClusterSectionName(topology), 'managers']
   if (ucp) checkVersion('UCP', ucp.version, set.versions.ucp, ['ucp', 'version'])
   if (dtr) checkVersion('DTR', dtr.version, set.versions.dtr, ['dtr', 'version'])
   if (set.cluster !== topology.name)
     found.push(
-      find(
+      createFinding(
         'RB0531',
         ['name'],
         `set ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`,
@@ -71,7 +71,7 @@ function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Fi
   const currentAddress = hosts[host]?.address
   if (!spec.managers.includes(host) || currentAddress !== address)
     found.push(
-      find(
+      createFinding(
         'RB0532',
         path,
         `the swarm was archived on ${host} at ${address}, and ${currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${currentAddress}` : 'no manager'}`}`,
@@ -80,7 +80,7 @@ function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Fi
     )
   if (dtr && set.dtr && !dtr.replicas.some(replica => replica.id === set.dtr?.replicaId))
     found.push(
-      find(
+      createFinding(
         'RB0532',
         ['dtr', 'replicas'],
         `the registry was archived from replica ${set.dtr.replicaId} on ${set.dtr.host}, which the playbook does not name`,
@@ -89,29 +89,29 @@ function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Fi
     )
   if (dtr && storage.kind === 'nfs' && /^2\.6\.[0-3]$/.test(dtr.version))
     found.push(
-      find(
+      createFinding(
         'RB0533',
         ['storage'],
         `DTR ${dtr.version} erases all tags when it is restored onto NFS`,
         'upgrade to 2.6.4 is not possible here: restore onto a volume that you mount yourself (storage: {kind: path})',
       ),
     )
-  return [...found, ...alive(topology, set, facts)]
+  return [...found, ...checkRunningCluster(topology, set, facts)]
 }
 
-function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
-  const spec = swarmIn(topology)
+function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+  const spec = getClusterSpec(topology)
   if (!spec) return []
   const hosts = [...new Set([...spec.managers, ...spec.workers])]
-  const isOfSet = (host: HostName): boolean => swarmSays(facts, host, 'clusterId') === set.swarm.clusterId
+  const isOfSet = (host: HostName): boolean => getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId
   const survivors = spec.managers.filter(isOfSet)
   // Restoring on one manager while other managers still run that swarm would create a second swarm.
   if (survivors.length > 0 && !survivors.includes(set.swarm.host))
     return [
       {
-        ...find(
+        ...createFinding(
           'RB0534',
-          [sectionOf(topology), 'managers'],
+          [getClusterSectionName(topology), 'managers'],
           `the swarm of set ${set.set} lives on ${survivors.join(', ')}, and a restore on ${set.swarm.host} would be the second one`,
           `\`runbook apply\` takes ${set.swarm.host} back into it; \`runbook recover\` says what is lost`,
         ),
@@ -119,8 +119,8 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
       },
     ]
   return hosts.flatMap((host): readonly Finding[] => {
-    const state = swarmSays(facts, host, 'state') ?? 'inactive'
-    const version = answerTo(askEngine(topology, host), facts)?.version
+    const state = getSwarmField(facts, host, 'state') ?? 'inactive'
+    const version = lookUpAnswer(askEngine(topology, host), facts)?.version
     const problems: Finding[] = []
     if (
       host === set.swarm.host &&
@@ -129,7 +129,7 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
       version !== set.versions.engine
     )
       problems.push({
-        ...find(
+        ...createFinding(
           'RB0531',
           ['docker', 'version'],
           `${host} runs engine ${version}, the swarm was archived by ${set.versions.engine}`,
@@ -140,18 +140,18 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
     const isOurs = isOfSet(host)
     if (state !== 'inactive' && spec.managers.includes(host) && !isOurs)
       problems.push({
-        ...find(
+        ...createFinding(
           'RB0534',
           ['hosts', host],
           `${host} is in a swarm (${state}), and a restore would be the second one`,
-          waysBack(facts, [host], sectionOf(topology))[0] ??
+          describeSwarmRecovery(facts, [host], getClusterSectionName(topology))[0] ??
             'let `runbook reset` take the old cluster away, or `docker swarm leave --force` what is left of it',
         ),
         host,
       })
-    if (!isOurs && spec.managers.includes(host) && versionOn(host, facts) !== undefined)
+    if (!isOurs && spec.managers.includes(host) && getUcpVersion(host, facts) !== undefined)
       problems.push({
-        ...find(
+        ...createFinding(
           'RB0534',
           ['hosts', host],
           `UCP is on ${host} already`,
@@ -163,4 +163,4 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
   })
 }
 
-export const restoreFindings = { asks, findings, find }
+export const restoreFindings = { asks: restoreQueries, findings: checkSwarmRestore, find: createFinding }

@@ -1,51 +1,51 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askSwarm } from '../docker/swarmFacts.ts'
-import { membersOf } from '../dtr/members.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { diagnose } from '../dtr/verdict.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { diagnoseRegistry } from '../dtr/verdict.ts'
 import { products } from '../index.ts'
 import type { Context, Play, Product } from '../product.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { asksStored, openRestoreFindings, withImages } from './plays/openImages.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { imageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
 import { restoreFindings } from './restoreFindings.ts'
 import {
-  type Found,
-  ontoExport,
-  restoreDtr,
-  restoreImages,
-  restoreSwarm,
-  restoreUcp,
-  wantsSnapshot,
+  type RestoreSource,
+  attachNfsExportSteps,
+  restoreDtrStep,
+  restoreImageSteps,
+  restoreSwarmStep,
+  restoreUcpStep,
+  snapshotPendingCheck,
 } from './plays/restore.ts'
-import { askNode } from '../ucp/facts.ts'
+import { askUcpNode } from '../ucp/facts.ts'
 
 /** Returns the products of `apply`, with the install steps of swarm, UCP and DTR replaced by restore steps. */
-export function restoreProducts(source: Found): readonly Product[] {
+export function productsForRestore(source: RestoreSource): readonly Product[] {
   return products.map(product => {
     if (product.name === 'ucp' || product.name === 'swarm')
       return {
         ...product,
-        plays: { ...product.plays, converge: instead(source, product.plays.converge, cluster) },
+        plays: { ...product.plays, converge: replaceSteps(source, product.plays.converge, replaceClusterInstall) },
         findings: (topology, facts) =>
-          product.findings(inOrder(topology, source), facts).filter(
+          product.findings(putBackupHostsFirst(topology, source), facts).filter(
             finding =>
               // The pod address range is restored from the backup, regardless of the playbook.
               finding.code !== 'RB0829' &&
               !(
                 finding.code === 'RB0840' &&
                 finding.host !== undefined &&
-                waits(finding.host, source, facts)
+                isWaitingForOldManager(finding.host, source, facts)
               ),
           ),
       }
     if (product.name === 'dtr')
       return {
         ...product,
-        plays: { ...product.plays, converge: instead(source, product.plays.converge, registry) },
+        plays: { ...product.plays, converge: replaceSteps(source, product.plays.converge, replaceDtrInstall) },
         // Until UCP is restored, a surviving DTR refuses logins or appears to have lost its majority.
         findings: (topology, facts) =>
           product
@@ -54,49 +54,49 @@ export function restoreProducts(source: Found): readonly Product[] {
             .filter(
               finding =>
                 !['RB0854', 'RB0891'].includes(finding.code) ||
-                answerTo(askNode(source.set.swarm.host), facts) !== null,
+                lookUpAnswer(askUcpNode(source.set.swarm.host), facts) !== null,
             ),
       }
     if (product.name === 'registry' && source.set.registry)
-      return { ...product, plays: { converge: withImages(source, product.plays.converge) } }
+      return { ...product, plays: { converge: withImageRestore(source, product.plays.converge) } }
     if (product.name === 'acceptance')
-      return { ...product, plays: { ...product.plays, converge: maybe(source, product.plays.converge) } }
+      return { ...product, plays: { ...product.plays, converge: markGoalsAsRestorable(source, product.plays.converge) } }
     if (product.name !== 'backup') return product
     return {
       ...product,
       wanted: () => true,
       asks: topology => [
         ...restoreFindings.asks(topology),
-        ...asksStored(topology, source),
+        ...imageRestoreQueries(topology, source),
         ...(source.set.dtr && topology.hosts[source.set.dtr.host]
-          ? [wantsSnapshot(source.set.dtr.host, source)]
+          ? [snapshotPendingCheck(source.set.dtr.host, source)]
           : []),
       ],
       findings: (topology, facts) => [
-        ...(isOfSwarm(source) ? restoreFindings.findings(topology, source.set, facts) : []),
-        ...openRestoreFindings(topology, facts, source),
-        ...snapshotStays(topology, facts, source),
+        ...(includesSwarm(source) ? restoreFindings.findings(topology, source.set, facts) : []),
+        ...checkRegistryRestore(topology, facts, source),
+        ...warnOfSkippedSnapshot(topology, facts, source),
       ],
     }
   })
 }
 
-function isOfSwarm({ set }: Found): boolean {
+function includesSwarm({ set }: RestoreSource): boolean {
   return set.parts.includes('swarm')
 }
 
 /** True if restoring the snapshot would delete newer images: DTR runs, and this is not a resumed restore. */
-function keepsImages(topology: Topology, facts: Facts, source: Found): boolean {
-  const wanted = wantedOf(topology)
+function mustKeepCurrentImages(topology: Topology, facts: Facts, source: RestoreSource): boolean {
+  const wanted = asDtrTopology(topology)
   const { dtr, images } = source.set
-  if (!wanted || !dtr || images?.kind !== 'snapshot' || holds(wantsSnapshot(dtr.host, source), facts))
+  if (!wanted || !dtr || images?.kind !== 'snapshot' || checkHolds(snapshotPendingCheck(dtr.host, source), facts))
     return false
-  return ['healthy', 'degraded', 'unwell', 'ghost'].includes(diagnose(membersOf(wanted, facts)).verdict)
+  return ['healthy', 'degraded', 'unwell', 'ghost'].includes(diagnoseRegistry(observeMembership(wanted, facts)).verdict)
 }
 
-function snapshotStays(topology: Topology, facts: Facts, source: Found): readonly Finding[] {
+function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { images, set } = source.set
-  if (images?.kind !== 'snapshot' || !keepsImages(topology, facts, source)) return []
+  if (images?.kind !== 'snapshot' || !mustKeepCurrentImages(topology, facts, source)) return []
   return [
     restoreFindings.find(
       'RB0535',
@@ -108,8 +108,8 @@ function snapshotStays(topology: Topology, facts: Facts, source: Found): readonl
 }
 
 /** True for a surviving worker that still contacts the old manager address and will rejoin automatically. */
-function waits(host: HostName, { set }: Found, facts: Facts): boolean {
-  const membership = answerTo(askSwarm(host), facts)
+function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: Facts): boolean {
+  const membership = lookUpAnswer(askSwarm(host), facts)
   return (
     membership?.worker === true &&
     membership.managers.some(manager => manager.startsWith(`${set.swarm.address}:`))
@@ -117,11 +117,11 @@ function waits(host: HostName, { set }: Found, facts: Facts): boolean {
 }
 
 /** Matches the kinds of steps whose settings a backup also restores. */
-const settings =
+const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
 /** Marks the play's goals as possibly met by the restore, since the backup may contain the test image. */
-function maybe(source: Found, play: Play): Play {
+function markGoalsAsRestorable(source: RestoreSource, play: Play): Play {
   return context =>
     play(context).map(step => ({
       ...step,
@@ -129,12 +129,12 @@ function maybe(source: Found, play: Play): Play {
     }))
 }
 
-type Instead = (context: Context, source: Found, step: Step) => readonly Step[] | undefined
+type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
 
 /** Replaces some steps of a play. Dependencies on a replaced step move to the last of its replacements. */
-function instead(source: Found, play: Play, replace: Instead): Play {
+function replaceSteps(source: RestoreSource, play: Play, replace: StepReplacer): Play {
   return given => {
-    const context = { ...given, topology: inOrder(given.topology, source) }
+    const context = { ...given, topology: putBackupHostsFirst(given.topology, source) }
     const replacementIds = new Map<StepId, StepId>()
     const steps = play(context).flatMap(step => {
       const replacements = replace(context, source, step)
@@ -150,36 +150,36 @@ function instead(source: Found, play: Play, replace: Instead): Play {
       // The restore may already bring back these settings.
       ...(restored.length > 0 &&
         !restored.includes(step.id) &&
-        settings.test(step.kind) && {
+        RESTORED_SETTING_KINDS.test(step.kind) && {
           mayFollow: { checks: step.goal, hosts: [source.set.swarm.host, step.host] },
         }),
     }))
   }
 }
 
-const cluster: Instead = ({ topology, facts }, source, step) => {
+const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
   const { ucp } = topology
-  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !isOfSwarm(source)) return undefined
-  const outlived = (swarmIn(topology)?.workers ?? []).filter(host => waits(host, source, facts))
-  const swarm = restoreSwarm(topology, source, step.needs, outlived)
-  return [swarm, ...(ucp ? [restoreUcp(topology, ucp, source, [swarm.id], outlived)] : [])]
+  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !includesSwarm(source)) return undefined
+  const outlived = (getClusterSpec(topology)?.workers ?? []).filter(host => isWaitingForOldManager(host, source, facts))
+  const swarm = restoreSwarmStep(topology, source, step.needs, outlived)
+  return [swarm, ...(ucp ? [restoreUcpStep(topology, ucp, source, [swarm.id], outlived)] : [])]
 }
 
-const registry: Instead = (context, source, step) => {
+const replaceDtrInstall: StepReplacer = (context, source, step) => {
   if (step.kind !== 'dtr.install' || source.set.dtr === undefined) return undefined
-  const restored = restoreDtr(context, source, step)
+  const restored = restoreDtrStep(context, source, step)
   const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
-  const mounted = ontoExport(context, restored)
+  const mounted = attachNfsExportSteps(context, restored)
   const needs = [(mounted.at(-1) ?? restored).id]
   const images =
-    replica && !keepsImages(context.topology, context.facts, source)
-      ? restoreImages(context.topology, source, replica, needs)
+    replica && !mustKeepCurrentImages(context.topology, context.facts, source)
+      ? restoreImageSteps(context.topology, source, replica, needs)
       : []
   return [restored, ...mounted, ...images]
 }
 
 /** Moves the backed-up manager and replica to the front of their lists, because the others join them. */
-export function inOrder(topology: Topology, { set }: Found): Topology {
+export function putBackupHostsFirst(topology: Topology, { set }: RestoreSource): Topology {
   const { ucp, swarm, dtr } = topology
   const isBackupHost = (host: string): boolean => host === set.swarm.host
   const backupHostFirst = (managers: readonly HostName[]): readonly HostName[] => [

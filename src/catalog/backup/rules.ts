@@ -1,23 +1,23 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { sectionOf, swarmIn } from '../swarm/swarmIn.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
 import { pages } from './pages.ts'
 
 export { pages } from './pages.ts'
 
-const find = finder(pages)
+const createFinding = createFindingFactory(pages)
 
 export function rules(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology
   if (!backup) return []
-  const managers = swarmIn(topology)?.managers
+  const managers = getClusterSpec(topology)?.managers
   const findings: Finding[] = []
   const { images, passphrase, swarmHost, replicaHost } = backup
   if (dtr && images === undefined)
     findings.push(
-      find(
+      createFinding(
         'RB0520',
         ['backup'],
         'nothing says what becomes of the images',
@@ -26,16 +26,16 @@ export function rules(topology: Topology): readonly Finding[] {
     )
   if (dtr && images?.kind === 'copy' && !['local', 'nfs', 'path'].includes(storage.kind))
     findings.push(
-      find(
+      createFinding(
         'RB0521',
         ['backup', 'images', 'copy'],
         `images in ${storage.kind} cannot be copied, since they are not on a host's disk`,
         "write 'snapshot' or 'elsewhere'",
       ),
     )
-  if (passphrase !== undefined && ucp && !atLeast(ucp.version, '3.2.0'))
+  if (passphrase !== undefined && ucp && !isVersionAtLeast(ucp.version, '3.2.0'))
     findings.push(
-      find(
+      createFinding(
         'RB0522',
         ['backup', 'passphrase'],
         `UCP ${ucp.version} takes a passphrase on its command line only`,
@@ -44,7 +44,7 @@ export function rules(topology: Topology): readonly Finding[] {
     )
   if (backup.store.age === undefined)
     findings.push(
-      find(
+      createFinding(
         'RB0523',
         ['backup'],
         'private keys will lie there in the clear',
@@ -53,7 +53,7 @@ export function rules(topology: Topology): readonly Finding[] {
     )
   if (managers && managers.length < 3)
     findings.push(
-      find(
+      createFinding(
         'RB0524',
         ['backup'],
         `with ${String(managers.length)} manager${managers.length === 1 ? '' : 's'} nothing can be changed while one is archived`,
@@ -62,16 +62,16 @@ export function rules(topology: Topology): readonly Finding[] {
     )
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true)
     findings.push(
-      find(
+      createFinding(
         'RB0525',
         ['backup', 'swarmHost'],
         `'${swarmHost}' is no manager`,
-        `name one of ${sectionOf(topology)}.managers`,
+        `name one of ${getClusterSectionName(topology)}.managers`,
       ),
     )
   if (replicaHost !== undefined && dtr?.replicas.some(replica => replica.host === replicaHost) !== true)
     findings.push(
-      find('RB0525', ['backup', 'replica'], `'${replicaHost}' has no replica`, 'name a host of dtr.replicas'),
+      createFinding('RB0525', ['backup', 'replica'], `'${replicaHost}' has no replica`, 'name a host of dtr.replicas'),
     )
   return findings
 }

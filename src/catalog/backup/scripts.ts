@@ -6,7 +6,7 @@ import { LOGIN } from '../ucp/scripts.ts'
  */
 
 /** Stops Docker and its socket unit, which would restart it on demand. Defines `back`, which starts both again. */
-const STILL = `sockets=
+const STOP_DOCKER = `sockets=
 systemctl is-active --quiet docker.socket && sockets=docker.socket
 back() { systemctl start $sockets docker; }
 trap 'back' EXIT
@@ -14,35 +14,35 @@ trap 'exit 143' TERM INT HUP
 systemctl stop $sockets docker || exit`
 
 /** Archives the swarm state with Docker stopped, and restarts Docker even on failure. Arguments: FOLDER. */
-export const SWARM = `set -u; umask 077
+export const ARCHIVE_SWARM = `set -u; umask 077
 mkdir -p "$1" || exit
 root=$(docker info --format '{{.DockerRootDir}}') || exit
 [ -d "$root/swarm" ] || { echo "runbook: there is no $root/swarm" >&2; exit 3; }
-${STILL}
+${STOP_DOCKER}
 tar -C "$root" -cf "$1/.swarm.tar.tmp" swarm || { rm -f "$1/.swarm.tar.tmp"; exit 2; }
 mv -f "$1/.swarm.tar.tmp" "$1/swarm.tar" || exit
 trap - EXIT
 back`
 
 /** Deletes the partial archive `$tmp` on exit, since it may have filled Docker's disk. */
-const CLEANED = `trap 'rm -f "$tmp"' EXIT
+const DELETE_TMP_ON_EXIT = `trap 'rm -f "$tmp"' EXIT
 trap 'exit 143' TERM INT HUP`
 
 /** Disk space that must remain free on the host after an image archive is written. */
 export const SPARE_MB = 1024
 
 /** Saves a command's stdout as an archive. Arguments: FOLDER FILE COMMAND…. */
-export const PRINTED = `set -u; umask 077
+export const SAVE_STDOUT = `set -u; umask 077
 folder=$1 file=$2 tmp=$1/.$2.tmp
 shift 2
 mkdir -p "$folder" || exit
-${CLEANED}
+${DELETE_TMP_ON_EXIT}
 "$@" </dev/null >"$tmp" || exit
 [ -s "$tmp" ] || { echo 'runbook: nothing was printed' >&2; exit 1; }
 mv -f "$tmp" "$folder/$file"`
 
 /** Adds --no-passphrase if the image supports it: late UCP 3.1 releases require it. Arguments: IMAGE COMMAND…. */
-export const OPTS_OUT = `image=$1
+export const ADD_NO_PASSPHRASE_FLAG = `image=$1
 shift
 case $(docker run --rm "$image" backup --help 2>&1) in *--no-passphrase*) set -- "$@" --no-passphrase ;; esac
 exec "$@"`
@@ -78,7 +78,7 @@ done
 chown 0:0 "$made/ucp.tar" && chmod 0600 "$made/ucp.tar" && mv -f "$made/ucp.tar" "$2/ucp.tar" && rm -rf "$made"`
 
 /** Sets `at` to the image folder of replica $id: a host path or the mount point of the replica's volume. */
-const WHERE = `case $place in
+const FIND_IMAGE_FOLDER = `case $place in
 /*) at=$place ;;
 *)
   at=
@@ -95,7 +95,7 @@ esac
  */
 export const IMAGES = `set -u; umask 077
 folder=$1 id=$2 place=$3
-${WHERE}
+${FIND_IMAGE_FOLDER}
 [ -z "$4" ] || [ -n "$(find "$at" -type f 2>/dev/null | head -n 1)" ] ||
   { echo "runbook: there is no file in $at, so the storage of the images is not mounted there" >&2; exit 3; }
 mkdir -p "$folder" || exit
@@ -107,13 +107,13 @@ need=$(du -sm "$at" 2>/dev/null | cut -f 1)
 free=$(df -Pm "$folder" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$((need + need / 50 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the images take $need MB, and $free MB are free in $folder: name a larger disk as backup.spool" >&2; exit 3; }
-${CLEANED}
+${DELETE_TMP_ON_EXIT}
 tmp=$folder/.images.tar.tmp
 tar -C "$at" --exclude='_uploads/*' -cf "$tmp" . || [ $? -eq 1 ] || exit 2
 mv -f "$tmp" "$folder/images.tar"`
 
 /** Builds the script that archives the swarm's CA and unlock key, with extra commands for UCP. */
-const papers = (ucpCommands: string): string => `set -u; umask 077
+const buildConfigArchiveScript = (ucpCommands: string): string => `set -u; umask 077
 cd "$1/papers" || exit
 docker swarm ca >swarm-ca.pem || exit
 ${ucpCommands}if ! docker swarm unlock-key --quiet >unlock-key 2>said; then
@@ -125,7 +125,7 @@ tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
 /** Archives the playbook, both CAs, the licence and the swarm's unlock key. Arguments: FOLDER PORT. */
-export const PAPERS = papers(`curl -sSk --fail --max-time 20 "https://127.0.0.1:$2/ca" >ucp-ca.pem || exit
+export const PAPERS = buildConfigArchiveScript(`curl -sSk --fail --max-time 20 "https://127.0.0.1:$2/ca" >ucp-ca.pem || exit
 names=$(docker config ls --format '{{.Name}}') || exit
 name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
 if [ -n "$name" ]; then
@@ -135,10 +135,10 @@ fi
 `)
 
 /** Archives the playbook, CA and unlock key of a swarm without UCP. Arguments: FOLDER. */
-export const SWARM_PAPERS = papers('')
+export const SWARM_PAPERS = buildConfigArchiveScript('')
 
 /** Replaces an uploaded archive with a marker file. Arguments: FOLDER FILE. */
-export const KEPT = `umask 077
+export const MARK_UPLOADED = `umask 077
 : >"$1/$2.kept" && rm -f "$1/$2"`
 
 /** Prints whether an archive is uploaded and whether it is staged locally. Arguments: FOLDER FILE. */
@@ -174,7 +174,7 @@ root=$(docker info --format '{{.DockerRootDir}}') || exit
 state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 [ "$state" = inactive ] || [ -e "$1/.restoring" ] || { echo "runbook: this host is in a swarm ($state)" >&2; exit 3; }
 : >"$1/.restoring" || exit
-${STILL}
+${STOP_DOCKER}
 rm -rf "$root/swarm" && tar -C "$root" -xf "$1/swarm.tar" || exit
 trap - EXIT
 back || exit
@@ -191,7 +191,7 @@ done
 rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said" "$1/.restoring"`
 
 /** Demotes and removes unreachable nodes. Arguments: the nodes to wait for and never remove. */
-const OLD_NODES = `tries=0
+const REMOVE_DEAD_NODES = `tries=0
 while [ $tries -lt 15 ] && docker node ls --format '{{.Status}}' | grep -q Unknown; do sleep 3; tries=$((tries + 1)); done
 away() { for name; do docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qxF "$name Ready" || return 0; done; return 1; }
 tries=0
@@ -204,14 +204,14 @@ docker node ls --format '{{.ID}}|{{.Status}}|{{.Hostname}}|{{.ManagerStatus}}' |
 done || exit`
 
 /** Removes dead nodes from a restored swarm without UCP. Arguments: the nodes to keep. */
-export const STRIKE_OLD = `set -u
-${OLD_NODES}`
+export const REMOVE_RESTORED_NODES = `set -u
+${REMOVE_DEAD_NODES}`
 
 /** Removes UCP's leftovers (except the licence) and dead nodes from a restored swarm. Arguments: nodes to keep. */
 export const CLEAR = `set -u
 names=$(docker service ls --format '{{.Name}}') || exit
 for name in $(printf '%s\\n' "$names" | grep '^ucp-'); do docker service rm "$name" >/dev/null || exit; done
-${OLD_NODES}
+${REMOVE_DEAD_NODES}
 tries=0
 while :; do
   docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)' | while read -r id; do docker rm --force --volumes "$id" >/dev/null 2>&1; done
@@ -226,14 +226,14 @@ names=$(docker config ls --format '{{.Name}}') || exit
 for name in $(printf '%s\\n' "$names" | grep '^com\\.docker\\.ucp\\.'); do docker config rm "$name" >/dev/null || exit; done`
 
 /** Feeds an archive to a command's stdin and deletes the archive on success. Arguments: FILE COMMAND…. */
-export const FED = `set -u
+export const FEED_ARCHIVE = `set -u
 file=$1
 shift
 "$@" <"$file" || exit
 rm -f "$file"`
 
 /** Sets `own` to the restore marker's path. The marker is in a replica volume, so it is lost with the replica. */
-const MARK = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
+const FIND_RESTORE_MARKER = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
 [ -d "$own" ] || own=$folder
 own=$own/.runbook-\${folder##*/}`
 
@@ -243,8 +243,8 @@ own=$own/.runbook-\${folder##*/}`
  */
 export const RESTORE_IMAGES = `set -u
 folder=$1 id=$2 place=$3
-${WHERE}
-${MARK}
+${FIND_IMAGE_FOLDER}
+${FIND_RESTORE_MARKER}
 (cd "$at" && find . -type f -printf '%s %p\\n') >"$folder/.there" || exit
 tar --numeric-owner --quoting-style=literal -tvf "$folder/images.tar" >"$folder/.kept" || exit
 awk 'NR == FNR && FILENAME == ARGV[1] { there[$0]; next }
@@ -261,12 +261,12 @@ free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 
 /** Records that the images still need restoring, in case the run is resumed elsewhere. Arguments: FOLDER. */
-export const WANTED = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
+export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
 /** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */
-export const BROUGHT_BACK = `set -u
+export const MARK_IMAGES_RESTORED = `set -u
 folder=$1 id=$2
-${MARK}
+${FIND_RESTORE_MARKER}
 mkdir -p "$folder" && : >"$own" && ln -sfn "$own" "$folder/images.restored.kept" && rm -f "$folder/images.wanted.kept"`
 
 /** Extracts the swarm's unlock key from papers.tar, if present. Arguments: FOLDER. */

@@ -1,4 +1,4 @@
-import type { Proof } from '../../plan/step.ts'
+import type { ArchiveCriteria } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 
 /** The parts of a backup set, in the order in which they are created. */
@@ -32,12 +32,12 @@ export interface BackupSet {
 }
 
 /** Returns an id that distinguishes clusters of the same name in one store; '' if the set has none. */
-export function identityOf({ swarm, registry }: BackupSet): string {
+export function clusterIdentityOf({ swarm, registry }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : ''
 }
 
-export function fileOf(part: PartName): string {
+export function archiveFileName(part: PartName): string {
   return `${part}.tar`
 }
 
@@ -45,11 +45,11 @@ export function fileOf(part: PartName): string {
  * Returns the entries that an archive must contain. The UCP 3.2 manual lists 27 files, but 26 were observed; older
  * manuals expect over 100. The root folder of a DTR archive must name the expected version.
  */
-export function proofOf(
+export function expectedArchiveContents(
   part: PartName,
   set: Pick<BackupSet, 'versions'> & Partial<Pick<BackupSet, 'parts' | 'registry'>>,
   passphrase?: { readonly secret: string },
-): Proof {
+): ArchiveCriteria {
   switch (part) {
     case 'papers': {
       if (set.parts?.includes('swarm') === false)
@@ -75,7 +75,7 @@ export function proofOf(
             '^ucp-client-root-ca/key\\.pem$',
             '^ucp-controller-server-certs/key\\.pem$',
           ]
-      const proof: Proof = { form: 'tar', entries: keys, atLeast: isOld ? 101 : 20 }
+      const proof: ArchiveCriteria = { form: 'tar', entries: keys, atLeast: isOld ? 101 : 20 }
       return passphrase === undefined ? proof : { ...proof, passphrase }
     }
     case 'dtr': {
@@ -89,14 +89,14 @@ export function proofOf(
   }
 }
 
-export const setProof: Proof = {
+export const expectedSetFields: ArchiveCriteria = {
   form: 'json',
   entries: ['^format$', '^parts$', '^versions$', '^swarm$'],
   atLeast: 6,
 }
 
 /** Parses `set.json`. Returns undefined if the text is invalid. */
-export function readSet(text: string): BackupSet | undefined {
+export function parseBackupSet(text: string): BackupSet | undefined {
   try {
     const value = JSON.parse(text) as Partial<BackupSet> | null
     const isValid =

@@ -1,16 +1,16 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import { preview } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { climbOf } from '../upgrades/climb.ts'
-import { asksFresh, freshBackup, type Freshness } from './fresh.ts'
+import { applyAcceptances } from '../accept.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import { backupRecordQueries, rateNewestBackup, type BackupFreshness } from './fresh.ts'
 import { lossPages } from './lossFindings.ts'
 
 /** Help pages for the findings that require a backup before a change. */
-export const wantedPages: readonly RulePage[] = [
+export const backupRequiredPages: readonly RulePage[] = [
   {
     code: 'RB0869',
     severity: 'error',
@@ -24,31 +24,31 @@ export const wantedPages: readonly RulePage[] = [
 ]
 
 /** Upgrades have their own findings, because they need a backup even without a `backup` section. */
-const own = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
+const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
-const always = 'dtr.migrate'
+const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
 /** Returns the queries for backup records; none if the playbook has no `backup` section. */
-export function asksBackup(topology: Topology): readonly FactRef[] {
-  return topology.backup === undefined ? [] : asksFresh(topology)
+export function backupQueries(topology: Topology): readonly FactRef[] {
+  return topology.backup === undefined ? [] : backupRecordQueries(topology)
 }
 
 /** Describes the newest backup set. `isFresh` means complete, verified and recent enough. */
-export function newestBackup(
+export function describeNewestBackup(
   topology: Topology,
   facts: Facts,
-): { readonly is?: Freshness['is']; readonly isFresh: boolean; readonly words: string } {
+): { readonly is?: BackupFreshness['is']; readonly isFresh: boolean; readonly words: string } {
   if (topology.backup === undefined) return { isFresh: false, words: 'the playbook has no `backup:`' }
-  const freshness = freshBackup(topology, facts)
-  const hostRole = swarmIn(topology) ? 'manager' : 'member'
+  const freshness = rateNewestBackup(topology, facts)
+  const hostRole = getClusterSpec(topology) ? 'manager' : 'member'
   return {
     is: freshness.is,
     isFresh: freshness.is === 'fresh',
-    words: wordsOf(freshness, topology.backup.maxAgeSeconds, hostRole),
+    words: formatFreshness(freshness, topology.backup.maxAgeSeconds, hostRole),
   }
 }
 
-function wordsOf(freshness: Freshness, maxAgeSeconds: number, hostRole: string): string {
+function formatFreshness(freshness: BackupFreshness, maxAgeSeconds: number, hostRole: string): string {
   const hours = (seconds: number): string => `${(seconds / 3600).toFixed(1)} h old`
   switch (freshness.is) {
     case 'fresh':
@@ -67,15 +67,15 @@ function wordsOf(freshness: Freshness, maxAgeSeconds: number, hostRole: string):
 }
 
 /** Downgrades a finding to a note if a fresh backup exists. Otherwise adds advice on creating a backup. */
-export function unlessBackedUp(finding: Finding, topology: Topology, facts: Facts): Finding {
+export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts: Facts): Finding {
   const { help, ...withoutHelp } = finding
-  if (topology.backup !== undefined && climbOf(topology, facts))
+  if (topology.backup !== undefined && planInterleavedUpgrade(topology, facts))
     return {
       ...withoutHelp,
       severity: 'note',
       message: `${finding.message} (the plan makes one before each)`,
     }
-  const { isFresh, words } = newestBackup(topology, facts)
+  const { isFresh, words } = describeNewestBackup(topology, facts)
   // Drop the advice to make a backup, since a fresh backup exists.
   if (isFresh) return { ...withoutHelp, severity: 'note', message: `${finding.message} (${words})` }
   if (topology.backup === undefined) return finding
@@ -87,13 +87,13 @@ export function unlessBackedUp(finding: Finding, topology: Topology, facts: Fact
 }
 
 /** Returns the backup set that permits the plan's irreversible steps; undefined if the plan relies on no set. */
-export function leansOn(
+export function findReliedOnBackup(
   topology: Topology,
   { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },
 ): string | undefined {
-  const freshness = freshBackup(topology, facts)
+  const freshness = rateNewestBackup(topology, facts)
   if (topology.backup === undefined || freshness.is !== 'fresh') return undefined
-  const { words } = newestBackup(topology, facts)
+  const { words } = describeNewestBackup(topology, facts)
   const isAccepted = (code: string): boolean => topology.accepts?.some(entry => entry.code === code) === true
   const wasDowngraded = findings.some(
     finding =>
@@ -103,9 +103,9 @@ export function leansOn(
 }
 
 /** Reports irreversible steps that would run without a fresh backup. */
-export function backupWanted(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
+export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
   const runs = new Set(
-    preview(plan, facts)
+    forecastPlan(plan, facts)
       .filter(forecast => forecast.will !== 'hold')
       .map(forecast => forecast.step),
   )
@@ -115,8 +115,8 @@ export function backupWanted(topology: Topology, plan: Plan, facts: Facts): read
       // A backup does not cover the data that custom steps delete.
       step.inferredRisk !== true &&
       runs.has(step.id) &&
-      !own.includes(step.kind) &&
-      (topology.backup !== undefined || step.kind === always),
+      !UPGRADE_KINDS.includes(step.kind) &&
+      (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
   )
   const [first] = steps
   if (first === undefined) return []
@@ -131,5 +131,5 @@ export function backupWanted(topology: Topology, plan: Plan, facts: Facts): read
         ? 'back up, verify, then accept RB0869 with where the backup is; or write `backup:` and have runbook make one'
         : 'accept RB0869 with the reason why no backup is needed',
   }
-  return settle(topology, wantedPages, [unlessBackedUp(finding, topology, facts)])
+  return applyAcceptances(topology, backupRequiredPages, [downgradeIfBackedUp(finding, topology, facts)])
 }

@@ -7,7 +7,7 @@ export const FATAL_LINE = String.raw`level=fatal|FATA(\x1b\[0m)?\[|"level":\s*"f
  * Sends a POST to the local Docker socket. The body goes on stdin, which keeps secrets out of process arguments. Errors
  * arrive as {"message": …} with any HTTP status, so `failsOn` matches the output.
  */
-export function enginePost(
+export function postToEngineApi(
   path: string,
   body: Value,
   options: { readonly timeoutSeconds: number; readonly failsOn?: string; readonly on?: string },
@@ -28,7 +28,7 @@ export function enginePost(
 }
 
 /** Builds a JSON object whose values may be references that are resolved at run time. */
-export function jsonBody(members: { readonly [name: string]: Value | readonly Value[] }): Value {
+export function buildJsonBody(members: { readonly [name: string]: Value | readonly Value[] }): Value {
   const parts: Value[] = []
   for (const [name, value] of Object.entries(members)) {
     parts.push(`${parts.length === 0 ? '{' : ','}${JSON.stringify(name)}:`)

@@ -1,11 +1,11 @@
-import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { askEngine } from './preflight.ts'
 
 /** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
-export const asleepScript = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
+export const READ_DATA_FOLDER_SCRIPT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
   sed -n 's/.*"data-root" *: *"\\([^"]*\\)".*/\\1/p; s/^ExecStart=.*--data-root[= ]\\([^ ]*\\).*/\\1/p' | head -n 1)
 root=\${root:-/var/lib/docker}
 if [ ! -r "$root/containers" ]; then
@@ -22,7 +22,7 @@ grep -lsE '"Name":"/(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})"' "$root"/containe
 done
 echo end`
 
-export type Asleep = {
+export type StoppedEngineState = {
   /** False if the data folder could not be read; its content is then unknown. */
   readonly readable: boolean
   readonly member: boolean
@@ -31,13 +31,13 @@ export type Asleep = {
   readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
 }
 
-export const asleep: Fact<Asleep> = {
+export const stoppedEngineFact: Fact<StoppedEngineState> = {
   name: 'docker.asleep',
   subject: (_, host) => `the data folder of Docker Engine on ${host}`,
   about:
     "What an engine keeps on disk, read while it is off: {readable, member, manager, containers: {name: {version, httpsPort}}}. Containers are those of UCP's controller and of DTR.",
   scope: 'host',
-  probe: () => ({ argv: ['sh', '-c', asleepScript, 'runbook-docker-asleep'] }),
+  probe: () => ({ argv: ['sh', '-c', READ_DATA_FOLDER_SCRIPT, 'runbook-docker-asleep'] }),
   parse(exit) {
     const lines = exit.stdout.trim().split('\n')
     const containers = lines.flatMap(line => {
@@ -56,12 +56,12 @@ export const asleep: Fact<Asleep> = {
   },
 }
 
-export function askAsleep(host: HostName) {
-  return ask(asleep, host)
+export function askStoppedEngine(host: HostName) {
+  return factQuery(stoppedEngineFact, host)
 }
 
 /** A host whose engine is stopped and whose disk may hold swarm data. */
-export type Sleeper = Asleep & { readonly host: HostName }
+export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
 
 /** Returns the hosts without a role in a DTR playbook. Such a host may still hold a replaced replica. */
 export function findFormerHosts(topology: Topology): readonly HostName[] {
@@ -72,10 +72,10 @@ export function findFormerHosts(topology: Topology): readonly HostName[] {
 }
 
 /** Returns the hosts with a stopped engine whose data folder shows swarm membership or is unreadable. */
-export function findSleepers(topology: Topology, facts: Facts): readonly Sleeper[] {
+export function findStoppedSwarmHosts(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   return [...topology.docker.hosts, ...findFormerHosts(topology)].flatMap(host => {
-    if (answerTo(askEngine(topology, host), facts)?.running !== false) return []
-    const disk = answerTo(askAsleep(host), facts)
+    if (lookUpAnswer(askEngine(topology, host), facts)?.running !== false) return []
+    const disk = lookUpAnswer(askStoppedEngine(host), facts)
     return disk && (disk.member || !disk.readable) ? [{ ...disk, host }] : []
   })
 }

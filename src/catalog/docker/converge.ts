@@ -1,16 +1,16 @@
-import { answerTo } from '../../plan/fact.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { DockerSpec, Topology } from '../../playbook/topology.ts'
-import { plain, service, serviceRuns, startAlsoAtBoot } from '../os/steps.ts'
+import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../os/steps.ts'
 import type { Play } from '../product.ts'
-import { outdated, upgradeStep } from './upgrade.ts'
-import { askAsleep } from './asleep.ts'
-import { engineRuns } from './engine.ts'
-import { enginePackages } from './packages.ts'
-import { askEngine, haltedAs } from './preflight.ts'
-import { leavesUnlocked } from './unlock.ts'
-import { climbOf } from '../upgrades/climb.ts'
-import { climbSteps } from '../upgrades/steps.ts'
+import { findOutdatedEngineHosts, upgradeEngineStep } from './upgrade.ts'
+import { askStoppedEngine } from './asleep.ts'
+import { engineRunningCheck } from './engine.ts'
+import { buildEnginePackageOps } from './packages.ts'
+import { askEngine, getSwarmOutage } from './preflight.ts'
+import { createUnlockWrapper } from './unlock.ts'
+import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import { buildInterleavedUpgradeSteps } from '../upgrades/steps.ts'
 
 const SECTION = 'Docker Engine'
 const UNIT = 'docker'
@@ -19,45 +19,45 @@ const UNIT = 'docker'
  * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If engine, UCP and DTR
  * must be upgraded alternately, that whole sequence runs first.
  */
-export const converge: Play = initial => {
-  const climb = climbOf(initial.topology, initial.facts)
-  const combinedUpgradeSteps = climb ? climbSteps(initial.topology, climb, initial.facts, initial.after) : []
+export const convergeEngines: Play = initial => {
+  const climb = planInterleavedUpgrade(initial.topology, initial.facts)
+  const combinedUpgradeSteps = climb ? buildInterleavedUpgradeSteps(initial.topology, climb, initial.facts, initial.after) : []
   const context = climb
     ? { ...initial, facts: climb.facts, after: combinedUpgradeSteps.slice(-1).map(step => step.id) }
     : initial
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
-  const outdatedHosts = outdated(topology, facts)
+  const outdatedHosts = findOutdatedEngineHosts(topology, facts)
   // An engine that an earlier run upgraded must be started before the next engine is upgraded.
   const stopped = topology.docker.hosts.filter(host => {
-    const engine = answerTo(askEngine(topology, host), facts)
+    const engine = lookUpAnswer(askEngine(topology, host), facts)
     return engine?.running === false && engine.asWanted
   })
   let last = [...after, ...stopped.map(host => `docker.engine@${host}`)]
   // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
-  const halted = outdatedHosts.filter(host => haltedAs(facts, host))
+  const halted = outdatedHosts.filter(host => getSwarmOutage(facts, host))
   for (const host of outdatedHosts.filter(candidate => !halted.includes(candidate))) {
-    const step = upgradeStep(topology, facts, host, last)
+    const step = upgradeEngineStep(topology, facts, host, last)
     if (!step) continue
     upgrades.set(host, step)
     last = [step.id]
   }
-  const engines = present(context)
+  const engines = ensureEnginesRunning(context)
     .filter(({ host }) => !halted.includes(host))
     .map(step => upgrades.get(step.host) ?? step)
   return [...combinedUpgradeSteps, ...engines]
 }
 
 /** Installs Docker Engine where it is missing and starts it elsewhere. Never upgrades. */
-export const present: Play = ({ topology, facts, after }) => {
+export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
   const { docker } = topology
   return docker.hosts.map(host => {
-    const engineState = answerTo(askEngine(topology, host), facts)
+    const engineState = lookUpAnswer(askEngine(topology, host), facts)
     // An offline plan has no facts and assumes that no engine is installed.
     const isMissing = engineState === null || facts.size === 0
     return docker.install && isMissing
-      ? installStep(host, topology, docker.install, after)
-      : startStep(host, docker, after, leavesUnlocked(topology, facts, host), engineState?.running === false)
+      ? installEngineStep(host, topology, docker.install, after)
+      : startEngineStep(host, docker, after, createUnlockWrapper(topology, facts, host), engineState?.running === false)
   })
 }
 
@@ -65,38 +65,38 @@ export const present: Play = ({ topology, facts, after }) => {
  * Start timeout. On a node removed from its swarm, the engine waits 20 s for each overlay network container before it
  * responds: 180 s were measured with a DTR replica [moby/moby#32607].
  */
-const startSeconds = 600
+const START_TIMEOUT_SECONDS = 600
 
-function startStep(
+function startEngineStep(
   host: HostName,
   docker: DockerSpec,
   needs: readonly StepId[],
-  unlocked: ReturnType<typeof leavesUnlocked>,
+  unlocked: ReturnType<typeof createUnlockWrapper>,
   isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
   // This check accepts any answer. Its only purpose is to have the stopped engine's data folder read.
-  const diskIsRead: readonly Check[] = isEngineStopped ? [{ ...askAsleep(host), is: {} }] : []
+  const diskIsRead: readonly Check[] = isEngineStopped ? [{ ...askStoppedEngine(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
-  const step = service(
+  const step = startServiceStep(
     { host, section: SECTION, needs },
-    { name: UNIT, title, requires: [isInstalled, ...diskIsRead], also: [engineRuns(docker, host)] },
+    { name: UNIT, title, requires: [isInstalled, ...diskIsRead], also: [engineRunningCheck(docker, host)] },
   )
-  const [enable, ...start] = startAlsoAtBoot(UNIT, startSeconds)
+  const [enable, ...start] = enableAndStartOps(UNIT, START_TIMEOUT_SECONDS)
   const run = [...(enable ? [enable] : []), ...unlocked(start)]
   return { ...step, id: `docker.engine@${host}`, kind: 'docker.start', run }
 }
 
-function installStep(
+function installEngineStep(
   host: HostName,
   topology: Topology,
   install: NonNullable<DockerSpec['install']>,
   needs: readonly StepId[],
 ): Step {
   const { docker } = topology
-  const packages = enginePackages(topology, install, docker.version)
+  const packages = buildEnginePackageOps(topology, install, docker.version)
   return {
-    ...plain,
+    ...stepDefaults,
     id: `docker.engine@${host}`,
     kind: 'docker.install',
     title: `Install Docker Engine ${docker.version} on ${host}`,
@@ -105,13 +105,13 @@ function installStep(
     needs,
     // Installing must never replace an engine of another version; only an upgrade step does that.
     requires: [{ fact: 'docker.otherengine', host, args: { wanted: docker.version }, is: null }],
-    goal: [engineRuns(docker, host), serviceRuns(host, UNIT)],
+    goal: [engineRunningCheck(docker, host), serviceRunningCheck(host, UNIT)],
     run: [
       ...packages.send,
       ...packages.source,
       ...packages.install,
       // Debian packages start the service on installation; RPM packages do not.
-      ...startAlsoAtBoot(UNIT, 120),
+      ...enableAndStartOps(UNIT, 120),
     ],
     withinSeconds: 60,
     takes: { p50Seconds: 40, p90Seconds: 300 },

@@ -3,12 +3,12 @@ import type { DockerSpec } from '../../playbook/topology.ts'
 import { askEngine } from './preflight.ts'
 
 /** Checks that Docker Engine is running on the host in the playbook's version. */
-export function engineRuns(docker: DockerSpec, host: HostName): Check {
+export function engineRunningCheck(docker: DockerSpec, host: HostName): Check {
   return { ...askEngine({ docker }, host), is: { running: true, asWanted: true } }
 }
 
 /** Returns the operations that add the signing key and package repository, if the playbook names them. */
-export function sourceOps({ manager, source, key }: NonNullable<DockerSpec['install']>): readonly Op[] {
+export function addPackageRepositoryOps({ manager, source, key }: NonNullable<DockerSpec['install']>): readonly Op[] {
   const ops: Op[] = []
   if (manager === 'apt') {
     // apt reads ASCII-armoured keys only from .asc files and binary keys only from .gpg files.

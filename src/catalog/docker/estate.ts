@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import type { Estate } from '../../twin/estate.ts'
 
 /** A container on a simulated host. */
@@ -97,7 +97,7 @@ export const MISSED_AFTER_MS = 15_000
 export const READY_AFTER_MS = 3_000
 
 /** Returns the host's mutable engine state, creating it if missing. Read-only code uses `peekEngine`. */
-export function engineState(estate: Estate, host: string): EngineState {
+export function ensureEngineState(estate: Estate, host: string): EngineState {
   const state = estate.hosts[host]?.state
   if (!state) throw new Error(`no host ${host}`)
   state['docker'] ??= { swarm: null, containers: {}, volumes: {} }
@@ -116,24 +116,24 @@ export function peekEngine(estate: Estate, host: string): EngineState {
 }
 
 /** Returns the installed Docker Engine version, or undefined if no engine is installed. */
-export function engineVersion(estate: Estate, host: string): string | undefined {
-  const { packages } = osOf(estate, host)
+export function getEngineVersion(estate: Estate, host: string): string | undefined {
+  const { packages } = getOsState(estate, host)
   const installed = Object.entries(packages).find(([name]) =>
     ['docker-ee', 'docker-ce', 'docker.io', 'docker-engine'].includes(name),
   )
   return installed === undefined ? undefined : /(?:^|:)(\d+(?:\.\d+)+(?:m\d+)?)/.exec(installed[1])?.[1]
 }
 
-export function engineIsUp(estate: Estate, host: string): boolean {
+export function isEngineUp(estate: Estate, host: string): boolean {
   const isPoweredOn = estate.hosts[host]?.up === true
   return (
     isPoweredOn &&
-    engineVersion(estate, host) !== undefined &&
-    osOf(estate, host).services['docker']?.active === true
+    getEngineVersion(estate, host) !== undefined &&
+    getOsState(estate, host).services['docker']?.active === true
   )
 }
 
-export function swarmOf(
+export function findSwarmOfHost(
   estate: Estate,
   host: string,
 ): { readonly id: string; readonly swarm: TwinSwarm } | undefined {
@@ -144,58 +144,58 @@ export function swarmOf(
 }
 
 /** Docker's error message for a locked swarm [moby: daemon/cluster/errors.go]. */
-const LOCKED =
+const SWARM_LOCKED_MESSAGE =
   'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.'
 
 /**
  * Simulates an engine stop or restart. With autolock on, a manager becomes locked. On a drained node, DTR containers
  * cannot attach to their overlay network and stay down (observed with engine 20.10).
  */
-export function engineStops(estate: Estate, host: string): void {
-  const ownNode = nodeOf(estate, host)?.node
-  const locks = swarmOf(estate, host)?.swarm.unlockKey !== undefined
-  const engine = engineState(estate, host)
-  if (locks && ownNode?.role === 'manager') engine.halted ??= { state: 'locked', said: LOCKED }
+export function simulateEngineStop(estate: Estate, host: string): void {
+  const ownNode = findNodeOfHost(estate, host)?.node
+  const locks = findSwarmOfHost(estate, host)?.swarm.unlockKey !== undefined
+  const engine = ensureEngineState(estate, host)
+  if (locks && ownNode?.role === 'manager') engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
   if (ownNode?.availability !== 'drain') return
   for (const container of Object.values(engine.containers))
     if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= 128
 }
 
-export function nodeOf(
+export function findNodeOfHost(
   estate: Estate,
   host: string,
 ): { readonly id: string; readonly node: TwinNode } | undefined {
-  const membership = swarmOf(estate, host)
+  const membership = findSwarmOfHost(estate, host)
   if (!membership) return undefined
-  const id = peekEngine(estate, host).node ?? nodeId(membership.id, osOf(estate, host).hostname)
+  const id = peekEngine(estate, host).node ?? deriveNodeId(membership.id, getOsState(estate, host).hostname)
   const node = membership.swarm.nodes[id]
   return node && { id, node }
 }
 
-export function hostCalled(estate: Estate, hostname: string): string | undefined {
-  return Object.keys(estate.hosts).find(host => osOf(estate, host).hostname === hostname)
+export function findHostByHostname(estate: Estate, hostname: string): string | undefined {
+  return Object.keys(estate.hosts).find(host => getOsState(estate, host).hostname === hostname)
 }
 
 /** True if the node's engine is running, reachable and an active swarm member. */
-export function nodeIsUp(estate: Estate, node: TwinNode): boolean {
-  const host = hostCalled(estate, node.hostname)
+export function isNodeUp(estate: Estate, node: TwinNode): boolean {
+  const host = findHostByHostname(estate, node.hostname)
   if (host === undefined || estate.hosts[host]?.state['cutOff'] === true) return false
-  const takesPart = engineIsUp(estate, host) && peekEngine(estate, host).halted === undefined
-  return takesPart && nodeOf(estate, host)?.node === node
+  const takesPart = isEngineUp(estate, host) && peekEngine(estate, host).halted === undefined
+  return takesPart && findNodeOfHost(estate, host)?.node === node
 }
 
 /** True if more than half of the swarm's managers are up. */
 export function hasQuorum(estate: Estate, swarm: TwinSwarm): boolean {
   const managers = Object.values(swarm.nodes).filter(node => node.role === 'manager')
-  return managers.filter(node => nodeIsUp(estate, node)).length > managers.length / 2
+  return managers.filter(node => isNodeUp(estate, node)).length > managers.length / 2
 }
 
 /** Creates a swarm with the host as its only manager and returns the swarm id. */
 export function startSwarm(estate: Estate, host: string, addr: string): string {
-  const { hostname } = osOf(estate, host)
-  const id = base36(`cluster ${hostname}`, 25)
+  const { hostname } = getOsState(estate, host)
+  const id = hashToBase36(`cluster ${hostname}`, 25)
   const swarm: TwinSwarm = {
-    tokens: { manager: token(id, 'manager'), worker: token(id, 'worker') },
+    tokens: { manager: deriveJoinToken(id, 'manager'), worker: deriveJoinToken(id, 'worker') },
     nodes: {},
     configs: {},
     agents: [],
@@ -203,7 +203,7 @@ export function startSwarm(estate: Estate, host: string, addr: string): string {
   const swarms = (estate.shared['swarms'] ??= {}) as unknown as { [id: string]: TwinSwarm }
   swarms[id] = swarm
   addNode(estate, host, id, 'manager', addr)
-  const first = swarm.nodes[nodeId(id, hostname)]
+  const first = swarm.nodes[deriveNodeId(id, hostname)]
   if (first) first.readyMs = estate.clockMs
   return id
 }
@@ -215,14 +215,14 @@ export function addNode(
   role: TwinNode['role'],
   addr: string,
 ): void {
-  const { hostname } = osOf(estate, host)
+  const { hostname } = getOsState(estate, host)
   const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[swarmId]
   if (!swarm) throw new Error(`no swarm ${swarmId}`)
   // Node ids are never reused: a host that rejoins under its old name becomes a new node.
-  let id = nodeId(swarmId, hostname)
+  let id = deriveNodeId(swarmId, hostname)
   for (let attempt = 2; swarm.nodes[id] || swarm.struck?.includes(id); attempt++)
-    id = nodeId(swarmId, `${hostname} ${attempt}`)
-  const state = engineState(estate, host)
+    id = deriveNodeId(swarmId, `${hostname} ${attempt}`)
+  const state = ensureEngineState(estate, host)
   state.swarm = swarmId
   state.node = id
   delete state.halted
@@ -238,10 +238,10 @@ export function addNode(
 }
 
 /** Returns all containers on a host, including those started by global swarm services. */
-export function containersOn(estate: Estate, host: string): { readonly [name: string]: TwinContainer } {
+export function listContainersOnHost(estate: Estate, host: string): { readonly [name: string]: TwinContainer } {
   const directContainers = peekEngine(estate, host).containers
-  const member = nodeOf(estate, host)
-  const swarm = swarmOf(estate, host)?.swarm
+  const member = findNodeOfHost(estate, host)
+  const swarm = findSwarmOfHost(estate, host)?.swarm
   if (!member || !swarm) return directContainers
   const agentContainers = swarm.agents
     .filter(({ labelled }) => labelled === undefined || labelled.name in member.node.labels === labelled.is)
@@ -264,26 +264,26 @@ export function containersOn(estate: Estate, host: string): { readonly [name: st
   return { ...Object.fromEntries(agentContainers), ...directContainers }
 }
 
-export function containerOn(estate: Estate, host: string, name: string): TwinContainer | undefined {
-  return peekEngine(estate, host).containers[name] ?? containersOn(estate, host)[name]
+export function findContainerOnHost(estate: Estate, host: string, name: string): TwinContainer | undefined {
+  return peekEngine(estate, host).containers[name] ?? listContainersOnHost(estate, host)[name]
 }
 
-function nodeId(clusterId: string, hostname: string): string {
-  return base36(`${clusterId} ${hostname}`, 25)
+function deriveNodeId(clusterId: string, hostname: string): string {
+  return hashToBase36(`${clusterId} ${hostname}`, 25)
 }
 
-function token(clusterId: string, role: string): string {
-  return `SWMTKN-1-${base36(`ca ${clusterId}`, 50)}-${base36(`${role} ${clusterId}`, 25)}`
+function deriveJoinToken(clusterId: string, role: string): string {
+  return `SWMTKN-1-${hashToBase36(`ca ${clusterId}`, 50)}-${hashToBase36(`${role} ${clusterId}`, 25)}`
 }
 
-const hashed = new Map<string, string>()
+const hashCache = new Map<string, string>()
 
 /** Derives an id from a seed. Hashes are cached because the same few seeds recur. */
-function base36(seed: string, length: number): string {
-  let hash = hashed.get(seed)
+function hashToBase36(seed: string, length: number): string {
+  let hash = hashCache.get(seed)
   if (hash === undefined) {
     hash = BigInt(`0x${createHash('sha512').update(seed).digest('hex')}`).toString(36)
-    hashed.set(seed, hash)
+    hashCache.set(seed, hash)
   }
   return hash.slice(0, length)
 }

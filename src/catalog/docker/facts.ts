@@ -1,11 +1,11 @@
-import { ask, type Exit, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { atLeast, coversVersion } from '../../plan/version.ts'
-import { isMissing, member, objectOf, parseJson, textArg } from '../os/text.ts'
+import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
+import { isProgramMissing, getProperty, objectOrEmpty, parseJson, textArg } from '../os/text.ts'
 import { facts as swarmFacts } from './swarmFacts.ts'
 
 /** True if the docker client could not connect to the daemon. */
-function isStopped(exit: Exit): boolean {
+function isDaemonUnreachable(exit: Exit): boolean {
   return /Cannot connect to the Docker daemon|[Ff]ailed to connect to the docker API/.test(exit.stderr)
 }
 
@@ -17,7 +17,7 @@ export type Engine = {
   readonly asWanted: boolean
 }
 
-export const engine: Fact<Engine> = {
+export const engineFact: Fact<Engine> = {
   name: 'docker.engine',
   subject: (_, host) => `Docker Engine on ${host}`,
   about:
@@ -25,46 +25,46 @@ export const engine: Fact<Engine> = {
   scope: 'host',
   probe: () => ({ argv: ['docker', 'version', '--format', '{{json .}}'] }),
   parse(exit, args) {
-    if (isMissing(exit, 'docker')) return null
+    if (isProgramMissing(exit, 'docker')) return null
     const answer = parseJson(exit.stdout)
-    const server = member(member(answer, 'Server'), 'Version')
-    const client = member(member(answer, 'Client'), 'Version')
-    const wanted = member(args, 'wanted')
+    const server = getProperty(getProperty(answer, 'Server'), 'Version')
+    const client = getProperty(getProperty(answer, 'Client'), 'Version')
+    const wanted = getProperty(args, 'wanted')
     const toEngine = (version: string, running: boolean): Engine => ({
       version,
       running,
       asWanted: typeof wanted === 'string' ? coversVersion(wanted, version.replace(/[+~].*$/, '')) : true,
     })
     if (exit.code === 0 && typeof server === 'string' && server !== '') return toEngine(server, true)
-    if (isStopped(exit) && typeof client === 'string' && client !== '') return toEngine(client, false)
+    if (isDaemonUnreachable(exit) && typeof client === 'string' && client !== '') return toEngine(client, false)
     return undefined
   },
 }
 
 /** Checks for a minimum version, so an intermediate upgrade step still counts as done after later upgrades. */
-export const reached: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
+export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,
   about:
     'Whether the engine has version {least} or later: null if it is not installed, else {reached, running}.',
   scope: 'host',
-  probe: args => engine.probe(args),
+  probe: args => engineFact.probe(args),
   parse(exit, args) {
-    const installed = engine.parse(exit, undefined)
+    const installed = engineFact.parse(exit, undefined)
     if (!installed) return installed
     const { running, version } = installed
-    return { reached: atLeast(version.replace(/[+~].*$/, ''), textArg(args, 'least')), running }
+    return { reached: isVersionAtLeast(version.replace(/[+~].*$/, ''), textArg(args, 'least')), running }
   },
 }
 
 /** Uses the same command as `docker.engine`, so this fact costs no extra round trip. */
-export const otherEngine: Fact<{ readonly version: string }> = {
+export const otherEngineVersionFact: Fact<{ readonly version: string }> = {
   name: 'docker.otherengine',
   about: 'An engine of another version than args {wanted}: null if there is none, else {version}.',
   scope: 'host',
-  probe: args => engine.probe(args),
+  probe: args => engineFact.probe(args),
   parse(exit, args) {
-    const installed = engine.parse(exit, args)
+    const installed = engineFact.parse(exit, args)
     return installed?.asWanted ? null : installed && { version: installed.version }
   },
 }
@@ -77,7 +77,7 @@ export type Container = {
   readonly image: string
 }
 
-export const containers: Fact<{ readonly [name: string]: Container }> = {
+export const containersFact: Fact<{ readonly [name: string]: Container }> = {
   name: 'docker.containers',
   subject: (_, host) => `containers on ${host}`,
   about:
@@ -91,7 +91,7 @@ export const containers: Fact<{ readonly [name: string]: Container }> = {
     ],
   }),
   parse(exit, args) {
-    if (isMissing(exit, 'docker')) return {}
+    if (isProgramMissing(exit, 'docker')) return {}
     if (exit.code !== 0) return undefined
     const byName: Record<string, Container> = {}
     for (const line of exit.stdout.split('\n').filter(text => text !== '')) {
@@ -99,13 +99,13 @@ export const containers: Fact<{ readonly [name: string]: Container }> = {
       if (!names || image === undefined || status === undefined || more !== undefined) return undefined
       // Legacy container links add further comma-separated names.
       const name = names.split(',')[0] ?? ''
-      if (name.startsWith(textArg(args, 'prefix'))) byName[name] = { ...stateOf(status), image }
+      if (name.startsWith(textArg(args, 'prefix'))) byName[name] = { ...parseContainerStatus(status), image }
     }
     return byName
   },
 }
 
-function stateOf(status: string): Pick<Container, 'up' | 'health'> {
+function parseContainerStatus(status: string): Pick<Container, 'up' | 'health'> {
   const health = /\((healthy|unhealthy|health: starting)\)/.exec(status)?.[1]
   return {
     up: status.startsWith('Up ') && !status.includes('(Paused)'),
@@ -117,7 +117,7 @@ const MISSING_OBJECT = /No such (container|volume)/i
 
 type Labels = { readonly [name: string]: Json }
 
-export const container: Fact<{
+export const containerFact: Fact<{
   /** Container status: created, running, paused, restarting, exited or dead. */
   readonly state: string
   readonly image: string
@@ -134,16 +134,16 @@ export const container: Fact<{
     ],
   }),
   parse(exit) {
-    if (isMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
+    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
     const inspected = parseJson(exit.stdout)
-    const state = member(inspected, 'state')
-    const image = member(inspected, 'image')
+    const state = getProperty(inspected, 'state')
+    const image = getProperty(inspected, 'image')
     if (exit.code !== 0 || typeof state !== 'string' || typeof image !== 'string') return undefined
-    return { state, image, labels: objectOf(member(inspected, 'labels')) }
+    return { state, image, labels: objectOrEmpty(getProperty(inspected, 'labels')) }
   },
 }
 
-export const volume: Fact<{
+export const volumeFact: Fact<{
   readonly driver: string
   readonly mountpoint: string
   readonly options: Labels
@@ -154,26 +154,26 @@ export const volume: Fact<{
   scope: 'cluster',
   probe: args => ({ argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', textArg(args, 'name')] }),
   parse(exit) {
-    if (isMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
+    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
     const inspected = parseJson(exit.stdout)
-    const driver = member(inspected, 'Driver')
-    const mountpoint = member(inspected, 'Mountpoint')
+    const driver = getProperty(inspected, 'Driver')
+    const mountpoint = getProperty(inspected, 'Mountpoint')
     if (exit.code !== 0 || typeof driver !== 'string' || typeof mountpoint !== 'string') return undefined
-    const [options, labels] = [objectOf(member(inspected, 'Options')), objectOf(member(inspected, 'Labels'))]
+    const [options, labels] = [objectOrEmpty(getProperty(inspected, 'Options')), objectOrEmpty(getProperty(inspected, 'Labels'))]
     return { driver, mountpoint, options, labels }
   },
 }
 
-export const facts: readonly Fact[] = [
-  engine,
-  reached,
-  otherEngine,
-  containers,
-  container,
-  volume,
+export const dockerFacts: readonly Fact[] = [
+  engineFact,
+  engineMinVersionFact,
+  otherEngineVersionFact,
+  containersFact,
+  containerFact,
+  volumeFact,
   ...swarmFacts,
 ]
 
 export function askContainers(host: HostName, prefix: string) {
-  return ask(containers, host, { prefix })
+  return factQuery(containersFact, host, { prefix })
 }

@@ -1,49 +1,49 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ProductHealth } from '../product.ts'
-import { sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { seenAs } from './nodeState.ts'
-import { askEngine, haltedAs, leading, swarmSays, waysBack } from './preflight.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { classifyNodeState } from './nodeState.ts'
+import { askEngine, getSwarmOutage, findManagersWithQuorum, getSwarmField, describeSwarmRecovery } from './preflight.ts'
 import { askNodes } from './swarmFacts.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
 
 /** Returns the installed engine versions and the version that the playbook specifies. */
-export function engineVersions(topology: Topology, facts: Facts): Pick<ProductHealth, 'versions' | 'wanted'> {
-  const engines = topology.docker.hosts.map(host => answerTo(askEngine(topology, host), facts))
+export function collectEngineVersions(topology: Topology, facts: Facts): Pick<ProductHealth, 'versions' | 'wanted'> {
+  const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
   const versions = [...new Set(engines.flatMap(engine => engine?.version ?? []))]
   return { versions: versions.sort(compareVersions), wanted: topology.docker.version }
 }
 
 /** Reports the health of the engines. With UCP, the report also covers the swarm. */
-export function health(topology: Topology, facts: Facts): ProductHealth {
-  const verdict = topology.swarm ? enginesVerdict(topology, facts) : swarmVerdict(topology, facts)
-  return { product: 'Docker Engine', ...engineVersions(topology, facts), ...verdict }
+export function assessDockerHealth(topology: Topology, facts: Facts): ProductHealth {
+  const verdict = topology.swarm ? assessEngines(topology, facts) : assessSwarm(topology, facts)
+  return { product: 'Docker Engine', ...collectEngineVersions(topology, facts), ...verdict }
 }
 
-function enginesVerdict(topology: Topology, facts: Facts): Verdict {
-  const engines = topology.docker.hosts.map(host => answerTo(askEngine(topology, host), facts))
-  return engines.includes(undefined) ? untold : engines.includes(null) ? absent : well
+function assessEngines(topology: Topology, facts: Facts): Verdict {
+  const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
+  return engines.includes(undefined) ? UNKNOWN_HEALTH : engines.includes(null) ? NOT_INSTALLED : HEALTHY
 }
 
 /** Assesses swarm health. Quorum counts as lost only if the responding managers see no leader. */
-export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
-  const { managers = [], workers = [] } = swarmIn(topology) ?? {}
-  if (managers.length === 0) return enginesVerdict(topology, facts)
-  const section = sectionOf(topology)
-  const engines = topology.docker.hosts.map(host => answerTo(askEngine(topology, host), facts))
-  const responding = managers.filter(host => swarmSays(facts, host, 'state') !== undefined)
-  const members = responding.filter(host => swarmSays(facts, host, 'manager') === true)
-  const halted = managers.filter(host => haltedAs(facts, host))
+export function assessSwarm(topology: Topology, facts: Facts): Verdict {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  if (managers.length === 0) return assessEngines(topology, facts)
+  const section = getClusterSectionName(topology)
+  const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
+  const responding = managers.filter(host => getSwarmField(facts, host, 'state') !== undefined)
+  const members = responding.filter(host => getSwarmField(facts, host, 'manager') === true)
+  const halted = managers.filter(host => getSwarmOutage(facts, host))
   if (members.length === 0 && halted.length === 0)
-    return responding.length === managers.length ? absent : untold
-  const [primary] = leading(members, facts)
+    return responding.length === managers.length ? NOT_INSTALLED : UNKNOWN_HEALTH
+  const [primary] = findManagersWithQuorum(members, facts)
   if (primary === undefined && halted.length > 0) {
     // A locked manager cannot see the leader, so locked managers alone do not prove that quorum is lost.
     const isLost = members.length > 0 || managers.length - halted.length <= managers.length / 2
-    const recipe = `nothing is to be removed or founded anew: ${waysBack(facts, managers, section).join('; ')}`
-    return { ...(isLost ? { state: 'lost', verdict: ['lost majority'] } : untold), recipe }
+    const recipe = `nothing is to be removed or founded anew: ${describeSwarmRecovery(facts, managers, section).join('; ')}`
+    return { ...(isLost ? { state: 'lost', verdict: ['lost majority'] } : UNKNOWN_HEALTH), recipe }
   }
   if (primary === undefined)
     return {
@@ -51,12 +51,12 @@ export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
       verdict: ['lost majority'],
       recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${members[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
     }
-  const nodes = answerTo(askNodes(primary), facts) ?? []
-  const recoveryAdvice = waysBack(facts, [...managers, ...workers], section)
+  const nodes = lookUpAnswer(askNodes(primary), facts) ?? []
+  const recoveryAdvice = describeSwarmRecovery(facts, [...managers, ...workers], section)
   const downNodes = nodes.filter(
-    node => seenAs(node) === 'down' && haltedAs(facts, node.hostname) === undefined,
+    node => classifyNodeState(node) === 'down' && getSwarmOutage(facts, node.hostname) === undefined,
   )
-  const areStatesKnown = nodes.length > 0 && !nodes.some(node => seenAs(node) === 'unknown')
+  const areStatesKnown = nodes.length > 0 && !nodes.some(node => classifyNodeState(node) === 'unknown')
   const isEvenCount = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0
   if (
     downNodes.length === 0 &&
@@ -64,7 +64,7 @@ export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
     !isEvenCount &&
     !engines.some(engine => engine === null || engine?.running === false)
   )
-    return areStatesKnown ? well : untold
+    return areStatesKnown ? HEALTHY : UNKNOWN_HEALTH
   const downNames = downNodes.map(node => node.hostname).join(', ')
   const isDegraded = downNodes.length > 0 || recoveryAdvice.length > 0 || !isEvenCount
   const generalAdvice =
@@ -83,6 +83,6 @@ export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
   }
 }
 
-const well = { state: 'healthy', verdict: ['healthy'] } as const
-const absent = { state: 'absent', verdict: ['not installed'] } as const
-const untold = { state: 'unknown', verdict: ['could not tell'] } as const
+const HEALTHY = { state: 'healthy', verdict: ['healthy'] } as const
+const NOT_INSTALLED = { state: 'absent', verdict: ['not installed'] } as const
+const UNKNOWN_HEALTH = { state: 'unknown', verdict: ['could not tell'] } as const

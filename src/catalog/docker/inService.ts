@@ -1,36 +1,36 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askPing } from '../dtr/questions.ts'
-import { enable, isInService, putBack } from '../loadBalancer/bracket.ts'
-import { pools } from '../loadBalancer/pools.ts'
-import { isHealthy } from '../ucp/cluster.ts'
+import { enableHostOps, inServiceChecks, putBackIntoBalancers } from '../loadBalancer/bracket.ts'
+import { listPools } from '../loadBalancer/pools.ts'
+import { ucpHealthyCheck } from '../ucp/cluster.ts'
 
-type Front = 'ucp' | 'dtr'
+type BalancedProduct = 'ucp' | 'dtr'
 
 /** Returns the load-balanced products (UCP, DTR) whose health check passes on the host. */
-export function findServedFronts(topology: Topology, facts: Facts, host: HostName): readonly Front[] {
+export function findServedProducts(topology: Topology, facts: Facts, host: HostName): readonly BalancedProduct[] {
   const { ucp, dtr } = topology
   const replica = dtr?.replicas.find(replica => replica.host === host)
-  const isPooled = (front: Front): boolean =>
-    pools(topology).some(pool => pool.product === front && pool.servers.some(server => server.host === host))
-  const fronts: readonly Front[] = [
-    ...(ucp?.managers.includes(host) && holds(isHealthy(ucp, host), facts) ? (['ucp'] as const) : []),
-    ...(replica && answerTo(askPing(replica), facts)?.code === 200 ? (['dtr'] as const) : []),
+  const isPooled = (front: BalancedProduct): boolean =>
+    listPools(topology).some(pool => pool.product === front && pool.servers.some(server => server.host === host))
+  const fronts: readonly BalancedProduct[] = [
+    ...(ucp?.managers.includes(host) && checkHolds(ucpHealthyCheck(ucp, host), facts) ? (['ucp'] as const) : []),
+    ...(replica && lookUpAnswer(askPing(replica), facts)?.code === 200 ? (['dtr'] as const) : []),
   ]
   return fronts.filter(isPooled)
 }
 
 /** Returns checks that the load balancer sends traffic to the host again after a drain. */
-export function isBackInService(
+export function backInServiceChecks(
   topology: Topology,
   facts: Facts,
   host: HostName,
-  fronts: readonly Front[],
+  fronts: readonly BalancedProduct[],
 ): readonly Check[] {
-  const takenOut = fronts.filter(front => putBack(topology, facts, host, [front]).length > 0)
-  return isInService(topology, facts, host, takenOut)
+  const takenOut = fronts.filter(front => putBackIntoBalancers(topology, facts, host, [front]).length > 0)
+  return inServiceChecks(topology, facts, host, takenOut)
 }
 
 /**
@@ -41,21 +41,21 @@ export function waitForPeers(
   topology: Topology,
   facts: Facts,
   host: HostName,
-  fronts: readonly Front[],
+  fronts: readonly BalancedProduct[],
 ): readonly Op[] {
   const peers = topology.docker.hosts
     .filter(peer => peer !== host)
     .map(peer => ({
       peer,
-      of: findServedFronts(topology, facts, peer).filter(candidate => fronts.includes(candidate)),
+      of: findServedProducts(topology, facts, peer).filter(candidate => fronts.includes(candidate)),
     }))
-  const peerChecks = ({ peer, of }: (typeof peers)[number]) => isInService(topology, facts, peer, of)
+  const peerChecks = ({ peer, of }: (typeof peers)[number]) => inServiceChecks(topology, facts, peer, of)
   const enableOps = peers
-    .filter(candidate => !peerChecks(candidate).every(check => holds(check, facts)))
+    .filter(candidate => !peerChecks(candidate).every(check => checkHolds(check, facts)))
     .flatMap(({ peer, of }) =>
       topology.loadBalancer?.kind === 'external'
-        ? enable(topology, peer)
-        : putBack(topology, facts, peer, of),
+        ? enableHostOps(topology, peer)
+        : putBackIntoBalancers(topology, facts, peer, of),
     )
   const checks = peers.flatMap(peerChecks)
   return checks.length === 0 ? [] : [...enableOps, { await: checks, withinSeconds: 120 }]

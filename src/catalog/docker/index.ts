@@ -1,31 +1,31 @@
-import { answerTo } from '../../plan/fact.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Product, StatusRow } from '../product.ts'
-import { findSleepingCluster, sleepingPages } from '../recover/sleeping.ts'
-import { asleep } from './asleep.ts'
-import { converge, present } from './converge.ts'
-import { engineRuns } from './engine.ts'
-import { facts } from './facts.ts'
-import { kinds } from './kinds.ts'
-import { health as healthAsWhole } from './health.ts'
-import { model } from './model.ts'
-import { quorums } from './quorums.ts'
-import { listed, raft } from './refound.ts'
-import { askEngine, asks, findings, pages } from './preflight.ts'
+import { checkStoppedEngines, stoppedEnginePages } from '../recover/sleeping.ts'
+import { stoppedEngineFact } from './asleep.ts'
+import { convergeEngines, ensureEnginesRunning } from './converge.ts'
+import { engineRunningCheck } from './engine.ts'
+import { dockerFacts } from './facts.ts'
+import { dockerStepKinds } from './kinds.ts'
+import { assessDockerHealth } from './health.ts'
+import { dockerModel } from './model.ts'
+import { getSwarmQuorums } from './quorums.ts'
+import { nodeCountFact, raftSnapshotFact } from './refound.ts'
+import { askEngine, dockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
 import { pages as rulePages, rules } from './rules.ts'
-import { spareFindings, sparePage } from './spare.ts'
-import { unlockKey } from './unlock.ts'
+import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from './spare.ts'
+import { unlockKeyFact } from './unlock.ts'
 
 export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
-  facts: [...facts, raft, listed, unlockKey, asleep],
-  asks,
-  plays: { converge, present },
-  quorums,
-  healthy: topology => topology.docker.hosts.map(host => engineRuns(topology.docker, host)),
+  facts: [...dockerFacts, raftSnapshotFact, nodeCountFact, unlockKeyFact, stoppedEngineFact],
+  asks: dockerPreflightQueries,
+  plays: { converge: convergeEngines, present: ensureEnginesRunning },
+  quorums: getSwarmQuorums,
+  healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
   status: (topology, seen) =>
     topology.docker.hosts.map((host): StatusRow => {
-      const engine = answerTo(askEngine(topology, host), seen)
+      const engine = lookUpAnswer(askEngine(topology, host), seen)
       if (engine === undefined)
         return { item: 'Docker Engine', host, state: 'unknown', detail: 'could not be told' }
       if (engine === null) return { item: 'Docker Engine', host, state: 'absent', detail: 'not installed' }
@@ -34,14 +34,14 @@ export const docker: Product = {
       const not = running ? `wanted ${topology.docker.version}` : 'not running'
       return { item: 'Docker Engine', host, state: 'degraded', detail: `${version}, ${not}` }
     }),
-  health: healthAsWhole,
+  health: assessDockerHealth,
   rules,
   findings: (topology, seen) => [
-    ...findings(topology, seen),
-    ...spareFindings(topology, seen),
-    ...findSleepingCluster(topology, seen),
+    ...checkEngines(topology, seen),
+    ...checkUpgradeKeepsQuorum(topology, seen),
+    ...checkStoppedEngines(topology, seen),
   ],
-  pages: [...rulePages, ...pages, sparePage, ...sleepingPages],
-  kinds,
-  model,
+  pages: [...rulePages, ...dockerPreflightPages, upgradeQuorumPage, ...stoppedEnginePages],
+  kinds: dockerStepKinds,
+  model: dockerModel,
 }

@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const dockerStepKinds: readonly KindPage[] = [
   {
     kind: 'docker.install',
     title: 'Install Docker Engine',

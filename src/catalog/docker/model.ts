@@ -1,21 +1,21 @@
-import type { Estate, Model, Pending } from '../../twin/estate.ts'
+import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { exit } from '../os/model.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import {
-  containersOn,
-  engineIsUp,
-  engineState,
-  engineVersion,
-  nodeOf,
+  listContainersOnHost,
+  isEngineUp,
+  ensureEngineState,
+  getEngineVersion,
+  findNodeOfHost,
   peekEngine,
   type TwinContainer,
 } from './estate.ts'
-import { haltScript, refoundScript } from './refoundModel.ts'
-import { INSTALL_NAME } from './packages.ts'
-import { giveUpJoin, memberLines, swarmCommand, swarmInfo, unlock } from './swarmModel.ts'
+import { simulateStopScript, simulateRecoveryScript } from './refoundModel.ts'
+import { INSTALL_SCRIPT_NAME } from './packages.ts'
+import { simulateCancelJoin, simulateMemberListing, simulateSwarmCommand, simulateSwarmInfo, simulateSwarmUnlock } from './swarmModel.ts'
 
-export function notFound(program: string): Exit {
+export function commandNotFound(program: string): Exit {
   return exit(127, '', `sh: 1: ${program}: not found\n`)
 }
 
@@ -23,58 +23,58 @@ const NO_DAEMON =
   'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
 
 /** Simulates the docker CLI and socket API. `docker run` is left to the UCP and DTR simulations. */
-export const model: Model = (line, host, estate, within) => {
+export const dockerModel: CommandModel = (line, host, estate, within) => {
   const [program, ...args] = line.argv
   if (program === 'sh' && args[2] === 'runbook-docker-unlocked') {
     const result = within?.({ argv: args.slice(3), env: line.env })
-    return result && unlockedAfter(result, line.stdin ?? '', host, estate)
+    return result && unlockAfterCommand(result, line.stdin ?? '', host, estate)
   }
-  if (program === 'sh' && args[2] === 'runbook-docker-asleep') return listDisk(estate, host)
-  if (program === 'sh' && args[2] === INSTALL_NAME) return fromFolder(args.slice(3), host, estate, within)
+  if (program === 'sh' && args[2] === 'runbook-docker-asleep') return simulateDataFolderListing(estate, host)
+  if (program === 'sh' && args[2] === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args.slice(3), host, estate, within)
   if (program === 'curl' && args.includes('--unix-socket')) {
-    if (!osOf(estate, host).curl) return notFound('curl')
-    if (!engineIsUp(estate, host))
+    if (!getOsState(estate, host).curl) return commandNotFound('curl')
+    if (!isEngineUp(estate, host))
       return exit(
         7,
         '',
         "curl: (7) Failed to connect to localhost port 80 after 0 ms: Couldn't connect to server\n",
       )
-    return swarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, estate)
+    return simulateSwarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, estate)
   }
   if (program === 'sh' && args[0] === '-c' && args[2] === 'runbook-docker-members') {
-    if (engineVersion(estate, host) === undefined) return notFound('docker')
-    return engineIsUp(estate, host) ? memberLines(host, estate) : exit(1, '', NO_DAEMON)
+    if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
+    return isEngineUp(estate, host) ? simulateMemberListing(host, estate) : exit(1, '', NO_DAEMON)
   }
   if (program === 'sh' && args[0] === '-c' && (args[2] ?? '').startsWith('runbook-docker-')) {
-    if (args[2] === 'runbook-docker-halt') return haltScript(host, estate)
-    if (engineVersion(estate, host) === undefined) return notFound('docker')
-    if (args[2] === 'runbook-docker-give-up-join') return giveUpJoin(host, estate)
-    return engineIsUp(estate, host)
-      ? refoundScript(args[2] ?? '', args.slice(3), host, estate)
+    if (args[2] === 'runbook-docker-halt') return simulateStopScript(host, estate)
+    if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
+    if (args[2] === 'runbook-docker-give-up-join') return simulateCancelJoin(host, estate)
+    return isEngineUp(estate, host)
+      ? simulateRecoveryScript(args[2] ?? '', args.slice(3), host, estate)
       : exit(1, '', NO_DAEMON)
   }
   if (program !== 'docker') return undefined
-  const version = engineVersion(estate, host)
-  if (version === undefined) return notFound('docker')
-  const up = engineIsUp(estate, host)
+  const version = getEngineVersion(estate, host)
+  if (version === undefined) return commandNotFound('docker')
+  const up = isEngineUp(estate, host)
   const command = args[0] === 'container' && args[1] !== 'run' ? args.slice(1) : args
-  if (command[0] === 'version') return versionText(version, up)
+  if (command[0] === 'version') return simulateDockerVersion(version, up)
   if (command[0] === 'info')
     return up
-      ? exit(0, `${JSON.stringify(swarmInfo(estate, host))}\n`)
+      ? exit(0, `${JSON.stringify(simulateSwarmInfo(estate, host))}\n`)
       : exit(1, `${JSON.stringify(EMPTY_INFO)}\n`, NO_DAEMON)
   if (!up) return exit(1, command[0] === 'inspect' ? '[]\n' : '', NO_DAEMON)
-  if (command[0] === 'ps') return list(estate, host, command)
-  if (command[0] === 'inspect') return inspect(estate, host, command)
-  if (command[0] === 'rm') return remove(estate, host, command)
-  if (command[0] === 'volume') return volumes(estate, host, command.slice(1))
-  return swarmCommand(command, line.stdin, host, estate)
+  if (command[0] === 'ps') return simulateDockerPs(estate, host, command)
+  if (command[0] === 'inspect') return simulateDockerInspect(estate, host, command)
+  if (command[0] === 'rm') return simulateDockerRm(estate, host, command)
+  if (command[0] === 'volume') return simulateDockerVolume(estate, host, command.slice(1))
+  return simulateSwarmCommand(command, line.stdin, host, estate)
 }
 
 /** Simulates the script that reads the data folder of a stopped engine. */
-function listDisk(estate: Estate, host: string): Exit {
-  const role = nodeOf(estate, host)?.node.role
-  const containers = Object.entries(containersOn(estate, host))
+function simulateDataFolderListing(estate: Estate, host: string): Exit {
+  const role = findNodeOfHost(estate, host)?.node.role
+  const containers = Object.entries(listContainersOnHost(estate, host))
     .filter(([name]) => /^(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})$/.test(name))
     .map(([name, { image, labels }]) => {
       const version = labels['com.docker.dtr.version']
@@ -86,18 +86,18 @@ function listDisk(estate: Estate, host: string): Exit {
 }
 
 /** Simulates installing uploaded package files. Dependencies are assumed to be present. */
-function fromFolder(
+function simulatePackageInstall(
   [manager = '', folder = '', , ...sums]: readonly string[],
   host: string,
   estate: Estate,
-  within: Parameters<Model>[3],
-): Exit | Pending | undefined {
+  within: Parameters<CommandModel>[3],
+): Exit | PendingCommand | undefined {
   const files = estate.hosts[host]?.files ?? {}
   const paths = sums.map(line => `${folder}/${line.slice(66)}`)
   const missing = paths.find(path => !files[path])
   if (missing !== undefined) return exit(1, '', `sha256sum: ${missing}: No such file or directory\n`)
   for (const path of paths) Reflect.deleteProperty(files, path)
-  const known = Object.keys(osOf(estate, host).archive)
+  const known = Object.keys(getOsState(estate, host).archive)
   const names = known.filter(name => paths.some(path => path.slice(folder.length + 1).startsWith(name)))
   const argv =
     manager === 'yum' ? ['yum', 'install', ...names] : ['sh', '-c', '', 'runbook-apt', 'install', ...names]
@@ -105,10 +105,10 @@ function fromFolder(
 }
 
 /** Unlocks the swarm once the wrapped command has finished, if the command left the swarm locked. */
-function unlockedAfter(result: Exit | Pending, key: string, host: string, estate: Estate): Exit | Pending {
+function unlockAfterCommand(result: Exit | PendingCommand, key: string, host: string, estate: Estate): Exit | PendingCommand {
   const unlockIfLocked = (now: Estate, exit: Exit): Exit => {
-    const isLocked = engineIsUp(now, host) && peekEngine(now, host).halted?.state === 'locked'
-    const opened = isLocked && key.trim() !== '' ? unlock(key, host, now) : exit
+    const isLocked = isEngineUp(now, host) && peekEngine(now, host).halted?.state === 'locked'
+    const opened = isLocked && key.trim() !== '' ? simulateSwarmUnlock(key, host, now) : exit
     return opened.code === 0 ? exit : opened
   }
   return 'finish' in result
@@ -125,7 +125,7 @@ const EMPTY_INFO = {
   RemoteManagers: null,
 }
 
-function versionText(version: string, up: boolean): Exit {
+function simulateDockerVersion(version: string, up: boolean): Exit {
   const client = {
     Version: version,
     ApiVersion: '1.40',
@@ -150,7 +150,7 @@ function versionText(version: string, up: boolean): Exit {
 }
 
 /** Formats the STATUS column of `docker ps`. */
-export function statusText(container: TwinContainer, clockMs: number): string {
+export function formatContainerStatus(container: TwinContainer, clockMs: number): string {
   if (container.exitCode !== null) return `Exited (${container.exitCode}) 2 minutes ago`
   if (container.startsMs > clockMs) return 'Created'
   const minutes = Math.floor((clockMs - container.startsMs) / 60_000)
@@ -159,27 +159,27 @@ export function statusText(container: TwinContainer, clockMs: number): string {
   return `${since} (${container.healthyMs <= clockMs ? 'healthy' : 'health: starting'})`
 }
 
-function list(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateDockerPs(estate: Estate, host: string, args: readonly string[]): Exit {
   const all = args.includes('--all') || args.includes('-a')
   const filters = args.flatMap((word, i) => (word === '--filter' || word === '-f' ? [args[i + 1] ?? ''] : []))
   const format = args[args.indexOf('--format') + 1] ?? '{{.Names}}'
-  const lines = Object.entries(containersOn(estate, host))
+  const lines = Object.entries(listContainersOnHost(estate, host))
     .filter(([, container]) => all || container.exitCode === null)
-    .filter(([name, container]) => filters.every(filter => passes(filter, name, container, estate.clockMs)))
+    .filter(([name, container]) => filters.every(filter => matchesPsFilter(filter, name, container, estate.clockMs)))
     .map(([name, container]) =>
       format
         .replaceAll('{{.Names}}', name)
         .replaceAll('{{.Image}}', container.image)
-        .replaceAll('{{.Status}}', statusText(container, estate.clockMs)),
+        .replaceAll('{{.Status}}', formatContainerStatus(container, estate.clockMs)),
     )
   return exit(0, lines.map(text => `${text}\n`).join(''))
 }
 
-function passes(filter: string, name: string, container: TwinContainer, clockMs: number): boolean {
+function matchesPsFilter(filter: string, name: string, container: TwinContainer, clockMs: number): boolean {
   const [key, value] = [filter.slice(0, filter.indexOf('=')), filter.slice(filter.indexOf('=') + 1)]
   // Docker matches the pattern against the name both with and without its leading slash.
   if (key === 'name') return new RegExp(value).test(name) || new RegExp(value).test(`/${name}`)
-  if (key === 'health') return statusText(container, clockMs).includes(`(${value})`)
+  if (key === 'health') return formatContainerStatus(container, clockMs).includes(`(${value})`)
   if (key === 'label')
     return value.includes('=')
       ? container.labels[value.split('=')[0] ?? ''] === value.slice(value.indexOf('=') + 1)
@@ -187,9 +187,9 @@ function passes(filter: string, name: string, container: TwinContainer, clockMs:
   return true
 }
 
-function inspect(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateDockerInspect(estate: Estate, host: string, args: readonly string[]): Exit {
   const name = args.at(-1) ?? ''
-  const container = containersOn(estate, host)[name]
+  const container = listContainersOnHost(estate, host)[name]
   if (!container) return exit(1, '\n', `Error: No such container: ${name}\n`)
   const format = args[args.indexOf('--format') + 1] ?? ''
   const status =
@@ -202,9 +202,9 @@ function inspect(estate: Estate, host: string, args: readonly string[]): Exit {
   return exit(0, `${text}\n`)
 }
 
-function remove(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateDockerRm(estate: Estate, host: string, args: readonly string[]): Exit {
   const name = args.at(-1) ?? ''
-  const { containers } = engineState(estate, host)
+  const { containers } = ensureEngineState(estate, host)
   const existing = containers[name]
   if (!existing) return exit(1, '', `Error: No such container: ${name}\n`)
   const forced = args.some(word => /^(--force|-[a-z]*f[a-z]*)$/.test(word))
@@ -218,11 +218,11 @@ function remove(estate: Estate, host: string, args: readonly string[]): Exit {
   return exit(0, `${name}\n`)
 }
 
-function volumes(estate: Estate, host: string, args: readonly string[]): Exit | undefined {
+function simulateDockerVolume(estate: Estate, host: string, args: readonly string[]): Exit | undefined {
   const name = args.at(-1) ?? ''
   const existing = peekEngine(estate, host).volumes[name]
   if (args[0] === 'create') {
-    engineState(estate, host).volumes[name] ??= { driver: 'local', options: {}, files: {} }
+    ensureEngineState(estate, host).volumes[name] ??= { driver: 'local', options: {}, files: {} }
     return exit(0, `${name}\n`)
   }
   if (args[0] === 'inspect') {
@@ -240,7 +240,7 @@ function volumes(estate: Estate, host: string, args: readonly string[]): Exit | 
   }
   if (args[0] === 'rm') {
     if (!existing) return exit(1, '', `Error: No such volume: ${name}\n`)
-    Reflect.deleteProperty(engineState(estate, host).volumes, name)
+    Reflect.deleteProperty(ensureEngineState(estate, host).volumes, name)
     return exit(0, `${name}\n`)
   }
   return undefined

@@ -15,7 +15,7 @@ export type Node = {
  * Classifies a node as up, down or unknown (e.g. just after a leader change). A dead manager is listed as unreachable
  * at once but as ready for another 15 s, so either field can mark the node as down.
  */
-export function seenAs({
+export function classifyNodeState({
   state,
   reachability,
 }: Pick<Node, 'state' | 'reachability'>): 'up' | 'down' | 'unknown' {

@@ -3,4 +3,4 @@
  * otherwise send commands such as `swarm leave` to another machine. Engines before 20.10 obey DOCKER_HOST, even if
  * empty; later engines obey DOCKER_CONTEXT.
  */
-export const OWN_ENGINE = { DOCKER_HOST: '', DOCKER_CONTEXT: 'default', DOCKER_TLS_VERIFY: '' }
+export const LOCAL_ENGINE_ENV = { DOCKER_HOST: '', DOCKER_CONTEXT: 'default', DOCKER_TLS_VERIFY: '' }

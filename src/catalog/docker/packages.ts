@@ -1,14 +1,14 @@
 import type { Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { APT } from '../os/apt.ts'
-import { installPackages } from '../os/steps.ts'
-import { sourceOps } from './engine.ts'
+import { installPackagesOps } from '../os/steps.ts'
+import { addPackageRepositoryOps } from './engine.ts'
 
 /**
  * Verifies and installs the packages in FOLDER, then deletes FOLDER. KEEP=yes forbids removing other packages.
  * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package.
  */
-const INSTALL = `${APT}
+const INSTALL_SCRIPT = `${APT}
 manager=$1 folder=$2 keep=$3
 shift 3
 cd "$folder" || exit
@@ -19,7 +19,7 @@ elif [ "$keep" = yes ]; then apt --quiet --yes -o Dpkg::Options::=--force-confol
 else apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends install ./*.deb; fi || exit
 cd / && rm -rf -- "$folder"`
 
-export const INSTALL_NAME = 'runbook-docker-packages'
+export const INSTALL_SCRIPT_NAME = 'runbook-docker-packages'
 
 /** Operations that install Docker Engine, grouped by phase. */
 export interface EnginePackages {
@@ -34,7 +34,7 @@ export interface EnginePackages {
  * Installs from the offline bundle if it has this version, otherwise from the package repository. `replaces` allows the
  * package manager to remove conflicting packages.
  */
-export function enginePackages(
+export function buildEnginePackageOps(
   { bundle }: Pick<Topology, 'bundle'>,
   install: NonNullable<Topology['docker']['install']>,
   version: string,
@@ -44,8 +44,8 @@ export function enginePackages(
   if (bundled.length === 0)
     return {
       send: [],
-      source: sourceOps(install),
-      install: installPackages(install.manager, install.packages, replaces),
+      source: addPackageRepositoryOps(install),
+      install: installPackagesOps(install.manager, install.packages, replaces),
     }
   const folder = `/var/lib/runbook/packages/engine-${version}`
   const baseName = (file: string): string => file.slice(file.lastIndexOf('/') + 1)
@@ -59,7 +59,7 @@ export function enginePackages(
       {
         exec: {
           argv: [
-            ...['sh', '-c', INSTALL, INSTALL_NAME, install.manager, folder, replaces ? 'no' : 'yes'],
+            ...['sh', '-c', INSTALL_SCRIPT, INSTALL_SCRIPT_NAME, install.manager, folder, replaces ? 'no' : 'yes'],
             ...bundled.map(({ file, sha256 }) => `${sha256}  ${baseName(file)}`),
           ],
         },

@@ -1,50 +1,50 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { engineMove } from './versions.ts'
+import { applyAcceptances } from '../accept.ts'
+import { classifyVersionChange } from './versions.ts'
 import { askNodes, askSwarm, type Swarm } from './swarmFacts.ts'
 import type { Node } from './nodeState.ts'
-import { engine } from './facts.ts'
+import { engineFact } from './facts.ts'
 
 /** Returns the facts to collect before planning: engine and swarm state of every host. */
-export function asks(topology: Topology): readonly FactRef[] {
+export function dockerPreflightQueries(topology: Topology): readonly FactRef[] {
   return topology.docker.hosts.flatMap(host => [askEngine(topology, host), askSwarm(host)])
 }
 
 export function askEngine({ docker }: Pick<Topology, 'docker'>, host: HostName) {
-  return ask(engine, host, { wanted: docker.version })
+  return factQuery(engineFact, host, { wanted: docker.version })
 }
 
 /** Reports missing engines, wrong or mixed versions, and overlay networks at risk from an upgrade. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkEngines(topology: Topology, facts: Facts): readonly Finding[] {
   const collected: Finding[] = []
   const versions = new Map<string, HostName>()
   for (const host of topology.docker.hosts) {
-    const installed = answerTo(askEngine(topology, host), facts)
-    if (installed === null && !topology.docker.install) collected.push(missing(host))
+    const installed = lookUpAnswer(askEngine(topology, host), facts)
+    if (installed === null && !topology.docker.install) collected.push(missingEngineFinding(host))
     if (!installed) continue
     const { version } = installed
     // Engines that differ from the playbook's version are left out of the mixed-version check.
     if (!installed.asWanted) {
-      collected.push(...otherVersion(topology, host, version))
+      collected.push(...checkEngineVersionChange(topology, host, version))
       continue
     }
     const [other] = [...versions].find(([installed]) => installed !== version) ?? []
-    if (other !== undefined) collected.push(mixed(host, version, other, versions.get(other) ?? ''))
+    if (other !== undefined) collected.push(mixedVersionsFinding(host, version, other, versions.get(other) ?? ''))
     if (!versions.has(version)) versions.set(version, host)
   }
-  return settle(topology, pages, [
+  return applyAcceptances(topology, dockerPreflightPages, [
     ...collected,
-    ...otherPackage(topology, versions),
-    ...tightNetworks(topology, facts),
+    ...checkPackageVersion(topology, versions),
+    ...checkOverlayAddressSpace(topology, facts),
   ])
 }
 
 /** Warns if new hosts would get another patch version than existing hosts, although both match `docker.version`. */
-function otherPackage({ docker }: Topology, versions: ReadonlyMap<string, HostName>): readonly Finding[] {
+function checkPackageVersion({ docker }: Topology, versions: ReadonlyMap<string, HostName>): readonly Finding[] {
   const enginePattern = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
   const packageVersion = docker.install?.packages.flatMap(
     packageName => enginePattern.exec(packageName)?.[1] ?? [],
@@ -70,14 +70,14 @@ function otherPackage({ docker }: Topology, versions: ReadonlyMap<string, HostNa
 }
 
 /** Warns about upgrades to 18.09 or later, where each node uses an address in every overlay network. */
-function tightNetworks(topology: Topology, facts: Facts): readonly Finding[] {
+function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker } = topology
   const older = docker.hosts.filter(host => {
-    const version = answerTo(askEngine(topology, host), facts)?.version
-    const isMember = swarmSays(facts, host, 'state') === 'active'
-    return isMember && version !== undefined && !atLeast(version, '18.09')
+    const version = lookUpAnswer(askEngine(topology, host), facts)?.version
+    const isMember = getSwarmField(facts, host, 'state') === 'active'
+    return isMember && version !== undefined && !isVersionAtLeast(version, '18.09')
   })
-  if (older.length === 0 || !docker.install || !atLeast(docker.version, '18.09')) return []
+  if (older.length === 0 || !docker.install || !isVersionAtLeast(docker.version, '18.09')) return []
   return [
     {
       code: 'RB0825',
@@ -90,56 +90,56 @@ function tightNetworks(topology: Topology, facts: Facts): readonly Finding[] {
 }
 
 /** Returns one field of the swarm state that the host reported; undefined if the state is unknown. */
-export function swarmSays<Name extends keyof Swarm>(
+export function getSwarmField<Name extends keyof Swarm>(
   facts: Facts,
   host: HostName,
   name: Name,
 ): Swarm[Name] | undefined {
-  return answerTo(askSwarm(host), facts)?.[name]
+  return lookUpAnswer(askSwarm(host), facts)?.[name]
 }
 
 /**
  * Returns why a swarm member is not participating, if that is the case. Such a host may report neither node id nor
  * role, but is still a member.
  */
-export function haltedAs(facts: Facts, host: HostName): 'locked' | 'error' | 'pending' | undefined {
-  const state = swarmSays(facts, host, 'state')
+export function getSwarmOutage(facts: Facts, host: HostName): 'locked' | 'error' | 'pending' | undefined {
+  const state = getSwarmField(facts, host, 'state')
   if (state === 'locked' || state === 'error') return state
-  return state === 'pending' && managersAtWork(facts).some(nodes => isListed(nodes, facts, host))
+  return state === 'pending' && collectNodeLists(facts).some(nodes => isHostInNodeList(nodes, facts, host))
     ? 'pending'
     : undefined
 }
 
 /** True if the host's join timed out and the engine is still retrying. The engine refuses new joins meanwhile. */
-export function neverLetIn(facts: Facts, host: HostName): boolean {
-  if (swarmSays(facts, host, 'state') !== 'pending' || swarmSays(facts, host, 'nodeId') !== null) return false
-  const nodeLists = managersAtWork(facts)
-  return nodeLists.length > 0 && !nodeLists.some(nodes => isListed(nodes, facts, host))
+export function hasStuckJoin(facts: Facts, host: HostName): boolean {
+  if (getSwarmField(facts, host, 'state') !== 'pending' || getSwarmField(facts, host, 'nodeId') !== null) return false
+  const nodeLists = collectNodeLists(facts)
+  return nodeLists.length > 0 && !nodeLists.some(nodes => isHostInNodeList(nodes, facts, host))
 }
 
-function isListed(nodes: readonly Node[], facts: Facts, host: HostName): boolean {
-  const id = swarmSays(facts, host, 'nodeId')
+function isHostInNodeList(nodes: readonly Node[], facts: Facts, host: HostName): boolean {
+  const id = getSwarmField(facts, host, 'nodeId')
   return nodes.some(node => (id ? node.id === id : node.hostname === host))
 }
 
 /** Returns the node list of every manager that sees a leader. */
-function managersAtWork(facts: Facts): readonly (readonly Node[])[] {
+function collectNodeLists(facts: Facts): readonly (readonly Node[])[] {
   return [...facts.keys()].flatMap(key => {
     const [, host] = /^docker\.swarm@(\S+)$/.exec(key) ?? []
-    const nodes = host !== undefined && swarmSays(facts, host, 'quorum') && answerTo(askNodes(host), facts)
+    const nodes = host !== undefined && getSwarmField(facts, host, 'quorum') && lookUpAnswer(askNodes(host), facts)
     return nodes ? [nodes] : []
   })
 }
 
 /** Returns recovery advice for each host whose swarm is locked, failed or pending. */
-export function waysBack(
+export function describeSwarmRecovery(
   facts: Facts,
   hosts: readonly HostName[],
   section: 'ucp' | 'swarm' = 'ucp',
 ): readonly string[] {
-  const locked = hosts.filter(host => haltedAs(facts, host) === 'locked')
-  const broken = hosts.filter(host => haltedAs(facts, host) === 'error')
-  const pending = hosts.filter(host => haltedAs(facts, host) === 'pending')
+  const locked = hosts.filter(host => getSwarmOutage(facts, host) === 'locked')
+  const broken = hosts.filter(host => getSwarmOutage(facts, host) === 'error')
+  const pending = hosts.filter(host => getSwarmOutage(facts, host) === 'pending')
   return [
     ...(locked.length > 0
       ? [
@@ -155,11 +155,11 @@ export function waysBack(
  * Returns the managers that see a leader. After `--force-new-cluster`, abandoned managers can elect a leader of their
  * own; such managers are excluded because the new cluster no longer lists them.
  */
-export function leading(managers: readonly HostName[], facts: Facts): readonly HostName[] {
-  const withQuorum = managers.filter(host => swarmSays(facts, host, 'quorum') === true)
+export function findManagersWithQuorum(managers: readonly HostName[], facts: Facts): readonly HostName[] {
+  const withQuorum = managers.filter(host => getSwarmField(facts, host, 'quorum') === true)
   const listsAsManager = (host: HostName, other: HostName): boolean | undefined => {
-    const nodes = answerTo(askNodes(host), facts)
-    const id = swarmSays(facts, other, 'nodeId')
+    const nodes = lookUpAnswer(askNodes(host), facts)
+    const id = getSwarmField(facts, other, 'nodeId')
     return nodes && id ? nodes.some(node => node.id === id && node.role === 'manager') : undefined
   }
   return withQuorum.filter(
@@ -170,7 +170,7 @@ export function leading(managers: readonly HostName[], facts: Facts): readonly H
   )
 }
 
-function missing(host: HostName): Finding {
+function missingEngineFinding(host: HostName): Finding {
   return {
     code: 'RB0821',
     severity: 'error',
@@ -181,8 +181,8 @@ function missing(host: HostName): Finding {
   }
 }
 
-function otherVersion({ docker }: Topology, host: HostName, version: string): readonly Finding[] {
-  const move = engineMove(version, docker.version)
+function checkEngineVersionChange({ docker }: Topology, host: HostName, version: string): readonly Finding[] {
+  const move = classifyVersionChange(version, docker.version)
   if (move === 'upgrade' && docker.install) return []
   const help =
     move === 'upgrade'
@@ -192,7 +192,7 @@ function otherVersion({ docker }: Topology, host: HostName, version: string): re
   return [{ code: 'RB0822', severity: 'error', message, path: ['docker', 'version'], host, help }]
 }
 
-function mixed(host: HostName, version: string, other: string, otherHost: HostName): Finding {
+function mixedVersionsFinding(host: HostName, version: string, other: string, otherHost: HostName): Finding {
   return {
     code: 'RB0823',
     severity: 'warning',
@@ -203,7 +203,7 @@ function mixed(host: HostName, version: string, other: string, otherHost: HostNa
   }
 }
 
-export const pages: readonly RulePage[] = [
+export const dockerPreflightPages: readonly RulePage[] = [
   {
     code: 'RB0821',
     title: 'Docker Engine is missing and cannot be installed',

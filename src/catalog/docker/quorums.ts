@@ -1,13 +1,13 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Quorum } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { otherVoters } from '../ucp/leavers.ts'
-import { haltedAs } from './preflight.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { findUnlistedVoters } from '../ucp/leavers.ts'
+import { getSwarmOutage } from './preflight.ts'
 
 /** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */
-export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
-  const managers = swarmIn(topology)?.managers ?? []
+export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
   if (managers.length === 0) return []
   return [
     {
@@ -16,7 +16,7 @@ export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
         ...managers.map(host => {
           const ask = { fact: 'docker.swarm', host }
           // A locked or failed manager does not report its role but still counts as a voter.
-          return haltedAs(facts, host) === undefined
+          return getSwarmOutage(facts, host) === undefined
             ? {
                 name: host,
                 member: { ...ask, is: { manager: true } },
@@ -24,7 +24,7 @@ export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
               }
             : { name: host, member: { ...ask, is: {} }, up: { ...ask, is: { state: 'active' } } }
         }),
-        ...otherVoters(topology, facts),
+        ...findUnlistedVoters(topology, facts),
       ],
     },
   ]

@@ -1,10 +1,10 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
-import { member, parseJson, textArg } from '../os/text.ts'
-import { nodes, swarm } from './swarmFacts.ts'
+import { getProperty, parseJson, textArg } from '../os/text.ts'
+import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
 
 /** Docker commands used to recover from quorum loss, with sources. A test compares the scripts with this list. */
-export const refoundCommands = [
+export const quorumRecoveryCommands = [
   {
     name: 'force-new-cluster',
     form: 'docker swarm init --force-new-cluster --advertise-addr ADDRESS:2377',
@@ -30,7 +30,7 @@ export const refoundCommands = [
  * Runs `--force-new-cluster` on address $1 if no leader appears within 15 s. The output contains a join token and is
  * discarded. Then forces a Raft snapshot, so that a restart does not replay the old manager list.
  */
-export const REFOUND = `set -u
+export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
 leads() { docker node ls >/dev/null 2>&1; }
 i=0
 until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
@@ -48,11 +48,11 @@ made=$?
 docker swarm update --snapshot-interval "$old" >/dev/null && exit "$made"`
 
 /** Stops Docker and its socket unit, which would otherwise restart Docker on the next request. */
-export const HALT = `systemctl stop docker.socket 2>/dev/null
+export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null
 exec systemctl stop docker`
 
 /** Leaves a stale swarm, unless the swarm still has a leader after 60 s (a lost quorum is noticed late). */
-export const LEAVE_OLD = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
+export const LEAVE_STALE_SWARM_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 i=0
 while docker node ls >/dev/null 2>&1; do
   i=$((i+1))
@@ -62,7 +62,7 @@ done
 [ "$state" = inactive ] || docker swarm leave --force || exit`
 
 /** Removes every node with hostname $1 that is not ready. Runs on a manager. */
-export const FORGET = `list=$(docker node ls --format '{{.ID}} {{.Hostname}} {{.Status}}') || exit
+export const REMOVE_DEAD_NODES_SCRIPT = `list=$(docker node ls --format '{{.ID}} {{.Hostname}} {{.Status}}') || exit
 printf '%s\\n' "$list" | while read -r id name state; do
   [ "$name" = "$1" ] || continue
   [ "$state" != Ready ] || continue
@@ -70,57 +70,57 @@ printf '%s\\n' "$list" | while read -r id name state; do
 done`
 
 /** Detects a snapshot interval of 1, which an interrupted quorum recovery can leave behind. */
-export const raft: Fact<{ readonly eager: boolean }> = {
+export const raftSnapshotFact: Fact<{ readonly eager: boolean }> = {
   name: 'docker.raft',
   about:
     'Whether managers write a snapshot after every change: null on a host that is not a manager or sees no leader, else {eager}.',
   scope: 'cluster',
-  probe: () => swarm.probe(undefined),
+  probe: () => swarmStateFact.probe(undefined),
   parse(exit) {
-    const parsed = swarm.parse(exit, undefined)
+    const parsed = swarmStateFact.parse(exit, undefined)
     if (parsed === undefined) return undefined
     if (!parsed?.manager || !parsed.quorum) return null
-    const cluster = member(parseJson(exit.stdout), 'Cluster')
-    const interval = member(member(member(cluster, 'Spec'), 'Raft'), 'SnapshotInterval')
+    const cluster = getProperty(parseJson(exit.stdout), 'Cluster')
+    const interval = getProperty(getProperty(getProperty(cluster, 'Spec'), 'Raft'), 'SnapshotInterval')
     return typeof interval === 'number' ? { eager: interval <= 1 } : undefined
   },
 }
 
-export const listed: Fact<{ readonly count: number }> = {
+export const nodeCountFact: Fact<{ readonly count: number }> = {
   name: 'docker.listed',
   about:
     'How many nodes a manager lists whose hostnames match args {pattern}, a regular expression: null on a host that is not a manager, else {count}.',
   scope: 'cluster',
-  probe: () => nodes.probe(undefined),
+  probe: () => nodeListFact.probe(undefined),
   parse(exit, args) {
-    const parsed = nodes.parse(exit, undefined)
+    const parsed = nodeListFact.parse(exit, undefined)
     const wanted = new RegExp(textArg(args, 'pattern'))
     return parsed && { count: parsed.filter(node => wanted.test(node.hostname)).length }
   },
 }
 
 /** Checks with a single query that the manager lists none of the given hostnames. */
-export function noneListed(manager: HostName, names: readonly HostName[]): Check {
+export function nodesRemovedCheck(manager: HostName, names: readonly HostName[]): Check {
   const pattern = `^(${names.map(name => name.replaceAll('.', String.raw`\.`)).join('|')})$`
-  return { fact: listed.name, host: manager, args: { pattern }, is: { count: 0 } }
+  return { fact: nodeCountFact.name, host: manager, args: { pattern }, is: { count: 0 } }
 }
 
-export function refoundCommand(address: string): Command {
-  return { argv: ['sh', '-c', REFOUND, 'runbook-docker-refound', address] }
+export function forceNewClusterCommand(address: string): Command {
+  return { argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address] }
 }
 
-export function leaveOldCommand(): Command {
-  return { argv: ['sh', '-c', LEAVE_OLD, 'runbook-docker-leave-old'] }
+export function leaveStaleSwarmCommand(): Command {
+  return { argv: ['sh', '-c', LEAVE_STALE_SWARM_SCRIPT, 'runbook-docker-leave-old'] }
 }
 
-export function halt(host: HostName): Op {
-  return { exec: { argv: ['sh', '-c', HALT, 'runbook-docker-halt'] }, on: host, timeoutSeconds: 180 }
+export function stopEngineOp(host: HostName): Op {
+  return { exec: { argv: ['sh', '-c', STOP_ENGINE_SCRIPT, 'runbook-docker-halt'] }, on: host, timeoutSeconds: 180 }
 }
 
 /** Removes the nodes with this hostname that are not ready from the swarm's node list. */
-export function forget(manager: HostName, name: HostName): Op {
+export function removeDeadNodesOp(manager: HostName, name: HostName): Op {
   return {
-    exec: { argv: ['sh', '-c', FORGET, 'runbook-docker-forget', name] },
+    exec: { argv: ['sh', '-c', REMOVE_DEAD_NODES_SCRIPT, 'runbook-docker-forget', name] },
     on: manager,
     timeoutSeconds: 120,
   }

@@ -1,9 +1,9 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
+import { applyAcceptances } from '../accept.ts'
 import { parseIpv4 } from '../cidr.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
 
 export const pages: readonly RulePage[] = [
   {
@@ -64,29 +64,29 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(pages)
+const createFinding = createFindingFactory(pages)
 
 /** Validates host names, addresses and engine packages without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
-  return settle(topology, pages, [
-    ...addresses(topology),
-    ...(swarmIn(topology) === undefined ? [] : names(topology)),
-    ...packages(topology),
+  return applyAcceptances(topology, pages, [
+    ...checkHostAddresses(topology),
+    ...(getClusterSpec(topology) === undefined ? [] : checkHostNames(topology)),
+    ...checkPackageVersions(topology),
   ])
 }
 
-function addresses(topology: Topology): readonly Finding[] {
+function checkHostAddresses(topology: Topology): readonly Finding[] {
   const { hosts, docker } = topology
   const hostByEndpoint = new Map<string, string>()
   return Object.values(hosts).flatMap(({ name, address, port }) => {
     const path = ['hosts', name, 'address']
     // Outside a swarm, hosts may share an address if their SSH ports differ.
-    const endpoint = swarmIn(topology) === undefined ? `${address} ${String(port)}` : address
+    const endpoint = getClusterSpec(topology) === undefined ? `${address} ${String(port)}` : address
     const earlierHost = hostByEndpoint.get(endpoint)
     hostByEndpoint.set(endpoint, earlierHost ?? name)
     if (earlierHost !== undefined)
       return [
-        find(
+        createFinding(
           'RB0331',
           path,
           `'${name}' has the address of '${earlierHost}', ${address}`,
@@ -95,7 +95,7 @@ function addresses(topology: Topology): readonly Finding[] {
       ]
     if (/^[\d.]+$/.test(address) && parseIpv4(address) === undefined)
       return [
-        find(
+        createFinding(
           'RB0335',
           path,
           `${address} is no IP address`,
@@ -105,7 +105,7 @@ function addresses(topology: Topology): readonly Finding[] {
     const isFixed = parseIpv4(address) !== undefined || address.includes(':')
     if (!isFixed && docker.hosts.includes(name))
       return [
-        find(
+        createFinding(
           'RB0334',
           path,
           `node '${name}' has a name where its fixed address should be`,
@@ -116,7 +116,7 @@ function addresses(topology: Topology): readonly Finding[] {
   })
 }
 
-function names({ hosts, docker }: Topology): readonly Finding[] {
+function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
   /** Host names seen so far, grouped by the part before the first dot. */
   const shorts = new Map<string, string[]>()
   const duplicates = Object.keys(hosts).flatMap(name => {
@@ -130,7 +130,7 @@ function names({ hosts, docker }: Topology): readonly Finding[] {
     sameShortName.push(name)
     shorts.set(short, sameShortName)
     return conflicts.map(other =>
-      find('RB0332', ['hosts', name], `'${name}' and '${other}' are the same name`, 'rename one of them'),
+      createFinding('RB0332', ['hosts', name], `'${name}' and '${other}' are the same name`, 'rename one of them'),
     )
   })
   const full = docker.hosts.filter(name => name.includes('.'))
@@ -140,7 +140,7 @@ function names({ hosts, docker }: Topology): readonly Finding[] {
   if (example === undefined || minority.length === docker.hosts.length) return duplicates
   return [
     ...duplicates,
-    find(
+    createFinding(
       'RB0333',
       ['hosts', example],
       `'${example}' is a ${example.includes('.') ? 'full' : 'short'} name, most nodes have the other kind`,
@@ -149,7 +149,7 @@ function names({ hosts, docker }: Topology): readonly Finding[] {
   ]
 }
 
-function packages({ docker }: Topology): readonly Finding[] {
+function checkPackageVersions({ docker }: Topology): readonly Finding[] {
   return (docker.install?.packages ?? []).flatMap((packageName, i) => {
     const engine =
       /^(?:docker-ee|docker-ce|docker-engine|docker\.io|moby-engine)[=-](?:\d+:)?(\d[\w.]*)/.exec(
@@ -158,7 +158,7 @@ function packages({ docker }: Topology): readonly Finding[] {
     if (engine === undefined || engine === docker.version || engine.startsWith(`${docker.version}.`))
       return []
     return [
-      find(
+      createFinding(
         'RB0406',
         ['docker', 'install', 'packages', i],
         `this installs ${engine}, and 'docker.version' is ${docker.version}`,

@@ -2,15 +2,15 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { membersOf } from '../dtr/members.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import { seenAs } from './nodeState.ts'
-import { haltedAs, swarmSays } from './preflight.ts'
-import { outdated } from './upgrade.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import { classifyNodeState } from './nodeState.ts'
+import { getSwarmOutage, getSwarmField } from './preflight.ts'
+import { findOutdatedEngineHosts } from './upgrade.ts'
 
-export const sparePage: RulePage = {
+export const upgradeQuorumPage: RulePage = {
   code: 'RB0824',
   title: 'An engine upgrade would make the swarm or the registry lose quorum',
   severity: 'error',
@@ -25,15 +25,15 @@ interface Voter {
 }
 
 /** Reports an engine upgrade that would cost the swarm or DTR its quorum because a member is already down. */
-export function spareFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  const outdatedHosts = outdated(topology, facts)
+export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): readonly Finding[] {
+  const outdatedHosts = findOutdatedEngineHosts(topology, facts)
   if (outdatedHosts.length === 0) return []
-  const unknownGroup = untoldGroup(topology, facts, outdatedHosts)
+  const unknownGroup = findGroupWithUnknownMembers(topology, facts, outdatedHosts)
   if (unknownGroup)
     return [
       {
-        code: sparePage.code,
-        severity: sparePage.severity,
+        code: upgradeQuorumPage.code,
+        severity: upgradeQuorumPage.severity,
         message: `${unknownGroup.host} cannot be spared for an engine upgrade: the ${unknownGroup.group} does not say who its members are, so it may have no majority`,
         path: ['docker', 'version'],
         host: unknownGroup.host,
@@ -41,8 +41,8 @@ export function spareFindings(topology: Topology, facts: Facts): readonly Findin
       },
     ]
   const groups: readonly (readonly [string, readonly Voter[]])[] = [
-    ['registry', replicas(topology, facts)],
-    ['swarm', managers(topology, facts)],
+    ['registry', listReplicaVoters(topology, facts)],
+    ['swarm', listManagerVoters(topology, facts)],
   ]
   return groups.flatMap(([name, voters]) => {
     const up = voters.filter(voter => voter.isUp)
@@ -52,8 +52,8 @@ export function spareFindings(topology: Topology, facts: Facts): readonly Findin
     if (down.length === 0 || host === undefined || up.length - 1 >= majority) return []
     return [
       {
-        code: sparePage.code,
-        severity: sparePage.severity,
+        code: upgradeQuorumPage.code,
+        severity: upgradeQuorumPage.severity,
         message: `${host} cannot be spared for an engine upgrade: ${up.length} of ${voters.length} members of the ${name} are up, ${down.map(candidate => candidate.host).join(', ')} not`,
         path: ['docker', 'version'],
         host,
@@ -64,17 +64,17 @@ export function spareFindings(topology: Topology, facts: Facts): readonly Findin
 }
 
 /** Finds an outdated host whose swarm or DTR cluster exists but does not report its members. */
-function untoldGroup(
+function findGroupWithUnknownMembers(
   topology: Topology,
   facts: Facts,
   outdatedHosts: readonly HostName[],
 ): { readonly group: string; readonly host: HostName } | undefined {
-  const managerHosts = (swarmIn(topology)?.managers ?? []).filter(
-    host => swarmSays(facts, host, 'manager') === true || haltedAs(facts, host),
+  const managerHosts = (getClusterSpec(topology)?.managers ?? []).filter(
+    host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host),
   )
-  const hasLeader = managerHosts.some(host => swarmSays(facts, host, 'quorum') === true)
-  const wanted = wantedOf(topology)
-  const census = wanted && membersOf(wanted, facts)
+  const hasLeader = managerHosts.some(host => getSwarmField(facts, host, 'quorum') === true)
+  const wanted = asDtrTopology(topology)
+  const census = wanted && observeMembership(wanted, facts)
   const replicaHosts =
     census?.database === 'told'
       ? []
@@ -89,22 +89,22 @@ function untoldGroup(
   return undefined
 }
 
-function replicas(topology: Topology, facts: Facts): readonly Voter[] {
-  const wanted = wantedOf(topology)
+function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
-  return membersOf(wanted, facts).members.map(({ host, state, id }) => ({
+  return observeMembership(wanted, facts).members.map(({ host, state, id }) => ({
     host: host ?? id,
     isUp: state === 'healthy',
   }))
 }
 
-function managers(topology: Topology, facts: Facts): readonly Voter[] {
-  const spec = swarmIn(topology)
+function listManagerVoters(topology: Topology, facts: Facts): readonly Voter[] {
+  const spec = getClusterSpec(topology)
   if (!spec) return []
-  return nodesSeen(spec, facts)
+  return listSwarmNodes(spec, facts)
     .filter(node => node.role === 'manager')
     .map(node => {
       const host = node.hostname
-      return { host, isUp: seenAs(node) === 'up' && haltedAs(facts, host) === undefined }
+      return { host, isUp: classifyNodeState(node) === 'up' && getSwarmOutage(facts, host) === undefined }
     })
 }

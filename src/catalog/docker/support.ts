@@ -4,7 +4,7 @@ import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 const BRANCHES = 'https://github.com/moby/moby/blob/master/project/BRANCHES-AND-TAGS.md'
 
 /** Engine release lines that UCP runs on, oldest first. */
-export const lines: readonly SupportLine[] = [
+export const engineReleaseLines: readonly SupportLine[] = [
   { line: '17.06' },
   { line: '18.09', ends: '2020-11-06', source: DOCKER_LIFECYCLE },
   { line: '19.03', ends: '2022-05-27', source: 'https://docs.mirantis.com/mcr/19.03/index.html' },

@@ -1,7 +1,7 @@
-import { ask, type Exit, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
-import { isMissing, isNoManager, member, objectOf, parseJson, shown, textArg, textOf } from '../os/text.ts'
-import { type Node, seenAs } from './nodeState.ts'
+import { isProgramMissing, isNotSwarmManager, getProperty, objectOrEmpty, parseJson, formatJsonValue, textArg, stringOrEmpty } from '../os/text.ts'
+import { type Node, classifyNodeState } from './nodeState.ts'
 
 /** Swarm state from `docker info`. A locked or failed member reports neither its id nor its role. */
 export type Swarm = {
@@ -24,7 +24,7 @@ export type Swarm = {
 }
 
 /** Swarm state of a host that is in no swarm or has no engine. */
-const OUTSIDE: Swarm = {
+const NOT_IN_SWARM: Swarm = {
   state: 'inactive',
   nodeId: null,
   nodeAddr: null,
@@ -35,7 +35,7 @@ const OUTSIDE: Swarm = {
   managers: [],
 }
 
-export const swarm: Fact<Swarm> = {
+export const swarmStateFact: Fact<Swarm> = {
   name: 'docker.swarm',
   subject: (_, host) => `the swarm on ${host}`,
   about:
@@ -48,28 +48,28 @@ export const swarm: Fact<Swarm> = {
   },
   probe: () => ({ argv: ['docker', 'info', '--format', '{{json .Swarm}}'] }),
   parse(exit) {
-    if (isMissing(exit, 'docker')) return OUTSIDE
+    if (isProgramMissing(exit, 'docker')) return NOT_IN_SWARM
     const info = parseJson(exit.stdout)
-    const state = asksInVain(info) ? 'pending' : member(info, 'LocalNodeState')
+    const state = isJoinStuck(info) ? 'pending' : getProperty(info, 'LocalNodeState')
     // Without a running daemon, the client still prints the JSON structure, with empty values.
     if (exit.code !== 0 || typeof state !== 'string' || state === '') return undefined
-    if (state === 'inactive') return OUTSIDE
-    const manager = member(info, 'ControlAvailable') === true
-    const remote = asksInVain(info) ? [] : member(info, 'RemoteManagers')
+    if (state === 'inactive') return NOT_IN_SWARM
+    const manager = getProperty(info, 'ControlAvailable') === true
+    const remote = isJoinStuck(info) ? [] : getProperty(info, 'RemoteManagers')
     const managers = Array.isArray(remote)
-      ? (remote as readonly Json[]).map(entry => textOf(member(entry, 'Addr'))).filter(addr => addr !== '')
+      ? (remote as readonly Json[]).map(entry => stringOrEmpty(getProperty(entry, 'Addr'))).filter(addr => addr !== '')
       : []
     return {
       state,
-      nodeId: textOrNull(member(info, 'NodeID')),
-      nodeAddr: textOrNull(member(info, 'NodeAddr')),
-      clusterId: textOrNull(member(member(info, 'Cluster'), 'ID')),
+      nodeId: nonEmptyStringOrNull(getProperty(info, 'NodeID')),
+      nodeAddr: nonEmptyStringOrNull(getProperty(info, 'NodeAddr')),
+      clusterId: nonEmptyStringOrNull(getProperty(getProperty(info, 'Cluster'), 'ID')),
       manager,
       worker: state === 'active' && !manager,
-      quorum: manager && textOrNull(member(info, 'Error')) === null,
+      quorum: manager && nonEmptyStringOrNull(getProperty(info, 'Error')) === null,
       managers: managers.sort((a, b) => (a < b ? -1 : 1)),
       ...(isAutolocked(info) ? { autolock: true } : {}),
-      ...(state === 'locked' || state === 'error' ? { error: withoutClock(member(info, 'Error')) } : {}),
+      ...(state === 'locked' || state === 'error' ? { error: stripCurrentTime(getProperty(info, 'Error')) } : {}),
     }
   },
 }
@@ -78,20 +78,20 @@ export const swarm: Fact<Swarm> = {
  * True if the host keeps trying to join but reaches no manager. Docker then alternates between "pending" and "error";
  * both are reported as pending so that a saved plan does not go stale.
  */
-function asksInVain(info: Json | undefined): boolean {
-  if (textOrNull(member(info, 'NodeID')) !== null || member(info, 'ControlAvailable') === true) return false
-  const [state, error] = [member(info, 'LocalNodeState'), textOrNull(member(info, 'Error')) ?? '']
+function isJoinStuck(info: Json | undefined): boolean {
+  if (nonEmptyStringOrNull(getProperty(info, 'NodeID')) !== null || getProperty(info, 'ControlAvailable') === true) return false
+  const [state, error] = [getProperty(info, 'LocalNodeState'), nonEmptyStringOrNull(getProperty(info, 'Error')) ?? '']
   return state === 'pending' || (state === 'error' && /code = (DeadlineExceeded|Unavailable)/.test(error))
 }
 
 function isAutolocked(info: Json | undefined): boolean {
-  const spec = member(member(info, 'Cluster'), 'Spec')
-  return member(member(spec, 'EncryptionConfig'), 'AutoLockManagers') === true
+  const spec = getProperty(getProperty(info, 'Cluster'), 'Spec')
+  return getProperty(getProperty(spec, 'EncryptionConfig'), 'AutoLockManagers') === true
 }
 
 /** Flattens an error to one line and removes the current time, which would make every plan differ. */
-function withoutClock(error: Json | undefined): string | null {
-  const text = textOrNull(error)
+function stripCurrentTime(error: Json | undefined): string | null {
+  const text = nonEmptyStringOrNull(error)
   if (text === null) return null
   return text
     .replace(/,? and it is currently \w{3}, \d+ \w{3} \d{4} [\d:]+ \S+?(?=:|$)/, '')
@@ -103,44 +103,44 @@ function withoutClock(error: Json | undefined): string | null {
 const LIST_NODES = { argv: ['docker', 'node', 'ls', '--format', '{{json .}}'] } as const
 
 /** Lists all nodes, sorted by hostname. The result is undefined if the swarm has no leader. */
-export const nodes: Fact<readonly Node[]> = {
+export const nodeListFact: Fact<readonly Node[]> = {
   name: 'docker.nodes',
   about:
     'All nodes as a manager sees them: [{id, hostname, role, state, availability, reachability, leader}]; null on a host that is not a manager.',
   scope: 'cluster',
   probe: () => LIST_NODES,
-  parse: listOf,
+  parse: parseNodeList,
 }
 
 /** If several nodes share the hostname, prefers the node that is up; `doubles` counts the others. */
-export const node: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
+export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
   name: 'docker.node',
-  subject: args => `${shown(member(args, 'name'))} in the swarm`,
+  subject: args => `${formatJsonValue(getProperty(args, 'name'))} in the swarm`,
   about:
     'One node as a manager sees it, by hostname, args {name}, or by id, args {id}: null or {id, role, state, availability, reachability, leader, doubles}.',
   scope: 'cluster',
   probe: () => LIST_NODES,
   parse(exit, args) {
-    const list = listOf(exit)
+    const list = parseNodeList(exit)
     if (list === undefined || list === null) return list
-    const wanted = member(args, 'id')
+    const wanted = getProperty(args, 'id')
     const matching =
       wanted === undefined
         ? list.filter(entry => entry.hostname === textArg(args, 'name'))
         : list.filter(entry => entry.id === wanted)
-    const best = matching.find(entry => seenAs(entry) === 'up') ?? matching[0]
+    const best = matching.find(entry => classifyNodeState(entry) === 'up') ?? matching[0]
     if (!best) return null
     const { hostname: _, ...rest } = best
     return { ...rest, doubles: matching.length - 1 }
   },
 }
 
-function listOf(exit: Exit): readonly Node[] | null | undefined {
-  if (isNoManager(exit)) return null
+function parseNodeList(exit: Exit): readonly Node[] | null | undefined {
+  if (isNotSwarmManager(exit)) return null
   if (exit.code !== 0) return undefined
   const list: Node[] = []
   for (const line of exit.stdout.split('\n').filter(text => text.trim() !== '')) {
-    const row = objectOf(parseJson(line))
+    const row = objectOrEmpty(parseJson(line))
     const { ID: id, Hostname: hostname, Status: state, ManagerStatus: status } = row
     if (typeof id !== 'string' || typeof hostname !== 'string') return undefined
     if (typeof state !== 'string' || typeof status !== 'string' || id === '' || state === '') return undefined
@@ -149,7 +149,7 @@ function listOf(exit: Exit): readonly Node[] | null | undefined {
       hostname: hostname || id,
       role: status === '' ? 'worker' : 'manager',
       state: state.toLowerCase(),
-      availability: textOf(row['Availability']).toLowerCase(),
+      availability: stringOrEmpty(row['Availability']).toLowerCase(),
       reachability: status === '' ? null : status === 'Leader' ? 'reachable' : status.toLowerCase(),
       leader: status === 'Leader',
     })
@@ -158,7 +158,7 @@ function listOf(exit: Exit): readonly Node[] | null | undefined {
   return list.sort((a, b) => (`${a.hostname} ${a.id}` < `${b.hostname} ${b.id}` ? -1 : 1))
 }
 
-export const joinToken: Fact<{ readonly token: string }> = {
+export const joinTokenFact: Fact<{ readonly token: string }> = {
   name: 'docker.jointoken',
   about: "The token for joining as args {role: 'manager'|'worker'}, read on a manager: {token}.",
   secret: true,
@@ -166,7 +166,7 @@ export const joinToken: Fact<{ readonly token: string }> = {
   picks: { token: 'cat' },
   probe: args => ({ argv: ['docker', 'swarm', 'join-token', '--quiet', textArg(args, 'role')] }),
   parse(exit) {
-    if (isNoManager(exit)) return null
+    if (isNotSwarmManager(exit)) return null
     const token = exit.stdout.trim()
     return exit.code === 0 && /^SWMTKN-1-[0-9a-z]{50}-[0-9a-z]{25}$/.test(token) ? { token } : undefined
   },
@@ -176,14 +176,14 @@ export const joinToken: Fact<{ readonly token: string }> = {
  * Swarm configs are immutable, so UCP stores versions as `NAME-0`, `NAME-1`, etc. Any version matches
  * [docker/licensing: storage.go].
  */
-export const config: Fact<{ readonly name: string }> = {
+export const swarmConfigFact: Fact<{ readonly name: string }> = {
   name: 'docker.config',
   about:
     'A swarm config, args {name}, also one that has a version behind its name (NAME-1), read on a manager: null, or {name}.',
   scope: 'cluster',
   probe: () => ({ argv: ['docker', 'config', 'ls', '--format', '{{.Name}}'] }),
   parse(exit, args) {
-    if (isNoManager(exit)) return null
+    if (isNotSwarmManager(exit)) return null
     if (exit.code !== 0) return undefined
     const name = textArg(args, 'name')
     const isVersionOfConfig = (line: string): boolean =>
@@ -193,14 +193,14 @@ export const config: Fact<{ readonly name: string }> = {
 }
 
 /** A removed node counts as demoted and drained, so earlier removal steps still count as done. */
-export const duty: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
+export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:
     'Whether a node, args {id}, is still a manager and whether it is drained, read on a manager: {manager, drained}. For a node that is gone: {manager: false, drained: true}.',
   scope: 'cluster',
   probe: () => LIST_NODES,
   parse(exit, args) {
-    const list = listOf(exit)
+    const list = parseNodeList(exit)
     if (list === undefined || list === null) return list
     const found = list.find(entry => entry.id === textArg(args, 'id'))
     return {
@@ -211,7 +211,7 @@ export const duty: Fact<{ readonly manager: boolean; readonly drained: boolean }
 }
 
 /** Counts a node's running and starting tasks, except UCP's agents, which run even on drained nodes. */
-export const tasks: Fact<{ readonly running: number }> = {
+export const nodeTasksFact: Fact<{ readonly running: number }> = {
   name: 'docker.tasks',
   subject: () => 'tasks to leave the node',
   about:
@@ -224,7 +224,7 @@ export const tasks: Fact<{ readonly running: number }> = {
     ],
   }),
   parse(exit, args) {
-    if (isNoManager(exit)) return null
+    if (isNotSwarmManager(exit)) return null
     if (/No such node|node \S+ not found/i.test(exit.stderr)) return { running: 0 }
     if (exit.code !== 0 || textArg(args, 'id') === '') return undefined
     const lines = exit.stdout.split('\n').filter(line => line !== '')
@@ -238,7 +238,7 @@ export const tasks: Fact<{ readonly running: number }> = {
 }
 
 /** Reads a node's labels by hostname. The name 'self' means the queried host. */
-export const nodeLabels: Fact<{ readonly labels: { readonly [name: string]: Json } }> = {
+export const nodeLabelsFact: Fact<{ readonly labels: { readonly [name: string]: Json } }> = {
   name: 'docker.nodelabels',
   about: 'Labels of a node, args {name}, read on a manager: null if there is no such node, else {labels}.',
   scope: 'cluster',
@@ -246,14 +246,14 @@ export const nodeLabels: Fact<{ readonly labels: { readonly [name: string]: Json
     argv: ['docker', 'node', 'inspect', '--format', '{{json .Spec.Labels}}', textArg(args, 'name')],
   }),
   parse(exit) {
-    if (isNoManager(exit) || exit.stderr.includes('No such node')) return null
+    if (isNotSwarmManager(exit) || exit.stderr.includes('No such node')) return null
     const labels = parseJson(exit.stdout.trim())
     if (exit.code !== 0 || labels === undefined) return undefined
-    return { labels: objectOf(labels) }
+    return { labels: objectOrEmpty(labels) }
   },
 }
 
-export const networks: Fact<{ readonly names: readonly string[] }> = {
+export const networksFact: Fact<{ readonly names: readonly string[] }> = {
   name: 'docker.networks',
   about: 'Networks whose names begin with args {prefix}: null without an engine, else {names}.',
   scope: 'cluster',
@@ -261,14 +261,14 @@ export const networks: Fact<{ readonly names: readonly string[] }> = {
     argv: ['docker', 'network', 'ls', '--filter', `name=${textArg(args, 'prefix')}`, '--format', '{{.Name}}'],
   }),
   parse(exit, args) {
-    if (isMissing(exit, 'docker')) return null
+    if (isProgramMissing(exit, 'docker')) return null
     if (exit.code !== 0) return undefined
     const names = exit.stdout.split('\n').filter(name => name.startsWith(textArg(args, 'prefix')))
     return { names: names.filter(name => name !== '').sort() }
   },
 }
 
-const MEMBERS = `ids=$(docker node ls --quiet) || exit
+const LIST_MEMBERS_SCRIPT = `ids=$(docker node ls --quiet) || exit
 docker node inspect --format '{{.ID}}|{{.Description.Hostname}}|{{.Spec.Role}}|{{.Status.Addr}}|{{with .ManagerStatus}}{{.Addr}}{{end}}|{{.Description.Platform.OS}}' $ids || exit
 echo end`
 
@@ -283,14 +283,14 @@ export type MemberNode = {
 }
 
 /** Lists nodes with their addresses. If a manager reports 0.0.0.0 (moby#35437), its Raft address is used. */
-export const members: Fact<readonly MemberNode[]> = {
+export const swarmMembersFact: Fact<readonly MemberNode[]> = {
   name: 'docker.members',
   about:
     'All nodes with their addresses, read on a manager: [{id, hostname, role, address, os}]; null on a host that is not a manager.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', MEMBERS, 'runbook-docker-members'] }),
+  probe: () => ({ argv: ['sh', '-c', LIST_MEMBERS_SCRIPT, 'runbook-docker-members'] }),
   parse(exit) {
-    if (isNoManager(exit)) return null
+    if (isNotSwarmManager(exit)) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const parsedNodes: MemberNode[] = []
@@ -306,14 +306,14 @@ export const members: Fact<readonly MemberNode[]> = {
   },
 }
 
-export const services: Fact<readonly string[]> = {
+export const swarmServicesFact: Fact<readonly string[]> = {
   name: 'docker.services',
   about:
     "Names of the swarm's services except UCP's own, read on a manager; null on a host that is not a manager.",
   scope: 'cluster',
   probe: () => ({ argv: ['docker', 'service', 'ls', '--format', '{{.Name}}'] }),
   parse(exit) {
-    if (isNoManager(exit)) return null
+    if (isNotSwarmManager(exit)) return null
     if (exit.code !== 0) return undefined
     return exit.stdout
       .split('\n')
@@ -323,41 +323,41 @@ export const services: Fact<readonly string[]> = {
 }
 
 export const facts: readonly Fact[] = [
-  services,
-  swarm,
-  members,
-  nodes,
-  node,
-  duty,
-  tasks,
-  nodeLabels,
-  networks,
-  joinToken,
-  config,
+  swarmServicesFact,
+  swarmStateFact,
+  swarmMembersFact,
+  nodeListFact,
+  swarmNodeFact,
+  nodeDutyFact,
+  nodeTasksFact,
+  nodeLabelsFact,
+  networksFact,
+  joinTokenFact,
+  swarmConfigFact,
 ]
 
 export function askSwarm(host: HostName) {
-  return ask(swarm, host)
+  return factQuery(swarmStateFact, host)
 }
 
 export function askNodes(host: HostName) {
-  return ask(nodes, host)
+  return factQuery(nodeListFact, host)
 }
 
 export function askOwnLabels(host: HostName) {
-  return ask(nodeLabels, host, { name: 'self' })
+  return factQuery(nodeLabelsFact, host, { name: 'self' })
 }
 
 /** Returns a reference to the join token, which is read from `manager` at run time and never stored. */
-export function tokenFrom(manager: HostName, role: 'manager' | 'worker'): Value {
-  return { fact: ask(joinToken, manager, { role }), pick: 'token' }
+export function joinTokenRef(manager: HostName, role: 'manager' | 'worker'): Value {
+  return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
 /** Returns a reference to the host's node id. Hostnames can be ambiguous [moby: daemon/cluster/helpers.go]. */
-export function nodeIdOf(host: HostName): Value {
+export function nodeIdRef(host: HostName): Value {
   return { fact: askSwarm(host), pick: 'nodeId' }
 }
 
-function textOrNull(value: Json | undefined): string | null {
+function nonEmptyStringOrNull(value: Json | undefined): string | null {
   return typeof value === 'string' && value !== '' ? value : null
 }

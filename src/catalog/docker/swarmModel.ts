@@ -1,19 +1,19 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Pending } from '../../twin/estate.ts'
+import type { Estate, PendingCommand } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import {
   addNode,
-  containersOn,
-  engineState,
+  listContainersOnHost,
+  ensureEngineState,
   hasQuorum,
-  hostCalled,
+  findHostByHostname,
   MISSED_AFTER_MS,
-  nodeIsUp,
-  nodeOf,
+  isNodeUp,
+  findNodeOfHost,
   peekEngine,
   startSwarm,
-  swarmOf,
+  findSwarmOfHost,
   TASKS_END_AFTER_MS,
   type TwinNode,
   type TwinSwarm,
@@ -24,9 +24,9 @@ const NO_LEADER =
 const JOIN_TAKES_MS = 2_000
 
 /** Simulates the `Swarm` field of `docker info`. */
-export function swarmInfo(estate: Estate, host: string): object {
-  const membership = swarmOf(estate, host)
-  const ownNode = nodeOf(estate, host)
+export function simulateSwarmInfo(estate: Estate, host: string): object {
+  const membership = findSwarmOfHost(estate, host)
+  const ownNode = findNodeOfHost(estate, host)
   const outside = {
     NodeID: '',
     NodeAddr: '',
@@ -39,7 +39,7 @@ export function swarmInfo(estate: Estate, host: string): object {
   if (!membership && asks !== undefined)
     return {
       ...outside,
-      NodeAddr: osOf(estate, host).address,
+      NodeAddr: getOsState(estate, host).address,
       LocalNodeState: 'pending',
       RemoteManagers: [{ NodeID: '', Addr: asks }],
     }
@@ -50,7 +50,7 @@ export function swarmInfo(estate: Estate, host: string): object {
     return {
       ...outside,
       ...(halted.state === 'pending' && { NodeID: ownNode?.id ?? '' }),
-      NodeAddr: osOf(estate, host).address,
+      NodeAddr: getOsState(estate, host).address,
       LocalNodeState: halted.state,
       Error: halted.said,
     }
@@ -61,7 +61,7 @@ export function swarmInfo(estate: Estate, host: string): object {
     return {
       ...outside,
       NodeID: peekEngine(estate, host).node ?? '',
-      NodeAddr: osOf(estate, host).address,
+      NodeAddr: getOsState(estate, host).address,
       LocalNodeState: 'pending',
       RemoteManagers: managers.map(([nodeId, node]) => ({ NodeID: nodeId, Addr: `${node.addr}:2377` })),
     }
@@ -96,27 +96,27 @@ export function swarmInfo(estate: Estate, host: string): object {
 }
 
 /** Simulates docker's swarm commands. Engine API calls are passed as `['api', path]`. */
-export function swarmCommand(
+export function simulateSwarmCommand(
   args: readonly string[],
   stdin: string | undefined,
   host: string,
   estate: Estate,
-): Exit | Pending | undefined {
+): Exit | PendingCommand | undefined {
   const [noun, verb] = args
-  if (noun === 'api' && verb === '/swarm/init') return initBy(stdin ?? '', host, estate)
-  if (noun === 'api') return verb === '/swarm/join' ? join(stdin ?? '', host, estate) : undefined
-  if (noun === 'swarm' && verb === 'leave') return leave(args, host, estate)
-  if (noun === 'swarm' && verb === 'init') return init(args, host, estate)
-  if (noun === 'swarm' && verb === 'unlock') return unlock(stdin ?? '', host, estate)
+  if (noun === 'api' && verb === '/swarm/init') return simulateSwarmInitApi(stdin ?? '', host, estate)
+  if (noun === 'api') return verb === '/swarm/join' ? simulateSwarmJoinApi(stdin ?? '', host, estate) : undefined
+  if (noun === 'swarm' && verb === 'leave') return simulateSwarmLeave(args, host, estate)
+  if (noun === 'swarm' && verb === 'init') return simulateSwarmInit(args, host, estate)
+  if (noun === 'swarm' && verb === 'unlock') return simulateSwarmUnlock(stdin ?? '', host, estate)
   if (noun === 'network' && verb === 'ls')
     return exit(
       0,
-      ['bridge', ...(swarmOf(estate, host)?.swarm.networks ?? [])].map(name => `${name}\n`).join(''),
+      ['bridge', ...(findSwarmOfHost(estate, host)?.swarm.networks ?? [])].map(name => `${name}\n`).join(''),
     )
   if (!['swarm', 'node', 'config', 'service'].includes(noun ?? '')) return undefined
-  const refused = notManager(host, estate)
+  const refused = rejectUnlessActiveManager(host, estate)
   if (refused) return refused
-  const swarm = swarmOf(estate, host)?.swarm
+  const swarm = findSwarmOfHost(estate, host)?.swarm
   if (!swarm) return undefined
   if (noun === 'swarm' && verb === 'unlock-key')
     return swarm.unlockKey === undefined
@@ -134,14 +134,14 @@ export function swarmCommand(
     )
   if (noun === 'service')
     return verb === 'ls' ? exit(0, (swarm.services ?? []).map(name => `${name}\n`).join('')) : undefined
-  if (noun === 'node' && verb === 'ls') return exit(0, nodeLines(estate, swarm, host))
-  if (noun === 'node') return change(args, swarm, estate, nodeOf(estate, host)?.id)
+  if (noun === 'node' && verb === 'ls') return exit(0, formatNodeList(estate, swarm, host))
+  if (noun === 'node') return simulateNodeCommand(args, swarm, estate, findNodeOfHost(estate, host)?.id)
   return undefined
 }
 
-function notManager(host: string, estate: Estate): Exit | undefined {
-  const ownNode = nodeOf(estate, host)
-  const membership = swarmOf(estate, host)
+function rejectUnlessActiveManager(host: string, estate: Estate): Exit | undefined {
+  const ownNode = findNodeOfHost(estate, host)
+  const membership = findSwarmOfHost(estate, host)
   const { halted } = peekEngine(estate, host)
   if (membership && halted?.state === 'locked')
     return exit(1, '', `Error response from daemon: ${halted.said}\n`)
@@ -165,10 +165,10 @@ function notManager(host: string, estate: Estate): Exit | undefined {
 }
 
 /** Simulates the output of the `docker.members` script. */
-export function memberLines(host: string, estate: Estate): Exit {
-  const refused = notManager(host, estate)
+export function simulateMemberListing(host: string, estate: Estate): Exit {
+  const refused = rejectUnlessActiveManager(host, estate)
   if (refused) return refused
-  const lines = Object.entries(swarmOf(estate, host)?.swarm.nodes ?? {}).map(([id, node]) => {
+  const lines = Object.entries(findSwarmOfHost(estate, host)?.swarm.nodes ?? {}).map(([id, node]) => {
     const isManager = node.role === 'manager'
     const ownNode = isManager && node.hostname === host ? '0.0.0.0' : node.addr
     return `${id}|${node.hostname}|${node.role}|${ownNode}|${isManager ? `${node.addr}:2377` : ''}|linux\n`
@@ -176,15 +176,15 @@ export function memberLines(host: string, estate: Estate): Exit {
   return exit(0, `${lines.join('')}end\n`)
 }
 
-function nodeLines(estate: Estate, swarm: TwinSwarm, host: string): string {
-  const self = nodeOf(estate, host)?.id
+function formatNodeList(estate: Estate, swarm: TwinSwarm, host: string): string {
+  const self = findNodeOfHost(estate, host)?.id
   const managers = Object.entries(swarm.nodes).filter(
-    ([, node]) => node.role === 'manager' && isReady(estate, node),
+    ([, node]) => node.role === 'manager' && isNodeReady(estate, node),
   )
   const leader = managers.sort(([, a], [, b]) => a.joinedMs - b.joinedMs)[0]?.[0]
   return Object.entries(swarm.nodes)
     .map(([id, node]) => {
-      const ready = isReady(estate, node)
+      const ready = isNodeReady(estate, node)
       const isMissed = node.silentMs === undefined || estate.clockMs >= node.silentMs + MISSED_AFTER_MS
       const manager =
         id === leader ? 'Leader' : node.role === 'worker' ? '' : ready ? 'Reachable' : 'Unreachable'
@@ -195,7 +195,7 @@ function nodeLines(estate: Estate, swarm: TwinSwarm, host: string): string {
         ID: id,
         ManagerStatus: manager,
         Self: id === self,
-        Status: ready || !isMissed ? 'Ready' : nodeIsUp(estate, node) ? 'Unknown' : 'Down',
+        Status: ready || !isMissed ? 'Ready' : isNodeUp(estate, node) ? 'Unknown' : 'Down',
         TLSStatus: 'Ready',
       }
       return `${JSON.stringify(line)}\n`
@@ -203,16 +203,16 @@ function nodeLines(estate: Estate, swarm: TwinSwarm, host: string): string {
     .join('')
 }
 
-function isReady(estate: Estate, node: TwinNode): boolean {
-  return nodeIsUp(estate, node) && node.readyMs <= estate.clockMs
+function isNodeReady(estate: Estate, node: TwinNode): boolean {
+  return isNodeUp(estate, node) && node.readyMs <= estate.clockMs
 }
 
-function message(text: string): Exit {
+function apiErrorResponse(text: string): Exit {
   return exit(0, `${JSON.stringify({ message: text })}\n`)
 }
 
-function init(args: readonly string[], host: string, estate: Estate): Exit {
-  if (swarmOf(estate, host))
+function simulateSwarmInit(args: readonly string[], host: string, estate: Estate): Exit {
+  if (findSwarmOfHost(estate, host))
     return exit(
       1,
       '',
@@ -220,15 +220,15 @@ function init(args: readonly string[], host: string, estate: Estate): Exit {
     )
   const [, advertised = ''] = /--advertise-addr[= ](\S+)/.exec(args.join(' ')) ?? []
   // --advertise-addr may be an interface name instead of an address.
-  const [address = osOf(estate, host).address] = /^\d+(\.\d+){3}/.exec(advertised) ?? []
+  const [address = getOsState(estate, host).address] = /^\d+(\.\d+){3}/.exec(advertised) ?? []
   startSwarm(estate, host, address)
-  return exit(0, `Swarm initialized: current node (${nodeOf(estate, host)?.id ?? ''}) is now a manager.\n`)
+  return exit(0, `Swarm initialized: current node (${findNodeOfHost(estate, host)?.id ?? ''}) is now a manager.\n`)
 }
 
 /** Simulates `POST /swarm/init`, which returns the node id as JSON. */
-function initBy(body: string, host: string, estate: Estate): Exit {
-  if (swarmOf(estate, host) || peekEngine(estate, host).asks !== undefined)
-    return message(
+function simulateSwarmInitApi(body: string, host: string, estate: Estate): Exit {
+  if (findSwarmOfHost(estate, host) || peekEngine(estate, host).asks !== undefined)
+    return apiErrorResponse(
       'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.',
     )
   const { AdvertiseAddr, DefaultAddrPool, SubnetSize, DataPathPort, Availability } = JSON.parse(body) as {
@@ -238,30 +238,30 @@ function initBy(body: string, host: string, estate: Estate): Exit {
     readonly DataPathPort?: number
     readonly Availability?: TwinNode['availability']
   }
-  startSwarm(estate, host, addressFrom(AdvertiseAddr, host, estate))
-  const swarm = swarmOf(estate, host)?.swarm
+  startSwarm(estate, host, resolveAdvertiseAddress(AdvertiseAddr, host, estate))
+  const swarm = findSwarmOfHost(estate, host)?.swarm
   if (swarm && DefaultAddrPool) swarm.pools = DefaultAddrPool
   if (swarm && SubnetSize !== undefined) swarm.subnetSize = SubnetSize
   if (swarm && DataPathPort !== undefined) swarm.dataPathPort = DataPathPort
-  comesAs(Availability, host, estate)
-  return exit(0, `${JSON.stringify(nodeOf(estate, host)?.id ?? '')}\n`)
+  setNodeAvailability(Availability, host, estate)
+  return exit(0, `${JSON.stringify(findNodeOfHost(estate, host)?.id ?? '')}\n`)
 }
 
-function comesAs(availability: TwinNode['availability'] | undefined, host: string, estate: Estate): void {
-  const ownNode = nodeOf(estate, host)?.node
+function setNodeAvailability(availability: TwinNode['availability'] | undefined, host: string, estate: Estate): void {
+  const ownNode = findNodeOfHost(estate, host)?.node
   if (ownNode && availability !== undefined) ownNode.availability = availability
 }
 
 /** Returns the given IP address, or the host's address if an interface name or nothing was given. */
-function addressFrom(advertised: string | undefined, host: string, estate: Estate): string {
+function resolveAdvertiseAddress(advertised: string | undefined, host: string, estate: Estate): string {
   return advertised !== undefined && /^\d+(\.\d+){3}$|:/.test(advertised)
     ? advertised
-    : osOf(estate, host).address
+    : getOsState(estate, host).address
 }
 
-function join(body: string, host: string, estate: Estate): Exit | Pending {
-  if (swarmOf(estate, host) || peekEngine(estate, host).asks !== undefined) {
-    return message(
+function simulateSwarmJoinApi(body: string, host: string, estate: Estate): Exit | PendingCommand {
+  if (findSwarmOfHost(estate, host) || peekEngine(estate, host).asks !== undefined) {
+    return apiErrorResponse(
       'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.',
     )
   }
@@ -280,11 +280,11 @@ function join(body: string, host: string, estate: Estate): Exit | Pending {
           node =>
             RemoteAddrs.includes(`${node.addr.includes(':') ? `[${node.addr}]` : node.addr}:2377`) &&
             node.role === 'manager' &&
-            nodeIsUp(now, node),
+            isNodeUp(now, node),
         ),
       )
       if (!target) {
-        return message(
+        return apiErrorResponse(
           `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing dial tcp ${RemoteAddrs[0] ?? ''}: connect: connection refused"`,
         )
       }
@@ -296,40 +296,40 @@ function join(body: string, host: string, estate: Estate): Exit | Pending {
             ? 'worker'
             : undefined
       if (!role)
-        return message(
+        return apiErrorResponse(
           'rpc error: code = InvalidArgument desc = A valid join token is necessary to join this cluster',
         )
-      if (!hasQuorum(now, swarm)) return message(NO_LEADER)
-      addNode(now, host, id, role, addressFrom(AdvertiseAddr, host, now))
-      comesAs(Availability, host, now)
+      if (!hasQuorum(now, swarm)) return apiErrorResponse(NO_LEADER)
+      addNode(now, host, id, role, resolveAdvertiseAddress(AdvertiseAddr, host, now))
+      setNodeAvailability(Availability, host, now)
       return exit(0)
     },
   }
 }
 
 /** Error texts are from docker/cli (cli/command/swarm/unlock.go) and moby (daemon/cluster/errors.go). */
-export function unlock(key: string, host: string, estate: Estate): Exit {
-  const membership = swarmOf(estate, host)
+export function simulateSwarmUnlock(key: string, host: string, estate: Estate): Exit {
+  const membership = findSwarmOfHost(estate, host)
   if (!membership) return exit(1, '', 'Error: This node is not part of a swarm\n')
   if (peekEngine(estate, host).halted?.state !== 'locked') return exit(1, '', 'Error: swarm is not locked\n')
   if (key.trim() !== membership.swarm.unlockKey)
     return exit(1, '', 'Error response from daemon: swarm could not be unlocked: invalid key provided\n')
-  delete engineState(estate, host).halted
+  delete ensureEngineState(estate, host).halted
   return exit(0)
 }
 
 /** Simulates cancelling a join that never completed. */
-export function giveUpJoin(host: string, estate: Estate): Exit {
+export function simulateCancelJoin(host: string, estate: Estate): Exit {
   if (peekEngine(estate, host).asks === undefined) return exit(0)
-  delete engineState(estate, host).asks
+  delete ensureEngineState(estate, host).asks
   return exit(0, 'Node left the swarm.\n')
 }
 
-function leave(args: readonly string[], host: string, estate: Estate): Exit {
-  if (!swarmOf(estate, host))
+function simulateSwarmLeave(args: readonly string[], host: string, estate: Estate): Exit {
+  if (!findSwarmOfHost(estate, host))
     return exit(1, '', 'Error response from daemon: This node is not part of a swarm\n')
-  const ownNode = nodeOf(estate, host)
-  const state = engineState(estate, host)
+  const ownNode = findNodeOfHost(estate, host)
+  const state = ensureEngineState(estate, host)
   if (state.halted?.state === 'locked' && !args.includes('--force'))
     return exit(
       1,
@@ -344,7 +344,7 @@ function leave(args: readonly string[], host: string, estate: Estate): Exit {
     )
   }
   // Containers started by UCP's agents are ordinary containers and remain after the node leaves.
-  for (const [name, container] of Object.entries(containersOn(estate, host)))
+  for (const [name, container] of Object.entries(listContainersOnHost(estate, host)))
     state.containers[name] ??= structuredClone(container)
   state.swarm = null
   delete state.node
@@ -352,7 +352,7 @@ function leave(args: readonly string[], host: string, estate: Estate): Exit {
   return exit(0, 'Node left the swarm.\n')
 }
 
-function change(
+function simulateNodeCommand(
   args: readonly string[],
   swarm: TwinSwarm,
   estate: Estate,
@@ -399,9 +399,9 @@ function change(
     return exit(0, `Node ${name} promoted to a manager in the swarm.\n`)
   }
   if (args[1] === 'rm') {
-    const host = hostCalled(estate, node.hostname)
-    const member = host !== undefined && nodeOf(estate, host)?.id === id
-    if (member && nodeIsUp(estate, node) && !args.includes('--force')) {
+    const host = findHostByHostname(estate, node.hostname)
+    const member = host !== undefined && findNodeOfHost(estate, host)?.id === id
+    if (member && isNodeUp(estate, node) && !args.includes('--force')) {
       return exit(
         1,
         '',

@@ -1,11 +1,11 @@
 import type { Fact, Facts } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { isNoManager } from '../os/text.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { leading, swarmSays } from './preflight.ts'
+import { isNotSwarmManager } from '../os/text.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { findManagersWithQuorum, getSwarmField } from './preflight.ts'
 
-export const unlockKey: Fact<{ readonly key: string }> = {
+export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',
   about:
     "The key that unlocks a manager whose engine was restarted, read on a manager at work: {key}, which is '' where autolock is off.",
@@ -14,7 +14,7 @@ export const unlockKey: Fact<{ readonly key: string }> = {
   picks: { key: 'cat' },
   probe: () => ({ argv: ['docker', 'swarm', 'unlock-key', '--quiet'] }),
   parse(exit) {
-    if (isNoManager(exit)) return null
+    if (isNotSwarmManager(exit)) return null
     if (exit.code === 1 && /no unlock key is set/.test(exit.stderr)) return { key: '' }
     const key = exit.stdout.trim()
     return exit.code === 0 && /^SWMKEY-1-[A-Za-z0-9+/]{43}$/.test(key) ? { key } : undefined
@@ -25,7 +25,7 @@ export const unlockKey: Fact<{ readonly key: string }> = {
  * Defines a shell function that unlocks the swarm with `$key`. The timeout is needed because the client blocks until a
  * leader exists. `printf` is a shell builtin, so the key never appears in process arguments.
  */
-export const UNLOCK = `unlock() {
+export const UNLOCK_FUNCTION = `unlock() {
   i=0
   while [ -n "$key" ] && [ "$i" -lt 60 ]; do
     case $(docker info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null) in
@@ -40,26 +40,26 @@ export const UNLOCK = `unlock() {
 }`
 
 /** Runs the given command, then unlocks the swarm with the key from stdin (an empty line if there is no key). */
-export const UNLOCKED = `IFS= read -r key
-${UNLOCK}
+export const RUN_THEN_UNLOCK_SCRIPT = `IFS= read -r key
+${UNLOCK_FUNCTION}
 "$@" </dev/null
 code=$?
 unlock || exit
 exit "$code"`
 
 /** Turns autolock on or off ($1 is true or false). The output contains the unlock key and is discarded. */
-export const AUTOLOCK = `exec docker swarm update --autolock="$1" >/dev/null`
+export const SET_AUTOLOCK_SCRIPT = `exec docker swarm update --autolock="$1" >/dev/null`
 
 /** Returns a reference to the unlock key, which is read from `manager` at run time and never stored. */
-export function keyFrom(manager: HostName): Value {
-  return { join: [{ fact: { fact: unlockKey.name, host: manager }, pick: 'key' }, '\n'] }
+export function unlockKeyRef(manager: HostName): Value {
+  return { join: [{ fact: { fact: unlockKeyFact.name, host: manager }, pick: 'key' }, '\n'] }
 }
 
 /** Wraps a command so that the swarm is unlocked afterwards if the command restarted the engine. */
-export function unlocked(command: Command, key: Value): Command {
+export function withSwarmUnlock(command: Command, key: Value): Command {
   return {
     ...command,
-    argv: ['sh', '-c', UNLOCKED, 'runbook-docker-unlocked', ...command.argv],
+    argv: ['sh', '-c', RUN_THEN_UNLOCK_SCRIPT, 'runbook-docker-unlocked', ...command.argv],
     stdin: key,
   }
 }
@@ -68,30 +68,30 @@ export function unlocked(command: Command, key: Value): Command {
  * Returns the unlock key for `host`, or undefined if autolock is off or no key is available. Prefers another manager as
  * the source, since `host` may already be locked. Falls back to the playbook's `unlockKey`.
  */
-export function keyFor(topology: Topology, facts: Facts, host: HostName): Value | undefined {
-  const spec = swarmIn(topology)
+export function findUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
+  const spec = getClusterSpec(topology)
   if (!spec?.managers.includes(host)) return undefined
-  const withQuorum = leading(spec.managers, facts)
-  const holders = withQuorum.filter(manager => swarmSays(facts, manager, 'autolock') === true)
+  const withQuorum = findManagersWithQuorum(spec.managers, facts)
+  const holders = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
   const source = holders.find(manager => manager !== host) ?? holders[0]
-  if (source !== undefined) return keyFrom(source)
+  if (source !== undefined) return unlockKeyRef(source)
   return withQuorum.length === 0 && facts.size > 0 && spec.unlockKey
     ? { join: [spec.unlockKey, '\n'] }
     : undefined
 }
 
 /** Returns a function that wraps operations so that the swarm is unlocked after an engine restart. */
-export function leavesUnlocked(
+export function createUnlockWrapper(
   topology: Topology,
   facts: Facts,
   host: HostName,
 ): (ops: readonly Op[]) => readonly Op[] {
-  const key = keyFor(topology, facts, host)
+  const key = findUnlockKey(topology, facts, host)
   if (key === undefined) return ops => ops
   return ops =>
     ops.map(op =>
       'exec' in op && op.exec.stdin === undefined
-        ? { ...op, exec: unlocked(op.exec, key), timeoutSeconds: op.timeoutSeconds + 120 }
+        ? { ...op, exec: withSwarmUnlock(op.exec, key), timeoutSeconds: op.timeoutSeconds + 120 }
         : op,
     )
 }

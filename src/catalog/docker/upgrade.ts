@@ -1,31 +1,31 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
-import type { EngineStop, Topology } from '../../playbook/topology.ts'
-import { putBack, takeOut } from '../loadBalancer/bracket.ts'
-import { plain, serviceRuns } from '../os/steps.ts'
-import { engineRuns } from './engine.ts'
-import { enginePackages } from './packages.ts'
-import { reached } from './facts.ts'
-import { findServedFronts, isBackInService, waitForPeers } from './inService.ts'
-import { askEngine, swarmSays } from './preflight.ts'
-import { leavesUnlocked } from './unlock.ts'
-import { engineMove } from './versions.ts'
-import { startLeftBehind, stillWell, wellAgain } from './voters.ts'
+import type { IntermediateEngine, Topology } from '../../playbook/topology.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../loadBalancer/bracket.ts'
+import { stepDefaults, serviceRunningCheck } from '../os/steps.ts'
+import { engineRunningCheck } from './engine.ts'
+import { buildEnginePackageOps } from './packages.ts'
+import { engineMinVersionFact } from './facts.ts'
+import { findServedProducts, backInServiceChecks, waitForPeers } from './inService.ts'
+import { askEngine, getSwarmField } from './preflight.ts'
+import { createUnlockWrapper } from './unlock.ts'
+import { classifyVersionChange } from './versions.ts'
+import { startStoppedReplicaOps, peerHealthChecks, hostHealthChecks } from './voters.ts'
 import { askSwarm } from './swarmFacts.ts'
 import { askPing } from '../dtr/questions.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { databasesAreDown } from '../ucp/cluster.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { databasesDownCheck } from '../ucp/cluster.ts'
 
 /** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
-export function outdated(topology: Topology, facts: Facts): readonly HostName[] {
+export function findOutdatedEngineHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { docker, dtr } = topology
   const registry = new Set((dtr?.replicas ?? []).map(({ host }) => host))
-  const managers = swarmIn(topology)?.managers ?? []
+  const managers = getClusterSpec(topology)?.managers ?? []
   const rank = (host: HostName): number => (managers.includes(host) ? 0 : registry.has(host) ? 2 : 1)
   return docker.hosts
     .filter(host => {
-      const version = answerTo(askEngine(topology, host), facts)?.version
-      return version !== undefined && engineMove(version, docker.version) === 'upgrade'
+      const version = lookUpAnswer(askEngine(topology, host), facts)?.version
+      return version !== undefined && classifyVersionChange(version, docker.version) === 'upgrade'
     })
     .map((host, i) => ({ host, i }))
     .sort((a, b) => rank(a.host) - rank(b.host) || a.i - b.i)
@@ -37,26 +37,26 @@ export function outdated(topology: Topology, facts: Facts): readonly HostName[] 
  * is reactivated before the restart, because containers on a drained node cannot attach to overlay networks and would
  * stay down. `stop` selects an intermediate version instead of the playbook's version.
  */
-export function upgradeStep(
+export function upgradeEngineStep(
   topology: Topology,
   facts: Facts,
   host: HostName,
   needs: readonly StepId[],
-  stop?: EngineStop,
+  stop?: IntermediateEngine,
 ): Step | undefined {
   const { docker, swarm } = topology
   if (!docker.install) return undefined
   const install = { ...docker.install, ...(stop && { packages: stop.packages }) }
   const version = stop?.version ?? docker.version
   const versionCheck: Check = stop
-    ? { ...ask(reached, host, { least: version }), is: { reached: true, running: true } }
-    : engineRuns(docker, host)
-  const packages = enginePackages(topology, install, version, true)
-  const from = answerTo(askEngine(topology, host), facts)?.version ?? 'an older version'
-  const id = swarmSays(facts, host, 'nodeId')
-  const others = (swarmIn(topology)?.managers ?? []).filter(peer => peer !== host)
-  const primary = others.find(peer => swarmSays(facts, peer, 'quorum') === true) ?? host
-  const isManager = swarmSays(facts, host, 'manager') === true
+    ? { ...factQuery(engineMinVersionFact, host, { least: version }), is: { reached: true, running: true } }
+    : engineRunningCheck(docker, host)
+  const packages = buildEnginePackageOps(topology, install, version, true)
+  const from = lookUpAnswer(askEngine(topology, host), facts)?.version ?? 'an older version'
+  const id = getSwarmField(facts, host, 'nodeId')
+  const others = (getClusterSpec(topology)?.managers ?? []).filter(peer => peer !== host)
+  const primary = others.find(peer => getSwarmField(facts, peer, 'quorum') === true) ?? host
+  const isManager = getSwarmField(facts, host, 'manager') === true
   const inSwarm = typeof id === 'string'
   // Look the node up by id, because two nodes can share a hostname.
   const node = (is: Check['is']): Check => ({
@@ -69,8 +69,8 @@ export function upgradeStep(
     versionCheck,
     ...(inSwarm ? [node({ state: 'ready', ...(isManager ? { reachability: 'reachable' } : {}) })] : []),
   ]
-  const restartOps = startLeftBehind(topology, facts, host)
-  const recoveredChecks = [...upChecks, ...wellAgain(topology, facts, host)]
+  const restartOps = startStoppedReplicaOps(topology, facts, host)
+  const recoveredChecks = [...upChecks, ...hostHealthChecks(topology, facts, host)]
   const update = (availability: string): Op => ({
     exec: { argv: ['docker', 'node', 'update', '--availability', availability, inSwarm ? id : host] },
     timeoutSeconds: 60,
@@ -86,12 +86,12 @@ export function upgradeStep(
         update('active'),
       ]
     : []
-  const unlocked = leavesUnlocked(topology, facts, host)
-  const fronts = frontsOf(topology)
-  const served = findServedFronts(topology, facts, host)
+  const unlocked = createUnlockWrapper(topology, facts, host)
+  const fronts = listContainerizedProducts(topology)
+  const served = findServedProducts(topology, facts, host)
   const availability = swarm?.nodes?.[host]?.availability ?? 'active'
   return {
-    ...plain,
+    ...stepDefaults,
     id: `docker.upgrade@${host}${stop ? `:${version}` : ''}`,
     kind: 'docker.upgrade',
     title: `Upgrade Docker Engine on ${host} from ${from} to ${version}${inSwarm ? ', drained first' : ''}`,
@@ -104,23 +104,23 @@ export function upgradeStep(
         : []),
       ...(inSwarm && isManager
         ? others
-            .filter(peer => swarmSays(facts, peer, 'manager') === true)
+            .filter(peer => getSwarmField(facts, peer, 'manager') === true)
             .map(peer => ({ ...node({ role: 'manager', reachability: 'reachable' }), args: { name: peer } }))
         : []),
-      ...stillWell(topology, facts, host, isManager),
+      ...peerHealthChecks(topology, facts, host, isManager),
     ],
-    during: duringOf(topology, host, isManager),
+    during: engineRestartOutageChecks(topology, host, isManager),
     goal: [
       versionCheck,
-      serviceRuns(host, 'docker'),
+      serviceRunningCheck(host, 'docker'),
       ...recoveredChecks.slice(1),
       ...(inSwarm ? [node({ availability })] : []),
-      ...isBackInService(topology, facts, host, served),
+      ...backInServiceChecks(topology, facts, host, served),
     ],
     run: [
       ...packages.send,
       ...waitForPeers(topology, facts, host, served),
-      ...takeOut(topology, facts, host, fronts),
+      ...takeOutOfBalancers(topology, facts, host, fronts),
       ...drainOps,
       ...packages.source,
       // Installing the Debian packages also restarts the engine.
@@ -129,7 +129,7 @@ export function upgradeStep(
       ...unlocked([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),
       ...(restartOps.length === 0 ? [] : [{ await: upChecks, withinSeconds: 900 }, ...restartOps]),
       { await: recoveredChecks, withinSeconds: 900 },
-      ...putBack(topology, facts, host, fronts),
+      ...putBackIntoBalancers(topology, facts, host, fronts),
       ...(inSwarm && availability !== 'active' ? [update(availability)] : []),
     ],
     withinSeconds: 300,
@@ -139,16 +139,16 @@ export function upgradeStep(
 }
 
 /** Returns the products that run in containers and must be drained from the load balancer for a restart. */
-function frontsOf({ registry }: Topology): readonly ('ucp' | 'dtr' | 'registry')[] {
+function listContainerizedProducts({ registry }: Topology): readonly ('ucp' | 'dtr' | 'registry')[] {
   return ['ucp', 'dtr', ...(registry?.image === undefined ? [] : ['registry' as const])]
 }
 
 /** Describes the outage during an engine restart: the host drops out of the swarm, UCP and DTR quorums. */
-export function duringOf({ dtr, ucp }: Topology, host: HostName, isManager: boolean): readonly Check[] {
+export function engineRestartOutageChecks({ dtr, ucp }: Topology, host: HostName, isManager: boolean): readonly Check[] {
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
   return [
     ...(isManager ? [{ ...askSwarm(host), is: { quorum: false } }] : []),
-    ...(isManager && ucp ? [databasesAreDown(host)] : []),
+    ...(isManager && ucp ? [databasesDownCheck(host)] : []),
     ...(replica ? [{ ...askPing(replica), is: { code: 503, healthy: false, database: false } }] : []),
   ]
 }

@@ -1,16 +1,16 @@
-import { holds } from '../../plan/check.ts'
+import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askCluster, askPing as askReplicaPing, wantedOf } from '../dtr/questions.ts'
+import { askCluster, askPing as askReplicaPing, asDtrTopology } from '../dtr/questions.ts'
 import { startScript } from '../dtr/scripts.ts'
-import { databasesRun, isHealthy } from '../ucp/cluster.ts'
+import { databasesRunningCheck, ucpHealthyCheck } from '../ucp/cluster.ts'
 
 /**
  * Returns checks that the host's quorum peers are still healthy. The checks run just before the host goes down, so that
  * a cluster that lost a member since planning does not lose a second member.
  */
-export function stillWell(
+export function peerHealthChecks(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -22,28 +22,28 @@ export function stillWell(
     ? dtr.replicas.filter(replica => replica.host !== host)
     : []
   return [
-    ...managers.flatMap(manager => (ucp ? [isHealthy(ucp, manager), databasesRun(manager)] : [])),
-    ...peerReplicas.flatMap(replica => replicaIsWell(topology, facts, replica)),
-  ].filter(check => holds(check, facts))
+    ...managers.flatMap(manager => (ucp ? [ucpHealthyCheck(ucp, manager), databasesRunningCheck(manager)] : [])),
+    ...peerReplicas.flatMap(replica => replicaHealthChecks(topology, facts, replica)),
+  ].filter(check => checkHolds(check, facts))
 }
 
 /** Returns the host's health checks that passed at planning time and must pass again after the restart. */
-export function wellAgain(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
+export function hostHealthChecks(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
   const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
   const { ucp } = topology
   return [
-    ...(ucp?.managers.includes(host) === true ? [isHealthy(ucp, host)] : []),
-    ...(localReplica === undefined ? [] : replicaIsWell(topology, facts, localReplica)),
-  ].filter(check => holds(check, facts))
+    ...(ucp?.managers.includes(host) === true ? [ucpHealthyCheck(ucp, host)] : []),
+    ...(localReplica === undefined ? [] : replicaHealthChecks(topology, facts, localReplica)),
+  ].filter(check => checkHolds(check, facts))
 }
 
 /**
  * Starts the DTR containers that stayed down after an engine restart. Docker gives each container 20 s to attach to its
  * overlay network and does not retry [moby/moby#32607].
  */
-export function startLeftBehind(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
+export function startStoppedReplicaOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
-  if (!localReplica || !replicaIsWell(topology, facts, localReplica).some(check => holds(check, facts)))
+  if (!localReplica || !replicaHealthChecks(topology, facts, localReplica).some(check => checkHolds(check, facts)))
     return []
   return [
     { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', localReplica.id] }, timeoutSeconds: 300 },
@@ -51,15 +51,15 @@ export function startLeftBehind(topology: Topology, facts: Facts, host: HostName
 }
 
 /** Checks that a DTR replica responds and that a second replica, if available, reports it as healthy. */
-function replicaIsWell(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
-  const wanted = wantedOf(topology)
+function replicaHealthChecks(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
   const pingCheck = (candidate: ReplicaSpec): Check => ({
     ...askReplicaPing(candidate),
     is: { code: 200, healthy: true },
   })
   const others = wanted.dtr.replicas.filter(
-    candidate => candidate !== replica && holds(pingCheck(candidate), facts),
+    candidate => candidate !== replica && checkHolds(pingCheck(candidate), facts),
   )
   const witness = others[0] ?? replica
   return [

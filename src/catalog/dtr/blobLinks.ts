@@ -1,14 +1,14 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { member, parseJson, textArg } from '../os/text.ts'
-import { curlUser } from './facts.ts'
-import { admin, type Wanted } from './questions.ts'
+import { getProperty, parseJson, textArg } from '../os/text.ts'
+import { curlLoginFromArgs } from './facts.ts'
+import { adminQueryArgs, type DtrTopology } from './questions.ts'
 
-const JOBS = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
+const MIGRATION_JOBS_PATH = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
 
 /** Status of the job that relinks blobs after an upgrade to 2.6. Another upgrade would interrupt the job. */
-export const blobLinks: Fact<{ readonly done: boolean }> = {
+export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   name: 'dtr.bloblinks',
   about:
     'Whether the job metadatastoremigration of DTR 2.6 is done, args {port, username, password}: null if nothing listens, else {done}.',
@@ -16,18 +16,18 @@ export const blobLinks: Fact<{ readonly done: boolean }> = {
   probe: args => ({
     argv: [
       ...['curl', '-sS', '-k', '--fail', '--max-time', '10', '--config', '-'],
-      `https://127.0.0.1:${textArg(args, 'port')}${JOBS}`,
+      `https://127.0.0.1:${textArg(args, 'port')}${MIGRATION_JOBS_PATH}`,
     ],
-    stdin: curlUser(args),
+    stdin: curlLoginFromArgs(args),
   }),
   parse(exit) {
     if (exit.code === 7) return null
-    const jobs = exit.code === 0 ? member(parseJson(exit.stdout), 'jobs') : undefined
+    const jobs = exit.code === 0 ? getProperty(parseJson(exit.stdout), 'jobs') : undefined
     if (!Array.isArray(jobs)) return undefined
-    return { done: jobs.some(job => member(job as never, 'status') === 'done') }
+    return { done: jobs.some(job => getProperty(job as never, 'status') === 'done') }
   },
 }
 
-export function linksAreDone(wanted: Wanted, replica: ReplicaSpec): Check {
-  return { ...ask(blobLinks, replica.host, admin(wanted, replica)), is: { done: true } }
+export function blobLinksDoneCheck(wanted: DtrTopology, replica: ReplicaSpec): Check {
+  return { ...factQuery(blobLinksFact, replica.host, adminQueryArgs(wanted, replica)), is: { done: true } }
 }

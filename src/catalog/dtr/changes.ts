@@ -1,36 +1,36 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
-import { contradicts, matches } from '../../plan/check.ts'
-import { type Members, membersOf, type SeenMember, type Stray } from './members.ts'
-import { diagnose, type Diagnosis } from './verdict.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { contradicts, matchesSubset } from '../../plan/check.ts'
+import { type DtrMembership, observeMembership, type ObservedMember, type StrayReplica } from './members.ts'
+import { diagnoseRegistry, type Diagnosis } from './verdict.ts'
 import type { UpgradePath } from '../hops.ts'
-import { upgradePath } from './hops.ts'
-import { askSettings, donorOf, type Wanted } from './questions.ts'
-import { losesItsManager, type NoRenewal, type Renewal, renewalOf } from './renewal.ts'
-import { mountsAs } from './mount.ts'
-import { exactStorage } from './plays/objectStorage.ts'
-import { plainName, type Settings, type Storage } from './settings.ts'
-import { withoutStorage } from './withoutStorage.ts'
-import { shown } from '../os/text.ts'
+import { dtrUpgradePath } from './hops.ts'
+import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
+import { isLoginManagerLeaving, type CaRotationRefusal, type CaRotationOrder, planCaRotation } from './renewal.ts'
+import { mountOptionsCheck } from './mount.ts'
+import { storageLocationSettings } from './plays/objectStorage.ts'
+import { normalizeHostName, type DtrSettings, type StorageSettings } from './settings.ts'
+import { findReplicasWithoutStorage } from './withoutStorage.ts'
+import { formatJsonValue } from '../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 
 /** Changes that an existing registry needs, other than starts, installs and joins. */
-export interface Changes {
-  readonly census: Members
+export interface DtrChanges {
+  readonly census: DtrMembership
   readonly diagnosis: Diagnosis
   /** True if the registry exists but its settings cannot be read, for example after a loss of quorum. */
   readonly areSettingsUnreadable: boolean
   /** Unhealthy members to remove before any replica joins, in order of removal. */
-  readonly broken: readonly SeenMember[]
+  readonly broken: readonly ObservedMember[]
   /** Healthy members to remove before the joins, because a new replica needs their host. */
-  readonly blockingMembers: readonly SeenMember[]
+  readonly blockingMembers: readonly ObservedMember[]
   /** Healthy members to remove after all new replicas have joined. */
-  readonly leavers: readonly SeenMember[]
+  readonly leavers: readonly ObservedMember[]
   /** Leftover replicas that are not database members and may be destroyed. */
-  readonly strays: readonly Stray[]
+  readonly strays: readonly StrayReplica[]
   /** Replicas that the playbook neither lists nor marks for removal. */
-  readonly unlistedReplicas: readonly (SeenMember | Stray)[]
+  readonly unlistedReplicas: readonly (ObservedMember | StrayReplica)[]
   /** Upgrade path to the playbook's version; undefined if no replica is installed. */
   readonly way: UpgradePath | undefined
   /** True if the external host name differs from the playbook or cannot be read. */
@@ -46,7 +46,7 @@ export interface Changes {
   /** True if a replica's NFS mount options differ from the playbook. */
   readonly changesMountOptions: boolean
   /** Order in which UCP managers get certificates from a new CA, or the reason why that is impossible. */
-  readonly renewal: Renewal | NoRenewal | undefined
+  readonly renewal: CaRotationOrder | CaRotationRefusal | undefined
   /** True if the UCP manager that authenticates DTR's users is about to be removed. */
   readonly losesItsManager: boolean
 }
@@ -54,9 +54,9 @@ export interface Changes {
 /** Finding code that the operator accepts to confirm that the images were copied to the new storage. */
 export const STORAGE_DIFFERS = 'RB0858'
 
-export function changesOf(wanted: Wanted, facts: Facts): Changes {
+export function computeDtrChanges(wanted: DtrTopology, facts: Facts): DtrChanges {
   const { topology, dtr } = wanted
-  const membership = membersOf(wanted, facts)
+  const membership = observeMembership(wanted, facts)
   const isPlanned = (id: string): boolean => dtr.replicas.some(replica => replica.id === id)
   const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
   const isToBeRemoved = (id: string): boolean =>
@@ -70,18 +70,18 @@ export function changesOf(wanted: Wanted, facts: Facts): Changes {
   const leaving = members.filter(
     member => member.state === 'healthy' && isToBeRemoved(member.id) && !isPlanned(member.id),
   )
-  const needsHost = (candidate: SeenMember): boolean =>
+  const needsHost = (candidate: ObservedMember): boolean =>
     dtr.replicas.some(replica => replica.host === candidate.host && replica.id !== candidate.id)
-  const settings = membership.witness && answerTo(askSettings(wanted, membership.witness), facts)
+  const settings = membership.witness && lookUpAnswer(askSettings(wanted, membership.witness), facts)
   const areSettingsUnreadable =
     settings === undefined && membership.carried.some(({ containers }) => containers > 0)
-  const through = membership.witness ?? donorOf(wanted, facts)
+  const through = membership.witness ?? chooseDonorReplica(wanted, facts)
   const accepted = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
-  const isElsewhere = differs(topology.storage, settings)
+  const isElsewhere = needsStorageSwitch(topology.storage, settings)
   return {
     census: membership,
     areSettingsUnreadable,
-    diagnosis: diagnose(membership),
+    diagnosis: diagnoseRegistry(membership),
     broken,
     blockingMembers: leaving.filter(needsHost),
     leavers: leaving.filter(member => !needsHost(member)),
@@ -93,11 +93,11 @@ export function changesOf(wanted: Wanted, facts: Facts): Changes {
     way:
       membership.version === undefined
         ? undefined
-        : upgradePath(membership.version, dtr.version, membership.newest),
-    changesHostName: areSettingsUnreadable || isOther(settings?.host, clientName(dtr.externalUrl)),
+        : dtrUpgradePath(membership.version, dtr.version, membership.newest),
+    changesHostName: areSettingsUnreadable || isKnownAndDifferent(settings?.host, externalHostName(dtr.externalUrl)),
     changesCertificate:
       dtr.certificates !== undefined &&
-      (areSettingsUnreadable || isOther(settings?.certificate, dtr.certificates.cert.sha256)),
+      (areSettingsUnreadable || isKnownAndDifferent(settings?.certificate, dtr.certificates.cert.sha256)),
     moved: dtr.replicas.flatMap(replica => {
       const current = members.find(observed => observed.id === replica.id)
       if (current?.httpsPort === undefined || current.httpPort === undefined) return []
@@ -106,49 +106,49 @@ export function changesOf(wanted: Wanted, facts: Facts): Changes {
         : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]
     }),
     migrationOrder:
-      accepted && isElsewhere && mayMigrate(membership.version ?? dtr.version, topology.storage)
+      accepted && isElsewhere && canMigrateStorage(membership.version ?? dtr.version, topology.storage)
         ? settings?.storage?.kind === 'local'
           ? 'first'
           : 'last'
         : undefined,
     idsWithoutStorage:
       isObjectStore(topology.storage) && settings?.empty
-        ? withoutStorage(topology, facts).map(({ id }) => id)
+        ? findReplicasWithoutStorage(topology, facts).map(({ id }) => id)
         : [],
     changesMountOptions:
       settings?.storage !== undefined &&
       !isElsewhere &&
       dtr.replicas.some(replica => {
-        const mounted = mountsAs(topology.storage, replica)
-        const observed = mounted && answerTo(mounted, facts)
+        const mounted = mountOptionsCheck(topology.storage, replica)
+        const observed = mounted && lookUpAnswer(mounted, facts)
         return mounted !== undefined && observed !== null && contradicts(mounted.is, observed)
       }),
-    renewal: renewalOf(wanted, through, facts),
-    losesItsManager: losesItsManager(wanted, through, facts),
+    renewal: planCaRotation(wanted, through, facts),
+    losesItsManager: isLoginManagerLeaving(wanted, through, facts),
   }
 }
 
-function isOther(current: string | undefined, wanted: string): boolean {
+function isKnownAndDifferent(current: string | undefined, wanted: string): boolean {
   return current !== undefined && current !== '' && current !== wanted
 }
 
 /** True if the registry uses other storage than `to`. An empty registry may freely change its object store. */
-export function differs(
+export function needsStorageSwitch(
   target: StorageSpec,
-  settings: Partial<Pick<Settings, 'storage' | 'empty'>> | null | undefined,
+  settings: Partial<Pick<DtrSettings, 'storage' | 'empty'>> | null | undefined,
 ): boolean {
   const current = settings?.storage
-  if (!current || isSamePlace(target, current)) return false
+  if (!current || isSameStorageLocation(target, current)) return false
   return !(isObjectStore(target) && !['nfs', 'path'].includes(current.kind) && settings.empty)
 }
 
-export function isSamePlace(target: StorageSpec, current: Storage): boolean {
-  return matches(sameWords(exactStorage(target)), sameWords(current))
+export function isSameStorageLocation(target: StorageSpec, current: StorageSettings): boolean {
+  return matchesSubset(normalizeStorage(storageLocationSettings(target)), normalizeStorage(current))
 }
 
 /** Normalizes storage settings for comparison: removes outer slashes, URL schemes and default ports. */
-function sameWords(storage: { readonly [name: string]: Json }): { readonly [name: string]: Json } {
-  const trimSlashes = (value: Json): string => shown(value).replace(/^\/+|\/+$/g, '')
+function normalizeStorage(storage: { readonly [name: string]: Json }): { readonly [name: string]: Json } {
+  const trimSlashes = (value: Json): string => formatJsonValue(value).replace(/^\/+|\/+$/g, '')
   const normalizers: { readonly [name: string]: (value: Json) => string } = {
     rootdirectory: trimSlashes,
     path: trimSlashes,
@@ -156,10 +156,10 @@ function sameWords(storage: { readonly [name: string]: Json }): { readonly [name
     url: value =>
       trimSlashes(value).replace(/^nfs:\/\/[^/]+/i, server => server.toLowerCase().replace(/[[\]]/g, '')),
     regionendpoint: value => {
-      const endpoint = shown(value).toLowerCase()
+      const endpoint = formatJsonValue(value).toLowerCase()
       const port = endpoint.startsWith('http:') ? /:80$/ : /:443$/
       const server = trimSlashes(endpoint.replace(/^https?:\/\//, '')).replace(port, '')
-      return AMAZON.test(server) ? '' : server
+      return AWS_ENDPOINT.test(server) ? '' : server
     },
   }
   return {
@@ -172,23 +172,23 @@ function sameWords(storage: { readonly [name: string]: Json }): { readonly [name
 }
 
 /** Matches AWS endpoints, which are equivalent to setting no endpoint. */
-const AMAZON = /(^|\.)amazonaws\.com(\.cn)?$/
+const AWS_ENDPOINT = /(^|\.)amazonaws\.com(\.cn)?$/
 
 function isObjectStore({ kind }: StorageSpec): boolean {
   return !['local', 'path', 'nfs'].includes(kind)
 }
 
 /** Returns the first DTR version that can switch to this storage without erasing all tags. */
-export function keepsFrom(target: StorageSpec): string {
+export function minVersionKeepingTags(target: StorageSpec): string {
   return isObjectStore(target) ? '2.6.6' : '2.6.4'
 }
 
 /** True if DTR can switch to this storage and keep its tags. No flag allows that for local storage. */
-export function mayMigrate(version: string, target: StorageSpec): boolean {
-  return target.kind !== 'local' && atLeast(version, keepsFrom(target))
+export function canMigrateStorage(version: string, target: StorageSpec): boolean {
+  return target.kind !== 'local' && isVersionAtLeast(version, minVersionKeepingTags(target))
 }
 
 /** Converts `https://dtr.example.com:4443` to `dtr.example.com:4443`, the form that DTR stores. */
-export function clientName(url: string): string {
-  return plainName(url.replace(/^https:\/\//, ''))
+export function externalHostName(url: string): string {
+  return normalizeHostName(url.replace(/^https:\/\//, ''))
 }

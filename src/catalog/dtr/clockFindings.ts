@@ -1,20 +1,20 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { clocksOff, showOff } from '../os/preflight.ts'
-import type { Members } from './members.ts'
+import { findSkewedClocks, formatClockSkew } from '../os/preflight.ts'
+import type { DtrMembership } from './members.ts'
 import { FRESH_SECONDS } from './clusterStatus.ts'
-import { find } from './find.ts'
-import type { Wanted } from './questions.ts'
+import { dtrFinding } from './find.ts'
+import type { DtrTopology } from './questions.ts'
 
 /** Reports hosts with clock skew. Skew makes health reports look stale, so healthy members would look lost. */
-export function clocksApart({ dtr }: Wanted, { carried }: Members, facts: Facts): readonly Finding[] {
+export function checkClockSkew({ dtr }: DtrTopology, { carried }: DtrMembership, facts: Facts): readonly Finding[] {
   if (carried.length === 0) return []
   const hosts = dtr.replicas.map(({ host }) => host)
-  return clocksOff(hosts, facts, FRESH_SECONDS / 2).map(({ host, seconds }) =>
-    find(
+  return findSkewedClocks(hosts, facts, FRESH_SECONDS / 2).map(({ host, seconds }) =>
+    dtrFinding(
       'RB0897',
       ['hosts', host],
-      `the clock of ${host} is about ${showOff(seconds)}, so the health of the DTR replicas cannot be determined`,
+      `the clock of ${host} is about ${formatClockSkew(seconds)}, so the health of the DTR replicas cannot be determined`,
       `correct the clock on that host and check that NTP is running: chronyc makestep, timedatectl status`,
       host,
     ),

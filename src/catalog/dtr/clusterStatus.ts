@@ -1,11 +1,11 @@
 import type { Json } from '../../plan/step.ts'
-import { isObject, member, objectOf, type OrRefused, parseJson } from '../os/text.ts'
+import { isObject, getProperty, objectOrEmpty, type OrRefused, parseJson } from '../os/text.ts'
 
 /** Age at which a health report is stale. Inferred: replicas report a few times a minute. */
 export const FRESH_SECONDS = 180
 
 /** State of one replica according to the DTR database. */
-export type Member = {
+export type MemberStatus = {
   /** True if the replica's last health report is "OK". */
   readonly ok: boolean
   /** True if the time of the last health report is within FRESH_SECONDS of the queried host's clock. */
@@ -17,13 +17,13 @@ export type Member = {
   readonly copies?: boolean
 }
 
-export function isWell(member: Member | undefined): boolean {
+export function isMemberHealthy(member: MemberStatus | undefined): boolean {
   return member?.ok === true && member.fresh && member.present
 }
 
 /** Cluster status as reported by one replica. `whole` is true if all members and tables are healthy. */
-export type Cluster = {
-  readonly members: { readonly [id: string]: Member }
+export type ClusterStatus = {
+  readonly members: { readonly [id: string]: MemberStatus }
   readonly ids: readonly string[]
   readonly count: number
   readonly healthy: number
@@ -36,33 +36,33 @@ export type Cluster = {
 }
 
 /** Parses the output of `clusterStatusScript`. Returns `{code}` for an HTTP error and undefined for malformed output. */
-export function readClusterStatus(stdout: string): OrRefused<Cluster> | undefined {
+export function parseClusterStatus(stdout: string): OrRefused<ClusterStatus> | undefined {
   const match = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/.exec(stdout)
   if (match?.[1] === undefined || match[2] === undefined || match[3] === undefined) return undefined
   if (match[3] !== '200') return { code: Number(match[3]) }
   const document = parseJson(match[2])
-  const health = member(document, 'replica_health')
+  const health = getProperty(document, 'replica_health')
   if (!isObject(health)) return undefined
-  return cluster(document, health, Number(match[1]))
+  return summarizeCluster(document, health, Number(match[1]))
 }
 
 /** Each member's last health report and its age, which is null if the timestamp is unreadable. */
-export type Reports = {
+export type HealthReports = {
   readonly [id: string]: { readonly ageSeconds: number | null; readonly says: Json }
 }
 
 /** Parses health reports from the output of `clusterStatusScript`. Returns undefined unless the HTTP status is 200. */
-export function readReports(stdout: string): Reports | undefined {
+export function parseHealthReports(stdout: string): HealthReports | undefined {
   const match = /^(\d{9,})\n([\s\S]*)\n200\n?$/.exec(stdout)
   const document = match?.[2] === undefined ? undefined : parseJson(match[2])
-  const health = member(document, 'replica_health')
+  const health = getProperty(document, 'replica_health')
   if (!isObject(health)) return undefined
-  const stamps = member(document, 'replica_timestamp')
+  const stamps = getProperty(document, 'replica_timestamp')
   return Object.fromEntries(
     Object.keys(health)
       .sort()
       .map(id => {
-        const stamp = member(stamps, id)
+        const stamp = getProperty(stamps, id)
         const atMs = typeof stamp === 'string' ? Date.parse(stamp) : Number.NaN
         const ageSeconds = Number.isNaN(atMs) ? null : Math.round(Number(match?.[1]) - atMs / 1000)
         return [id, { ageSeconds, says: health[id] ?? '' }]
@@ -70,24 +70,24 @@ export function readReports(stdout: string): Reports | undefined {
   )
 }
 
-function cluster(
+function summarizeCluster(
   document: Json | undefined,
   health: { readonly [id: string]: Json },
   nowSeconds: number,
-): Cluster {
-  const stamps = member(document, 'replica_timestamp')
-  const readonly = member(document, 'replica_readonly')
-  const tables = member(document, 'rethink_system_tables')
+): ClusterStatus {
+  const stamps = getProperty(document, 'replica_timestamp')
+  const readonly = getProperty(document, 'replica_readonly')
+  const tables = getProperty(document, 'rethink_system_tables')
   const ids = Object.keys(health).sort()
-  const servers = list(member(tables, 'server_status'))
-  const names = new Set(servers.map(server => member(server, 'name')))
-  const serversPerTable = copiesOf(tables)
+  const servers = asArray(getProperty(tables, 'server_status'))
+  const names = new Set(servers.map(server => getProperty(server, 'name')))
+  const serversPerTable = listServersPerTable(tables)
   const members = Object.fromEntries(
     ids.map(id => {
-      const status: Member = {
+      const status: MemberStatus = {
         ok: health[id] === 'OK',
-        fresh: isFresh(member(stamps, id), nowSeconds),
-        readonly: member(readonly, id) === true,
+        fresh: isFresh(getProperty(stamps, id), nowSeconds),
+        readonly: getProperty(readonly, id) === true,
         present: names.has(`dtr_rethinkdb_${id}`),
         copies: serversPerTable.every(servers => servers.has(`dtr_rethinkdb_${id}`)),
       }
@@ -95,24 +95,24 @@ function cluster(
     }),
   )
   const healthy = Object.values(members).filter(entry => entry.ok && entry.fresh).length
-  const statuses = list(member(tables, 'table_status')).map(entry => member(entry, 'status'))
+  const statuses = asArray(getProperty(tables, 'table_status')).map(entry => getProperty(entry, 'status'))
   // An empty table list means that the status is unknown, so it does not count as ready.
   const tablesReady =
-    statuses.length > 0 && statuses.every(status => member(status, 'all_replicas_ready') === true)
+    statuses.length > 0 && statuses.every(status => getProperty(status, 'all_replicas_ready') === true)
   const writable =
-    statuses.length > 0 && statuses.every(status => member(status, 'ready_for_writes') === true)
+    statuses.length > 0 && statuses.every(status => getProperty(status, 'ready_for_writes') === true)
   // A disconnected server is missing from the list, so the number of servers must be checked too.
   const connected =
     servers.length >= ids.length &&
     servers.every(server =>
-      Object.values(objectOf(member(member(server, 'network'), 'connected_to'))).every(
+      Object.values(objectOrEmpty(getProperty(getProperty(server, 'network'), 'connected_to'))).every(
         value => value === true,
       ),
     )
   // DTR's guide shows `current_issues` at the top level and its API schema among the tables, so read both.
   const issues = [
     ...new Set(
-      [...list(member(document, 'current_issues')), ...list(member(tables, 'current_issues'))].map(issueText),
+      [...asArray(getProperty(document, 'current_issues')), ...asArray(getProperty(tables, 'current_issues'))].map(describeIssue),
     ),
   ]
   const isCopied = Object.values(members).every(entry => entry.copies)
@@ -133,12 +133,12 @@ function cluster(
 }
 
 /** Returns the servers that hold each table, from `table_config` or else from `table_status`. */
-function copiesOf(tables: Json | undefined): readonly ReadonlySet<Json | undefined>[] {
+function listServersPerTable(tables: Json | undefined): readonly ReadonlySet<Json | undefined>[] {
   const servers = (shard: Json): readonly (Json | undefined)[] =>
-    list(member(shard, 'replicas')).map(entry => (isObject(entry) ? entry['server'] : entry))
+    asArray(getProperty(shard, 'replicas')).map(entry => (isObject(entry) ? entry['server'] : entry))
   const serversFrom = (name: string): readonly ReadonlySet<Json | undefined>[] =>
-    list(member(tables, name))
-      .map(table => list(member(table, 'shards')))
+    asArray(getProperty(tables, name))
+      .map(table => asArray(getProperty(table, 'shards')))
       .filter(shards => shards.length > 0)
       .map(shards => new Set(shards.flatMap(servers)))
   const configured = serversFrom('table_config')
@@ -150,11 +150,11 @@ function isFresh(stamp: Json | undefined, nowSeconds: number): boolean {
   return Math.abs(nowSeconds - atMs / 1000) <= FRESH_SECONDS
 }
 
-function issueText(issue: Json): string {
-  const text = member(issue, 'description') ?? member(issue, 'type')
+function describeIssue(issue: Json): string {
+  const text = getProperty(issue, 'description') ?? getProperty(issue, 'type')
   return typeof text === 'string' ? text.replaceAll(/\s+/g, ' ') : 'an issue without a description'
 }
 
-function list(value: Json | undefined): readonly Json[] {
+function asArray(value: Json | undefined): readonly Json[] {
   return Array.isArray(value) ? (value as readonly Json[]) : []
 }

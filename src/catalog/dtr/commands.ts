@@ -1,12 +1,12 @@
 import type { Command, HostName, Value } from '../../plan/step.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { DtrSpec, ReplicaSpec, StorageSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
-import { flagsFor } from '../ucp/commands.ts'
-import { caFrom } from '../ucp/facts.ts'
-import { runScript } from './scripts.ts'
+import { pickExtraFlags } from '../ucp/commands.ts'
+import { ucpCaRef } from '../ucp/facts.ts'
+import { guardedRunScript } from './scripts.ts'
 
 /** The DTR commands and API calls used here, with sources and versions. A test checks the builders against the list. */
-export const commands = [
+export const dtrVendorCommands = [
   {
     name: 'install',
     form: 'docker run --rm -e UCP_USERNAME -e UCP_PASSWORD IMAGE install --ucp-url --ucp-ca --ucp-node --replica-id --dtr-external-url',
@@ -124,74 +124,74 @@ export const commands = [
 ] as const
 
 /** Timeout of one install or join. Observed runs took 100 to 183 s, excluding image pulls. */
-export const RUN_LIMIT_SECONDS = 1800
+export const BOOTSTRAPPER_TIMEOUT_SECONDS = 1800
 
 /** Returns a manager's direct URL. Bootstrapper runs through a load balancer have failed with HTTP 504. */
-export function ucpUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
+export function managerUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
   const address = topology.hosts[manager]?.address ?? manager
   const host = address.includes(':') ? `[${address}]` : address
   return `https://${host}${ucp.controllerPort === 443 ? '' : `:${ucp.controllerPort}`}`
 }
 
 /** Settings that every command of the bootstrapper (DTR's installer image) needs. */
-export interface Run {
+export interface BootstrapperContext {
   readonly topology: Topology
   readonly ucp: UcpSpec
   readonly dtr: DtrSpec
   readonly manager: HostName
 }
 
-export function installCommand(run: Run, replica: ReplicaSpec): Command {
+export function installCommand(run: BootstrapperContext, replica: ReplicaSpec): Command {
   const { dtr, topology } = run
-  return bootstrapper(run, replica, 'install', [
+  return newReplicaCommand(run, replica, 'install', [
     '--dtr-external-url',
     dtr.externalUrl,
-    ...ports(replica),
+    ...portFlags(replica),
     ...storageFlags(topology),
     ...certificateFlags(dtr),
-    ...dtr.extraFlags.filter(flag => ![...JOIN_ONLY, MAX_WAIT].includes(flag.split('=')[0] ?? '')),
+    ...dtr.extraFlags.filter(flag => ![...JOIN_ONLY_FLAGS, MAX_WAIT].includes(flag.split('=')[0] ?? '')),
   ])
 }
 
 /** Flags that `join` accepts and `install` rejects. */
-const JOIN_ONLY = ['--skip-network-test', '--unsafe-join']
+const JOIN_ONLY_FLAGS = ['--skip-network-test', '--unsafe-join']
 /** Flag of `upgrade` (DTR 2.8 and later) that sets how long to wait for a large database to start. */
 const MAX_WAIT = '--max-wait'
 
 /** Builds the command that adds a replica. The new replica inherits storage and settings from `donor`. */
-export function joinCommand(run: Run, replica: ReplicaSpec, donor: ReplicaSpec): Command {
-  const joinFlags = flagsFor(run.dtr, [...JOIN_ONLY, '--replica-rethinkdb-cache-mb', '--debug'])
-  return bootstrapper(run, replica, 'join', [
+export function joinCommand(run: BootstrapperContext, replica: ReplicaSpec, donor: ReplicaSpec): Command {
+  const joinFlags = pickExtraFlags(run.dtr, [...JOIN_ONLY_FLAGS, '--replica-rethinkdb-cache-mb', '--debug'])
+  return newReplicaCommand(run, replica, 'join', [
     '--existing-replica-id',
     donor.id,
-    ...ports(replica),
+    ...portFlags(replica),
     ...joinFlags,
   ])
 }
 
 /** Builds the command that removes replica `id` from the database and its node. `donor` must be another replica. */
-export function removeCommand(run: Run, donor: ReplicaSpec, id: string): Command {
-  return dockerRun(run, 'remove', ['--existing-replica-id', donor.id, '--replica-ids', id])
+export function removeCommand(run: BootstrapperContext, donor: ReplicaSpec, id: string): Command {
+  return bootstrapperCommand(run, 'remove', ['--existing-replica-id', donor.id, '--replica-ids', id])
 }
 
 /** Builds the command that deletes a replica's containers and volumes without updating the database. */
-export function destroyCommand(run: Run, id: string): Command {
-  return dockerRun(run, 'destroy', ['--replica-id', id])
+export function destroyCommand(run: BootstrapperContext, id: string): Command {
+  return bootstrapperCommand(run, 'destroy', ['--replica-id', id])
 }
 
-export function upgradeCommand(run: Run, donor: ReplicaSpec): Command {
-  return dockerRun(run, 'upgrade', ['--existing-replica-id', donor.id, ...maxWait(run.dtr)])
+export function upgradeCommand(run: BootstrapperContext, donor: ReplicaSpec): Command {
+  return bootstrapperCommand(run, 'upgrade', ['--existing-replica-id', donor.id, ...maxWaitFlags(run.dtr)])
 }
 
-function maxWait(dtr: DtrSpec): readonly string[] {
-  return atLeast(dtr.version, '2.8.0') ? flagsFor(dtr, [MAX_WAIT]) : []
+function maxWaitFlags(dtr: DtrSpec): readonly string[] {
+  return isVersionAtLeast(dtr.version, '2.8.0') ? pickExtraFlags(dtr, [MAX_WAIT]) : []
 }
 
 /** Converts the playbook's `--max-wait` flag, a Go duration such as '1h30m', to seconds. */
 export function maxWaitSeconds(dtr: DtrSpec): number {
   const units: { readonly [unit: string]: number } = { h: 3600, m: 60, s: 1 }
   const parts = [
-    ...maxWait(dtr)
+    ...maxWaitFlags(dtr)
       .join()
       .matchAll(/([\d.]+)(h|m(?!s)|s)/g),
   ]
@@ -200,38 +200,38 @@ export function maxWaitSeconds(dtr: DtrSpec): number {
 
 /** Builds the command that changes DTR's settings. `key` is the private key of the web certificate. */
 export function reconfigureCommand(
-  run: Run,
+  run: BootstrapperContext,
   replica: ReplicaSpec,
   flags: readonly Value[],
   key?: { readonly secret: string },
 ): Command {
-  return dockerRun(run, 'reconfigure', ['--existing-replica-id', replica.id, ...flags], key)
+  return bootstrapperCommand(run, 'reconfigure', ['--existing-replica-id', replica.id, ...flags], key)
 }
 
 /** Builds the command that drops all replicas except `survivor`. Without `--prune`, their volumes are kept. */
-export function repairCommand(run: Run, survivor: ReplicaSpec): Command {
+export function repairCommand(run: BootstrapperContext, survivor: ReplicaSpec): Command {
   // A repair may recreate the overlay network, so it needs the configured subnet.
-  const subnet = flagsFor(run.dtr, ['--overlay-subnet'])
-  return dockerRun(run, 'emergency-repair', ['--existing-replica-id', survivor.id, '--yes', ...subnet])
+  const subnet = pickExtraFlags(run.dtr, ['--overlay-subnet'])
+  return bootstrapperCommand(run, 'emergency-repair', ['--existing-replica-id', survivor.id, '--yes', ...subnet])
 }
 
 /** Wraps `install` or `join` in a script that first cleans up after an interrupted run. */
-function bootstrapper(
-  run: Run,
+function newReplicaCommand(
+  run: BootstrapperContext,
   replica: ReplicaSpec,
   verb: 'install' | 'join',
   flags: readonly Value[],
 ): Command {
   const key = verb === 'install' ? run.dtr.certificates?.key : undefined
-  const target = ['--ucp-node', nodeName(replica.host), '--replica-id', replica.id]
-  const command = dockerRun(run, verb, [...target, ...flags], key)
-  const script = ['sh', '-c', runScript, `runbook-dtr-${verb}`, replica.id]
+  const target = ['--ucp-node', hostnameFactRef(replica.host), '--replica-id', replica.id]
+  const command = bootstrapperCommand(run, verb, [...target, ...flags], key)
+  const script = ['sh', '-c', guardedRunScript, `runbook-dtr-${verb}`, replica.id]
   return { ...command, argv: [...script, ...command.argv] }
 }
 
 /** Builds a bootstrapper command, with secrets in the environment. Sets DTR_KEY and MSR_KEY: the vendor renamed it. */
-export function dockerRun(
-  { topology, ucp, dtr, manager }: Run,
+export function bootstrapperCommand(
+  { topology, ucp, dtr, manager }: BootstrapperContext,
   verb: string,
   flags: readonly Value[],
   key?: { readonly secret: string },
@@ -253,9 +253,9 @@ export function dockerRun(
       dtr.image,
       verb,
       '--ucp-url',
-      ucpUrl(topology, ucp, manager),
+      managerUrl(topology, ucp, manager),
       '--ucp-ca',
-      caFrom(ucp, manager),
+      ucpCaRef(ucp, manager),
       ...flags,
     ],
     env,
@@ -263,11 +263,11 @@ export function dockerRun(
 }
 
 /** The bootstrapper only accepts the node name from `docker node ls`, which is the machine's hostname. */
-function nodeName(host: HostName): Value {
+function hostnameFactRef(host: HostName): Value {
   return { fact: { fact: 'os.machine', host }, pick: 'hostname' }
 }
 
-function ports({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
+function portFlags({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
   return ['--replica-http-port', String(httpPort), '--replica-https-port', String(httpsPort)]
 }
 
@@ -277,7 +277,7 @@ export function certificateFlags({ certificates }: DtrSpec): readonly Value[] {
 }
 
 /** Returns the flags that move a running registry to an NFS export and keep its tags. */
-export function exportFlags({ url, options }: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
+export function nfsMigrationFlags({ url, options }: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
   return [
     '--nfs-storage-url',
     url,

@@ -1,7 +1,7 @@
 import { COMPONENTS } from './messages.ts'
 
 /** Summary of one replica's containers and volumes on a host. */
-export type Part = {
+export type ReplicaContainers = {
   /** DTR version from the container labels; '' if there is no container. */
   readonly version: string
   /** True if all required containers exist and every container is up. */
@@ -16,25 +16,25 @@ export type Part = {
 }
 
 /** Parsed output of `listReplicasScript`. */
-export interface Parts {
-  readonly replicas: { readonly [id: string]: Part }
+export interface HostContainers {
+  readonly replicas: { readonly [id: string]: ReplicaContainers }
   readonly helper: 'none' | 'running' | 'ended'
   /** Creation time of the helper container, in ISO format. */
   readonly since?: string
 }
 
 /** Containers that every DTR version needs. The other containers vary by version. */
-const NEEDED = ['api', 'garant', 'nginx', 'registry', 'rethinkdb']
+const ESSENTIAL_COMPONENTS = ['api', 'garant', 'nginx', 'registry', 'rethinkdb']
 
 /** Returns the containers that a replica of this version must have (nine in 2.6 and 2.7). */
-export function neededIn(version: string): readonly string[] {
-  return /^2\.[67]\./.test(version) ? COMPONENTS : NEEDED
+export function requiredComponents(version: string): readonly string[] {
+  return /^2\.[67]\./.test(version) ? COMPONENTS : ESSENTIAL_COMPONENTS
 }
 
 /** Matches container and volume names, which end in a replica id of twelve hex digits. */
-const NAME = /^dtr-([a-z-]+)-([0-9a-f]{12})$/
+const REPLICA_RESOURCE_NAME = /^dtr-([a-z-]+)-([0-9a-f]{12})$/
 
-interface Seen {
+interface ReplicaTally {
   version: string
   readonly names: string[]
   up: number
@@ -43,23 +43,23 @@ interface Seen {
 }
 
 /** Returns the host port that maps to a container port, given the Ports column of `docker ps`. */
-export function published(ports: string, containerPort: number): number | null {
+export function findPublishedPort(ports: string, containerPort: number): number | null {
   const port = new RegExp(`(?:^|[ :])(\\d+)->${containerPort}/tcp`).exec(ports)?.[1]
   return port === undefined ? null : Number(port)
 }
 
 /** Parses the output of `listReplicasScript`. Returns undefined if the output is truncated. */
-export function readParts(stdout: string): Parts | undefined {
+export function parseHostContainers(stdout: string): HostContainers | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   const volumesIndex = lines.indexOf('volumes')
   if (volumesIndex < 0 || lines.at(-1) !== 'end') return undefined
-  const tallies = new Map<string, Seen>()
+  const tallies = new Map<string, ReplicaTally>()
   const tallyFor = (id: string) => {
-    const tally: Seen = tallies.get(id) ?? { version: '', names: [], up: 0, volumes: 0, httpsPort: null }
+    const tally: ReplicaTally = tallies.get(id) ?? { version: '', names: [], up: 0, volumes: 0, httpsPort: null }
     tallies.set(id, tally)
     return tally
   }
-  let helper: Parts['helper'] = 'none'
+  let helper: HostContainers['helper'] = 'none'
   let since: string | undefined
   for (const line of lines.slice(0, volumesIndex)) {
     const [names, label, status, createdAt = '', ports = ''] = line.split('|')
@@ -69,18 +69,18 @@ export function readParts(stdout: string): Parts | undefined {
     const up = status.startsWith('Up ') && !status.includes('(Paused)')
     if (names === 'dtr-phase2') {
       helper = up ? 'running' : 'ended'
-      since = isoTime(createdAt)
+      since = dockerTimeToIso(createdAt)
     }
-    const [, component, id] = NAME.exec(names) ?? []
+    const [, component, id] = REPLICA_RESOURCE_NAME.exec(names) ?? []
     if (component === undefined || id === undefined) continue
     const tally = tallyFor(id)
     tally.names.push(component)
     if (up) tally.up += 1
-    if (component === 'nginx') tally.httpsPort = published(ports, 443)
+    if (component === 'nginx') tally.httpsPort = findPublishedPort(ports, 443)
     if (version !== '' && (tally.version === '' || component === 'rethinkdb')) tally.version = version
   }
   for (const name of lines.slice(volumesIndex + 1, -1)) {
-    const id = NAME.exec(name)?.[2]
+    const id = REPLICA_RESOURCE_NAME.exec(name)?.[2]
     if (id !== undefined) tallyFor(id).volumes += 1
   }
   const replicas = Object.fromEntries(
@@ -88,9 +88,9 @@ export function readParts(stdout: string): Parts | undefined {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([id, tally]) => {
         const isHalf =
-          tally.names.length > 0 && !neededIn(tally.version).every(name => tally.names.includes(name))
+          tally.names.length > 0 && !requiredComponents(tally.version).every(name => tally.names.includes(name))
         const running = tally.names.length > 0 && tally.up === tally.names.length && !isHalf
-        const summary: Part = {
+        const summary: ReplicaContainers = {
           version: tally.version,
           running,
           containers: tally.names.length,
@@ -106,7 +106,7 @@ export function readParts(stdout: string): Parts | undefined {
 }
 
 /** Converts a `docker ps` time such as '2024-01-01 04:04:05 +0100 CET' to ISO format. */
-function isoTime(text: string): string | undefined {
+function dockerTimeToIso(text: string): string | undefined {
   const [, day, time, zone] = /^(\S+) (\d\d:\d\d:\d\d) ([+-]\d{4})/.exec(text) ?? []
   const atMs = Date.parse(`${day ?? ''}T${time ?? ''}${zone ?? ''}`)
   return Number.isNaN(atMs) ? undefined : new Date(atMs).toISOString()

@@ -1,14 +1,14 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { Command } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
-import { fieldsOf, member, textArg } from '../os/text.ts'
-import { directTarget } from '../storage/target.ts'
-import type { Storage } from './settings.ts'
+import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
+import { findDirectStorage } from '../storage/target.ts'
+import type { StorageSettings } from './settings.ts'
 
 /** Checks that the operator copied all images to a new path or NFS export, by comparing file names and sizes. */
 
 /** Awk program that counts missing files. Input lines: `n SIZE NAME` (new storage), then `o SIZE NAME` (old). */
-const SUM = `$1 == "n" { have[$3] = $2; next }
+const COUNT_MISSING_AWK = `$1 == "n" { have[$3] = $2; next }
 $1 == "unread" { unread = 1; next }
 { looked++; if (have[$3] != $2) { missing++; if (first == "") first = $3 } }
 END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n", looked, missing, first }`
@@ -18,7 +18,7 @@ END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n",
  * Arguments: LIMIT (a number or 'all'), ID, then 'path' PATH or 'nfs' SERVER EXPORT OPTIONS.
  * Exits with 3 if the new folder is missing and with 32 if the mount fails.
  */
-export const copiedScript = `most=$1 id=$2; shift 2
+export const compareStorageScript = `most=$1 id=$2; shift 2
 old=$(docker inspect --format '{{range .Mounts}}{{if eq .Destination "/storage"}}{{.Source}}{{end}}{{end}}' "dtr-registry-$id") || exit
 [ -n "$old" ] || { echo "dtr-registry-$id has nothing at /storage" >&2; exit 1; }
 limit=; [ "$most" = all ] || limit='timeout -s KILL 20'
@@ -39,31 +39,31 @@ names() {
 {
   names | (cd "$new" && xargs -r stat -c "n %s %n" 2>/dev/null)
   names | xargs -r stat -c "o %s %n" || echo unread
-} | awk "$sum"' "$0" ${quoted(SUM)} "$most" "$old" "$@"`
+} | awk "$sum"' "$0" ${shellQuote(COUNT_MISSING_AWK)} "$most" "$old" "$@"`
 
-function quoted(text: string): string {
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", String.raw`'\''`)}'`
 }
 
 /** Number of files to compare while planning. All files are compared right before the switch. */
-const SAMPLE = 500
+const SAMPLE_SIZE = 500
 
 /** Numbers of checked and missing files with the first missing name, or a failure to mount the new storage. */
-export type Copied =
+export type CopyComparison =
   | { readonly looked: number; readonly missing: number; readonly first: string }
   | { readonly mounted: false; readonly missing?: never }
 
-export const copied: Fact<Copied> = {
+export const copyComparisonFact: Fact<CopyComparison> = {
   name: 'dtr.copied',
   about:
     "Whether the registry's files are also in another storage, with the same size, args {id, target}: null if its folder does not exist, {mounted: false}, else {looked, missing, first}: how many files were checked, how many are missing there, and one of these.",
   scope: 'cluster',
-  probe: args => copiedCommand(SAMPLE, textArg(args, 'id'), member(args, 'target') as readonly string[]),
+  probe: args => compareStorageCommand(SAMPLE_SIZE, textArg(args, 'id'), getProperty(args, 'target') as readonly string[]),
   parse(exit) {
     if (exit.code === 3) return null
     // The mount failed. The plan may still install the NFS client, so this is not an error yet.
     if (exit.code === 32) return { mounted: false }
-    const result = fieldsOf(exit.stdout)
+    const result = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || result.get('end') !== '1') return undefined
     return {
       looked: Number(result.get('looked')),
@@ -73,29 +73,29 @@ export const copied: Fact<Copied> = {
   },
 }
 
-function copiedCommand(limit: number | 'all', id: string, target: readonly string[]): Command {
-  return { argv: ['sh', '-c', copiedScript, 'runbook-dtr-copied', String(limit), id, ...target] }
+function compareStorageCommand(limit: number | 'all', id: string, target: readonly string[]): Command {
+  return { argv: ['sh', '-c', compareStorageScript, 'runbook-dtr-copied', String(limit), id, ...target] }
 }
 
 /** Returns the query that compares both storages; undefined unless `to` is a path or NFS export. */
-export function askCopied(storage: StorageSpec, { host, id }: ReplicaSpec): Question<Copied> | undefined {
-  const target = wordsOf(storage)
-  return target && ask(copied, host, { id, target })
+export function askCopyComparison(storage: StorageSpec, { host, id }: ReplicaSpec): Question<CopyComparison> | undefined {
+  const target = storageTargetArgs(storage)
+  return target && factQuery(copyComparisonFact, host, { id, target })
 }
 
 /** True if the copy can be verified: both storages are folders, and the comparison returned a result. */
-export function canLook(currentStorage: Storage | undefined, result: Copied | null | undefined): boolean {
+export function canVerifyCopy(currentStorage: StorageSettings | undefined, result: CopyComparison | null | undefined): boolean {
   return result !== undefined && ['local', 'path', 'nfs'].includes(currentStorage?.kind ?? '')
 }
 
 /** Builds the command that compares every file instead of a sample. */
-export function allCopied(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {
-  const target = wordsOf(storage)
-  return target && copiedCommand('all', replica.id, target)
+export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {
+  const target = storageTargetArgs(storage)
+  return target && compareStorageCommand('all', replica.id, target)
 }
 
-function wordsOf(storage: StorageSpec): readonly string[] | undefined {
-  const target = directTarget(storage)
+function storageTargetArgs(storage: StorageSpec): readonly string[] | undefined {
+  const target = findDirectStorage(storage)
   if (target?.kind === 'path') return ['path', target.path]
   return target?.kind === 'nfs' ? ['nfs', target.server, target.export, target.options] : undefined
 }

@@ -1,52 +1,52 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Json, Value } from '../../plan/step.ts'
 import {
-  asItIs,
-  authorityOf,
-  isMissing,
+  noMasking,
+  parseCaResponse,
+  isProgramMissing,
   isObject,
-  member,
+  getProperty,
   type OrRefused,
   parseJson,
   secretArg,
-  shown,
+  formatJsonValue,
   textArg,
-  textOf,
+  stringOrEmpty,
 } from '../os/text.ts'
-import { readWebCertificate } from '../ucp/facts.ts'
+import { parseWebCertificate } from '../ucp/facts.ts'
 import { WEB_CERTIFICATE } from '../ucp/scripts.ts'
 import {
-  type Cluster,
-  isWell,
-  type Member,
-  readClusterStatus,
-  readReports,
-  type Reports,
+  type ClusterStatus,
+  isMemberHealthy,
+  type MemberStatus,
+  parseClusterStatus,
+  parseHealthReports,
+  type HealthReports,
 } from './clusterStatus.ts'
-import { type Part, published, readParts } from './containers.ts'
-import { clusterScript, markScript, portsScript, replicaScript, settingsScript } from './scripts.ts'
-import { readSettings, type Settings } from './settings.ts'
+import { type ReplicaContainers, findPublishedPort, parseHostContainers } from './containers.ts'
+import { clusterStatusScript, readMarkerScript, portsScript, listReplicasScript, settingsScript } from './scripts.ts'
+import { parseDtrSettings, type DtrSettings } from './settings.ts'
 
-const parts = { argv: ['sh', '-c', replicaScript, 'runbook-dtr-replica'] } as const
+const listReplicasCommand = { argv: ['sh', '-c', listReplicasScript, 'runbook-dtr-replica'] } as const
 
-export const replica: Fact<{ readonly [id: string]: Part }> = {
+export const replicaFact: Fact<{ readonly [id: string]: ReplicaContainers }> = {
   name: 'dtr.replica',
   subject: (_, host) => `the DTR replica on ${host}`,
   about:
     'Replicas on a host, by their containers and volumes: null, or {id: {version, running, containers, up, volumes, half, httpsPort}}. half: true if some of its containers were never made or are gone.',
   scope: 'cluster',
-  probe: () => parts,
+  probe: () => listReplicasCommand,
   parse(exit) {
-    if (isMissing(exit, 'docker')) return null
-    const parsed = exit.code === 0 ? readParts(exit.stdout) : undefined
+    if (isProgramMissing(exit, 'docker')) return null
+    const parsed = exit.code === 0 ? parseHostContainers(exit.stdout) : undefined
     if (!parsed) return undefined
     return Object.keys(parsed.replicas).length === 0 ? null : parsed.replicas
   },
 }
 
 /** State of dtr-phase2, the helper container that DTR's installer starts. */
-export type Helper = {
+export type HelperContainer = {
   readonly running: boolean
   /** True if the container has exited but was not removed. */
   readonly left: boolean
@@ -54,17 +54,17 @@ export type Helper = {
   readonly since?: string
 }
 
-export const helper: Fact<Helper> = {
+export const helperFact: Fact<HelperContainer> = {
   name: 'dtr.helper',
   about:
     "The bootstrapper's container dtr-phase2 on a host: {running, left, since}. left: it remains from an interrupted run. since: when it was made, if it exists.",
   subject: (_, host) => `the bootstrapper on ${host}`,
-  reason: helperWords,
+  reason: adviseOnHelperContainer,
   scope: 'cluster',
-  probe: () => parts,
+  probe: () => listReplicasCommand,
   parse(exit) {
-    if (isMissing(exit, 'docker')) return { running: false, left: false }
-    const parsed = exit.code === 0 ? readParts(exit.stdout) : undefined
+    if (isProgramMissing(exit, 'docker')) return { running: false, left: false }
+    const parsed = exit.code === 0 ? parseHostContainers(exit.stdout) : undefined
     if (!parsed) return undefined
     const { since } = parsed
     const found = { running: parsed.helper === 'running', left: parsed.helper === 'ended' }
@@ -73,7 +73,7 @@ export const helper: Fact<Helper> = {
 }
 
 /** Returns advice for the operator if a helper container is running or left over. */
-export function helperWords(container: Helper | null, host: string): string | undefined {
+export function adviseOnHelperContainer(container: HelperContainer | null, host: string): string | undefined {
   const sinceText =
     container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
   if (container?.running === true)
@@ -84,7 +84,7 @@ export function helperWords(container: Helper | null, host: string): string | un
 }
 
 /** A replica's health check: 200 is healthy, 503 names a failing component, 500 means lost quorum, 0 no response. */
-export const ping: Fact<{
+export const pingFact: Fact<{
   readonly code: number
   readonly healthy: boolean
   readonly database?: boolean
@@ -105,7 +105,7 @@ export const ping: Fact<{
       `https://127.0.0.1:${textArg(args, 'port')}/_ping`,
     ],
   }),
-  parse(exit, _, masked = asItIs) {
+  parse(exit, _, masked = noMasking) {
     if (exit.code === 7) return null
     if (exit.code === 28 || exit.code === 35 || exit.code === 52 || exit.code === 56) {
       return { code: 0, healthy: false, database: false, error: masked(exit.stderr.trim()).slice(0, 200) }
@@ -113,18 +113,18 @@ export const ping: Fact<{
     const found = /^([\s\S]*)\n(\d{3})\n?$/.exec(exit.stdout)
     if (exit.code !== 0 || found?.[1] === undefined) return undefined
     const body = parseJson(found[1])
-    const error = textOf(member(body, 'Error'))
+    const error = stringOrEmpty(getProperty(body, 'Error'))
     return {
       code: Number(found[2]),
-      healthy: found[2] === '200' && member(body, 'Healthy') !== false,
-      database: found[2] === '200' || isOfAnother(found[2], error),
+      healthy: found[2] === '200' && getProperty(body, 'Healthy') !== false,
+      database: found[2] === '200' || isNonDatabaseFailure(found[2], error),
       error,
     }
   },
 }
 
 /** True if a 503 response blames only storage, authorization or content trust, so the database works. */
-function isOfAnother(code: string | undefined, error: string): boolean {
+function isNonDatabaseFailure(code: string | undefined, error: string): boolean {
   return (
     code === '503' &&
     /storage|registry|authori[sz]ation|garant|content trust|notary/i.test(error) &&
@@ -132,17 +132,17 @@ function isOfAnother(code: string | undefined, error: string): boolean {
   )
 }
 
-export const cluster: Fact<OrRefused<Cluster>> = {
+export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   name: 'dtr.cluster',
   subject: (_, host) => `the DTR database on ${host}`,
   about:
     'The database as a replica reports it over its own loopback, args {port, username, password}: null if nothing listens, {code} if refused, else {members: {id: {ok, fresh, readonly, present, copies}}, ids, count, healthy, even, tablesReady, writable, connected, issues, whole}.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', clusterScript, 'runbook-dtr-cluster', textArg(args, 'port')],
-    stdin: curlUser(args),
+    argv: ['sh', '-c', clusterStatusScript, 'runbook-dtr-cluster', textArg(args, 'port')],
+    stdin: curlLoginFromArgs(args),
   }),
-  parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? readClusterStatus(exit.stdout) : undefined),
+  parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
 
 /** True also if the engine's proxy accepts the connection and closes it at once, as it does for a front container that is not up. */
@@ -151,77 +151,77 @@ function hasNoListener({ code, stderr }: Exit): boolean {
 }
 
 /** One member's state according to the database. Unknown if the queried replica is not listening. */
-export const memberOf: Fact<Member> = {
+export const memberFact: Fact<MemberStatus> = {
   name: 'dtr.member',
-  subject: args => `replica ${shown(member(args, 'id'))} in the DTR database`,
+  subject: args => `replica ${formatJsonValue(getProperty(args, 'id'))} in the DTR database`,
   about:
     'One member as a replica reports it, args {port, username, password, id}: null if the database does not know the id, else {ok, fresh, readonly, present, copies}. copies: no table lacks a copy on it.',
   scope: 'cluster',
-  probe: args => cluster.probe(args),
+  probe: args => clusterFact.probe(args),
   parse(exit, args) {
-    const members = exit.code === 0 ? readClusterStatus(exit.stdout)?.members : undefined
+    const members = exit.code === 0 ? parseClusterStatus(exit.stdout)?.members : undefined
     return members && (members[textArg(args, 'id')] ?? null)
   },
 }
 
 /** Whether a member is unhealthy, disconnected or missing table copies. Such a member blocks joins. */
-export const unwell: Fact<{ readonly unwell: boolean }> = {
+export const unhealthyMemberFact: Fact<{ readonly unwell: boolean }> = {
   name: 'dtr.unwell',
   about:
     'Whether an id is an unhealthy member, args {port, username, password, id}: {unwell}. False for an id that is not a member.',
   scope: 'cluster',
-  probe: args => cluster.probe(args),
+  probe: args => clusterFact.probe(args),
   parse(exit, args) {
-    const parsed = memberOf.parse(exit, args)
+    const parsed = memberFact.parse(exit, args)
     return parsed === undefined
       ? undefined
-      : { unwell: parsed !== null && !(isWell(parsed) && parsed.copies) }
+      : { unwell: parsed !== null && !(isMemberHealthy(parsed) && parsed.copies) }
   },
 }
 
-export const mark: Fact<{ readonly ours: boolean; readonly left?: string }> = {
+export const interruptedRunFact: Fact<{ readonly ours: boolean; readonly left?: string }> = {
   name: 'dtr.mark',
   about:
     'Whether the parts of an id on a host come from an interrupted run of ours, args {id}: {ours, left}. left: the same as a word, ours or none.',
   scope: 'cluster',
   picks: { left: 'cat' },
-  probe: args => ({ argv: ['sh', '-c', markScript, 'runbook-dtr-mark', textArg(args, 'id')] }),
+  probe: args => ({ argv: ['sh', '-c', readMarkerScript, 'runbook-dtr-mark', textArg(args, 'id')] }),
   parse: exit =>
     exit.code === 0 && /^(ours|none)\s*$/.test(exit.stdout)
       ? { ours: exit.stdout.startsWith('ours'), left: exit.stdout.trim() }
       : undefined,
 }
 
-export const half: Fact<{ readonly half: boolean }> = {
+export const incompleteReplicaFact: Fact<{ readonly half: boolean }> = {
   name: 'dtr.half',
   about:
     'Whether a host has only some of the containers of a replica, args {id}: {half}. False if it has none.',
   scope: 'cluster',
-  probe: () => parts,
+  probe: () => listReplicasCommand,
   parse(exit, args) {
-    const parsed = replica.parse(exit, undefined)
+    const parsed = replicaFact.parse(exit, undefined)
     return parsed === undefined ? undefined : { half: parsed?.[textArg(args, 'id')]?.half === true }
   },
 }
 
-export const reached: Fact<{ readonly reached: boolean }> = {
+export const versionReachedFact: Fact<{ readonly reached: boolean }> = {
   name: 'dtr.reached',
   subject: (_, host) => `the new version of DTR on ${host}`,
   about:
     'Whether the replica of an id on a host has at least a given version, args {id, atLeast}: null or {reached}.',
   scope: 'cluster',
-  probe: () => parts,
+  probe: () => listReplicasCommand,
   parse(exit, args) {
-    const parsed = replica.parse(exit, undefined)
+    const parsed = replicaFact.parse(exit, undefined)
     if (parsed === undefined) return undefined
     const containers = parsed?.[textArg(args, 'id')]
     return containers
-      ? { reached: containers.version !== '' && atLeast(containers.version, textArg(args, 'atLeast')) }
+      ? { reached: containers.version !== '' && isVersionAtLeast(containers.version, textArg(args, 'atLeast')) }
       : null
   },
 }
 
-export const settings: Fact<OrRefused<Settings>> = {
+export const settingsFact: Fact<OrRefused<DtrSettings>> = {
   name: 'dtr.settings',
   subject: (_, host) => `DTR's settings on ${host}`,
   about:
@@ -229,13 +229,13 @@ export const settings: Fact<OrRefused<Settings>> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', settingsScript, 'runbook-dtr-settings', textArg(args, 'port')],
-    stdin: curlUser(args),
+    stdin: curlLoginFromArgs(args),
   }),
-  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? readSettings(exit.stdout) : undefined),
+  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
 }
 
 /** The UCP manager that authenticates DTR's users. Any successful response proves that DTR trusts its certificate. */
-export const asked: Fact<{
+export const loginManagerFact: Fact<{
   readonly manager: string | null
   readonly direct: boolean
   readonly at?: string
@@ -249,20 +249,20 @@ export const asked: Fact<{
       ...['curl', '-sS', '-k', '--max-time', '10', '--config', '-', '-w', '\\n%{http_code}\\n'],
       `https://127.0.0.1:${textArg(args, 'port')}/api/v0/meta/features`,
     ],
-    stdin: curlUser(args),
+    stdin: curlLoginFromArgs(args),
   }),
   parse(exit, args) {
     if (exit.code === 7) return null
     const found = /^([\s\S]*)\n200\n?$/.exec(exit.stdout)
-    const host = member(parseJson(found?.[1] ?? ''), 'ucpHost')
-    const managers = member(args, 'managers')
+    const host = getProperty(parseJson(found?.[1] ?? ''), 'ucpHost')
+    const managers = getProperty(args, 'managers')
     if (exit.code !== 0 || typeof host !== 'string' || host === '' || !isObject(managers)) return undefined
     const manager = Object.keys(managers).find(name => managers[name] === host.replace(/:443$/, ''))
     return manager === undefined ? { manager: null, direct: false, at: host } : { manager, direct: true }
   },
 }
 
-export const ca: Fact<{ readonly pem: string }> = {
+export const caFact: Fact<{ readonly pem: string }> = {
   name: 'dtr.ca',
   about: "The CA of the registry's web certificate, args {port}: null or {pem}. Not secret.",
   scope: 'cluster',
@@ -273,10 +273,10 @@ export const ca: Fact<{ readonly pem: string }> = {
       `https://127.0.0.1:${textArg(args, 'port')}/ca`,
     ],
   }),
-  parse: authorityOf,
+  parse: parseCaResponse,
 }
 
-export const ports: Fact<{
+export const portsFact: Fact<{
   readonly [id: string]: {
     readonly httpPort: number | null
     readonly httpsPort: number | null
@@ -289,7 +289,7 @@ export const ports: Fact<{
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', portsScript, 'runbook-dtr-ports'] }),
   parse(exit) {
-    if (isMissing(exit, 'docker')) return null
+    if (isProgramMissing(exit, 'docker')) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const parsed = lines.flatMap(line => {
@@ -299,14 +299,14 @@ export const ports: Fact<{
       // DTR's nginx listens on ports 80 and 443 inside its container.
       return id === undefined
         ? []
-        : [[id, { httpPort: published(text, 80), httpsPort: published(text, 443), repository }] as const]
+        : [[id, { httpPort: findPublishedPort(text, 80), httpsPort: findPublishedPort(text, 443), repository }] as const]
     })
     return parsed.length === 0 ? null : Object.fromEntries(parsed)
   },
 }
 
 /** Expiry date of a replica's web certificate. Needs openssl on the host. */
-export const webCertificate: Fact<{ readonly expires: string }> = {
+export const webCertificateFact: Fact<{ readonly expires: string }> = {
   name: 'dtr.webcertificate',
   about:
     'The web certificate that a replica serves, args {port}: null if it serves none, else {expires}, an ISO time.',
@@ -316,45 +316,45 @@ export const webCertificate: Fact<{ readonly expires: string }> = {
     argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-dtr-webcertificate', textArg(args, 'port')],
   }),
   parse(exit) {
-    const parsed = readWebCertificate(exit)
+    const parsed = parseWebCertificate(exit)
     return parsed ? { expires: parsed.expires } : parsed
   },
 }
 
-export const reports: Fact<Reports> = {
+export const healthReportsFact: Fact<HealthReports> = {
   name: 'dtr.reports',
   about:
     'How long ago each member last reported, args as for dtr.cluster: null if nothing listens, else {id: {ageSeconds, says}}.',
   scope: 'cluster',
   volatile: true,
-  probe: args => cluster.probe(args),
-  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? readReports(exit.stdout) : undefined),
+  probe: args => clusterFact.probe(args),
+  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseHealthReports(exit.stdout) : undefined),
 }
 
-export const facts: readonly Fact[] = [
-  replica,
-  helper,
-  ping,
-  cluster,
-  memberOf,
-  unwell,
-  mark,
-  half,
-  reached,
-  settings,
-  asked,
-  ca,
-  webCertificate,
-  reports,
-  ports,
+export const dtrFacts: readonly Fact[] = [
+  replicaFact,
+  helperFact,
+  pingFact,
+  clusterFact,
+  memberFact,
+  unhealthyMemberFact,
+  interruptedRunFact,
+  incompleteReplicaFact,
+  versionReachedFact,
+  settingsFact,
+  loginManagerFact,
+  caFact,
+  webCertificateFact,
+  healthReportsFact,
+  portsFact,
 ]
 
 /** Builds a curl config, passed on stdin, from the username and password in `args`. */
-export function curlUser(args: Json | undefined): Value {
-  return login(textArg(args, 'username'), secretArg(args))
+export function curlLoginFromArgs(args: Json | undefined): Value {
+  return curlLoginConfig(textArg(args, 'username'), secretArg(args))
 }
 
 /** Builds the curl config line `user = "name:password"`. curl escapes quotes and backslashes like JSON. */
-export function login(username: string, password: { readonly secret: string }): Value {
+export function curlLoginConfig(username: string, password: { readonly secret: string }): Value {
   return { join: ['user = ', { json: { join: [username, ':', password] } }, '\n'] }
 }

@@ -1,10 +1,10 @@
 import type { Finding } from '../../plan/finding.ts'
-import { pages } from './pages.ts'
+import { dtrFindingPages } from './pages.ts'
 
-const severities = new Map(pages.map(page => [page.code, page.severity]))
+const severities = new Map(dtrFindingPages.map(page => [page.code, page.severity]))
 
 /** Creates a DTR finding with the severity from its explain page. Throws if the code has no page. */
-export function find(
+export function dtrFinding(
   code: string,
   path: Finding['path'],
   message: string,

@@ -1,48 +1,48 @@
 import { usedHosts } from '../usedHosts.ts'
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askAsleep, findFormerHosts } from '../docker/asleep.ts'
+import { askStoppedEngine, findFormerHosts } from '../docker/asleep.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { clock } from '../os/facts.ts'
+import { clockFact } from '../os/facts.ts'
 import { compareVersions } from '../../plan/version.ts'
-import { settle } from '../accept.ts'
-import { registryKept } from '../backup/fresh.ts'
-import { engineIsOff, membersOf } from './members.ts'
-import { clocksApart } from './clockFindings.ts'
-import { type Changes, changesOf, STORAGE_DIFFERS } from './changes.ts'
-import { askCopied } from './copied.ts'
-import { mountsAs } from './mount.ts'
-import { forbidden } from './outlook.ts'
-import { helperWords } from './facts.ts'
-import { find } from './find.ts'
-import { elsewhere, onOtherNodes, onOtherPorts } from './otherPlaces.ts'
-import { pages } from './pages.ts'
-import { imagesThatGo, storageDiffers } from './storageFindings.ts'
+import { applyAcceptances } from '../accept.ts'
+import { findDtrBackup } from '../backup/fresh.ts'
+import { isEngineStopped, observeMembership } from './members.ts'
+import { checkClockSkew } from './clockFindings.ts'
+import { type DtrChanges, computeDtrChanges, STORAGE_DIFFERS } from './changes.ts'
+import { askCopyComparison } from './copied.ts'
+import { mountOptionsCheck } from './mount.ts'
+import { findForbiddenSteps } from './outlook.ts'
+import { adviseOnHelperContainer } from './facts.ts'
+import { dtrFinding } from './find.ts'
+import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './otherPlaces.ts'
+import { dtrFindingPages } from './pages.ts'
+import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { askStoreKey } from './storeKey.ts'
-import { versions } from './upgradeFindings.ts'
-import { converge } from './plays/converge.ts'
-import { founder, renewedUntil } from '../ucp/cluster.ts'
-import { untoldHosts } from './returning.ts'
-import { describeVerdict, recipes, type Verdict } from './verdict.ts'
+import { checkDtrUpgrade } from './upgradeFindings.ts'
+import { convergeDtr } from './plays/converge.ts'
+import { pickPrimaryManager, getRenewedLicenseExpiry } from '../ucp/cluster.ts'
+import { hostsWithStoppedEngine } from './returning.ts'
+import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
 import {
-  askAsked,
+  askLoginManager,
   askCluster,
   askHelper,
-  askMark,
+  askInterruptedRun,
   askPing,
   askReplica,
   askSettings,
-  donorOf,
-  stateOf,
-  type Wanted,
-  wantedOf,
+  chooseDonorReplica,
+  replicaRunState,
+  type DtrTopology,
+  asDtrTopology,
 } from './questions.ts'
 
 /** Lists the facts to gather before planning DTR's steps. */
-export function asks(topology: Topology): readonly FactRef[] {
-  const wanted = wantedOf(topology)
+export function dtrQueries(topology: Topology): readonly FactRef[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
   const { replicas } = wanted.dtr
   // Query every host, because leftovers of old replicas can be anywhere.
@@ -51,23 +51,23 @@ export function asks(topology: Topology): readonly FactRef[] {
     .flatMap(host => [askReplica({ host }), askHelper({ host })])
   // A host with a stopped Docker Engine may still hold a replica.
   const engines = topology.docker.hosts.map(host => askEngine(topology, host))
-  const former = findFormerHosts(topology).flatMap(host => [askEngine(topology, host), askAsleep(host)])
+  const former = findFormerHosts(topology).flatMap(host => [askEngine(topology, host), askStoppedEngine(host)])
   const replicaQueries = replicas.flatMap(replica => [
     askReplica(replica),
-    askMark(replica),
+    askInterruptedRun(replica),
     askPing(replica),
     askCluster(wanted, replica),
     askSettings(wanted, replica),
   ])
   const asked =
-    wanted.ucp.certificates || isToShrink(topology) ? replicas.map(replica => askAsked(wanted, replica)) : []
+    wanted.ucp.certificates || removesMembers(topology) ? replicas.map(replica => askLoginManager(wanted, replica)) : []
   const isCopyConfirmed = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
   const copies = replicas.flatMap(replica =>
-    isCopyConfirmed ? (askCopied(topology.storage, replica) ?? []) : [],
+    isCopyConfirmed ? (askCopyComparison(topology.storage, replica) ?? []) : [],
   )
-  const mounts = replicas.flatMap(replica => mountsAs(topology.storage, replica) ?? [])
+  const mounts = replicas.flatMap(replica => mountOptionsCheck(topology.storage, replica) ?? [])
   const keys = replicas.flatMap(replica => askStoreKey(wanted, replica) ?? [])
-  const clocks = replicas.length > 1 ? replicas.map(({ host }) => ask(clock, host)) : []
+  const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [
     ...everywhere,
     ...engines,
@@ -81,49 +81,49 @@ export function asks(topology: Topology): readonly FactRef[] {
   ]
 }
 
-function isToShrink({ prune, absent }: Topology): boolean {
+function removesMembers({ prune, absent }: Topology): boolean {
   return prune === true || absent !== undefined
 }
 
 /** Returns the errors and warnings about the registry's current state. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
-  const wanted = wantedOf(topology)
+export function dtrFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
-  const changes = changesOf(wanted, facts)
-  const clockFindings = clocksApart(wanted, changes.census, facts)
+  const changes = computeDtrChanges(wanted, facts)
+  const clockFindings = checkClockSkew(wanted, changes.census, facts)
   if (clockFindings.length > 0) return clockFindings
   // If the replicas were queried on the wrong ports, all other findings would be guesses.
-  const portFindings = onOtherPorts(wanted, changes, facts)
+  const portFindings = checkReplicaPorts(wanted, changes, facts)
   if (portFindings.length > 0) return portFindings
-  return settle(topology, pages, [
-    ...wanted.dtr.replicas.flatMap((replica, i) => onHost(changes, replica, i, facts)),
+  return applyAcceptances(topology, dtrFindingPages, [
+    ...wanted.dtr.replicas.flatMap((replica, i) => checkReplicaHost(changes, replica, i, facts)),
     ...usedHosts(topology)
       .sort()
-      .flatMap(host => helpers(host, facts)),
-    ...refusal(wanted, facts),
-    ...membership(wanted, changes, facts),
-    ...versions(wanted, changes, facts),
-    ...storageDiffers(wanted, changes, facts),
-    ...imagesThatGo(wanted, changes, facts),
-    ...disallowed(wanted, changes, facts),
-    ...otherAuthority(wanted, changes),
-    ...ownLicense(wanted, changes, facts),
-    ...ownAuthority(wanted, changes, facts),
-    ...wantedAndGone(wanted, changes),
-    ...elsewhere(wanted, changes, facts),
-    ...lostAndKept(wanted, changes, facts),
-    ...onOtherNodes(wanted, changes, facts),
+      .flatMap(host => checkHelperContainer(host, facts)),
+    ...checkAdminLogin(wanted, facts),
+    ...checkMembership(wanted, changes, facts),
+    ...checkDtrUpgrade(wanted, changes, facts),
+    ...checkStorageSettings(wanted, changes, facts),
+    ...checkLocalImageLoss(wanted, changes, facts),
+    ...checkForbiddenSteps(wanted, changes, facts),
+    ...checkUcpCaChange(wanted, changes),
+    ...checkStaleLicense(wanted, changes, facts),
+    ...checkWebCertificateCa(wanted, changes, facts),
+    ...checkWantedButAbsent(wanted, changes),
+    ...checkMovedReplicas(wanted, changes, facts),
+    ...checkLostRegistryBackup(wanted, changes, facts),
+    ...checkRegistryOnUnlistedNodes(wanted, changes, facts),
   ])
 }
 
 /** Refuses to install an empty registry if a backup of a lost one exists: a restore never overwrites a registry. */
-function lostAndKept({ topology, dtr }: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
-  const isGone = dtr.replicas.every(replica => answerTo(askReplica(replica), facts) !== undefined)
+function checkLostRegistryBackup({ topology, dtr }: DtrTopology, { census }: DtrChanges, facts: Facts): readonly Finding[] {
+  const isGone = dtr.replicas.every(replica => lookUpAnswer(askReplica(replica), facts) !== undefined)
   if (!isGone || census.database !== 'silent' || census.carried.length > 0) return []
-  const set = topology.backup && registryKept(topology, facts)
+  const set = topology.backup && findDtrBackup(topology, facts)
   if (set === undefined) return []
   return [
-    find(
+    dtrFinding(
       'RB0806',
       ['dtr'],
       `no host has the registry that backup set ${set} contains, so apply would install an empty registry`,
@@ -133,16 +133,16 @@ function lostAndKept({ topology, dtr }: Wanted, { census }: Changes, facts: Fact
 }
 
 /** Warns if only the CA differs from the playbook. DTR can only change its CA together with the certificate. */
-function ownAuthority(
-  wanted: Wanted,
-  { census, changesCertificate }: Changes,
+function checkWebCertificateCa(
+  wanted: DtrTopology,
+  { census, changesCertificate }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   const { certificates } = wanted.dtr
-  const current = census.witness && answerTo(askSettings(wanted, census.witness), facts)?.authority
+  const current = census.witness && lookUpAnswer(askSettings(wanted, census.witness), facts)?.authority
   if (!certificates || changesCertificate || !current || current === certificates.ca.sha256) return []
   return [
-    find(
+    dtrFinding(
       'RB0879',
       ['dtr', 'certificates', 'ca'],
       `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`,
@@ -152,22 +152,22 @@ function ownAuthority(
 }
 
 /** Warns about healthy replicas that are listed under both `dtr.replicas` and `absent.replicas`. */
-function wantedAndGone({ topology, dtr }: Wanted, { census }: Changes): readonly Finding[] {
+function checkWantedButAbsent({ topology, dtr }: DtrTopology, { census }: DtrChanges): readonly Finding[] {
   return (topology.absent?.replicas ?? []).flatMap((id, i) => {
     const replica = dtr.replicas.find(planned => planned.id === id)
     const isWell = census.members.some(member => member.id === id && member.state === 'healthy')
     if (!replica || !isWell) return []
     const message = `replica ${id} shall be gone, and stays: it is well, and 'dtr.replicas' wants it on ${replica.host}`
-    return [find('RB0878', ['absent', 'replicas', i], message, 'delete it in one of the two places')]
+    return [dtrFinding('RB0878', ['absent', 'replicas', i], message, 'delete it in one of the two places')]
   })
 }
 
 /** Warns that DTR keeps its old licence. DTR copies UCP's licence at installation and has no API to update it. */
-function ownLicense({ ucp }: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
-  const until = renewedUntil(ucp, facts, founder(ucp, facts))
+function checkStaleLicense({ ucp }: DtrTopology, { census }: DtrChanges, facts: Facts): readonly Finding[] {
+  const until = getRenewedLicenseExpiry(ucp, facts, pickPrimaryManager(ucp, facts))
   if (until === undefined || census.version === undefined) return []
   return [
-    find(
+    dtrFinding(
       'RB0898',
       ['ucp', 'license'],
       `UCP gets the licence that ends ${until.slice(0, 10)}; the registry keeps the one of its installation`,
@@ -177,10 +177,10 @@ function ownLicense({ ucp }: Wanted, { census }: Changes, facts: Facts): readonl
 }
 
 /** Reports a change of UCP's certificate authority that DTR cannot follow automatically. */
-function otherAuthority({ ucp }: Wanted, { renewal }: Changes): readonly Finding[] {
+function checkUcpCaChange({ ucp }: DtrTopology, { renewal }: DtrChanges): readonly Finding[] {
   if (!renewal || !('why' in renewal)) return []
   return [
-    find(
+    dtrFinding(
       'RB0833',
       ['ucp', 'certificates'],
       `UCP has a certificate of another authority than ${ucp.certificates?.ca.file ?? 'the playbook'}, DTR trusts that one, and ${renewal.why}`,
@@ -189,16 +189,16 @@ function otherAuthority({ ucp }: Wanted, { renewal }: Changes): readonly Finding
   ]
 }
 
-function onHost(changes: Changes, replica: ReplicaSpec, index: number, facts: Facts): readonly Finding[] {
+function checkReplicaHost(changes: DtrChanges, replica: ReplicaSpec, index: number, facts: Facts): readonly Finding[] {
   const { host, id } = replica
   const path = ['dtr', 'replicas', index]
-  const answer = answerTo(askReplica(replica), facts)
+  const answer = lookUpAnswer(askReplica(replica), facts)
   const going = [...changes.broken, ...changes.blockingMembers, ...changes.strays].map(stray => stray.id)
   const results: Finding[] = []
   for (const other of Object.keys(answer ?? {}).filter(candidate => candidate !== id)) {
     if (going.includes(other)) continue
     results.push(
-      find(
+      dtrFinding(
         'RB0850',
         path,
         `${host} carries parts of replica ${other}, but the playbook expects replica ${id} on that host`,
@@ -207,9 +207,9 @@ function onHost(changes: Changes, replica: ReplicaSpec, index: number, facts: Fa
       ),
     )
   }
-  if (answer === null && answerTo(askPing(replica), facts)) {
+  if (answer === null && lookUpAnswer(askPing(replica), facts)) {
     results.push(
-      find(
+      dtrFinding(
         'RB0853',
         path,
         `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`,
@@ -222,21 +222,21 @@ function onHost(changes: Changes, replica: ReplicaSpec, index: number, facts: Fa
 }
 
 /** Reports a running or leftover helper container of DTR's installer. */
-function helpers(host: string, facts: Facts): readonly Finding[] {
-  const answer = answerTo(askHelper({ host }), facts)
+function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
+  const answer = lookUpAnswer(askHelper({ host }), facts)
   if (answer?.running)
     return [
-      find(
+      dtrFinding(
         'RB0892',
         ['dtr'],
         `the DTR installer is already running on ${host}`,
-        `wait until the installer has finished. ${helperWords(answer, host) ?? ''}`,
+        `wait until the installer has finished. ${adviseOnHelperContainer(answer, host) ?? ''}`,
         host,
       ),
     ]
   if (!answer?.left) return []
   return [
-    find(
+    dtrFinding(
       'RB0852',
       ['dtr'],
       `an interrupted DTR installer left its container dtr-phase2 on ${host}`,
@@ -247,17 +247,17 @@ function helpers(host: string, facts: Facts): readonly Finding[] {
 }
 
 /** Reports that the registry rejects the administrator's login. */
-function refusal(wanted: Wanted, facts: Facts): readonly Finding[] {
-  if (membersOf(wanted, facts).database !== 'refused') return []
-  const donor = donorOf(wanted, facts)
+function checkAdminLogin(wanted: DtrTopology, facts: Facts): readonly Finding[] {
+  if (observeMembership(wanted, facts).database !== 'refused') return []
+  const donor = chooseDonorReplica(wanted, facts)
   const answer = [donor, ...wanted.dtr.replicas].map(replica => ({
     host: replica.host,
-    code: answerTo(askCluster(wanted, replica), facts)?.code,
+    code: lookUpAnswer(askCluster(wanted, replica), facts)?.code,
   }))
   const refused = answer.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []
   return [
-    find(
+    dtrFinding(
       'RB0854',
       ['ucp', 'adminPassword'],
       `the registry on ${refused.host} answers ${String(refused.code)} to its administrator`,
@@ -267,18 +267,18 @@ function refusal(wanted: Wanted, facts: Facts): readonly Finding[] {
   ]
 }
 
-function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
   const { census, diagnosis } = changes
   const { replicas } = wanted.dtr
   const path = ['dtr', 'replicas']
   const results: Finding[] = []
   const stopped = replicas.filter(
-    replica => stateOf(replica, facts) === 'stopped' || engineIsOff(wanted.topology, facts, replica.host),
+    replica => replicaRunState(replica, facts) === 'stopped' || isEngineStopped(wanted.topology, facts, replica.host),
   )
   if (diagnosis.verdict === 'lost') {
     const canStart = stopped.length > 0
     results.push(
-      find(
+      dtrFinding(
         canStart ? 'RB0884' : 'RB0891',
         path,
         canStart
@@ -288,7 +288,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
             : 'the registry has lost its majority, and no reachable host has a stopped replica to start',
         census.kept.length > 0
           ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
-          : recipes.lost,
+          : ADVICE_BY_VERDICT.lost,
       ),
     )
   }
@@ -299,7 +299,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
   const anyHere = census.carried.some(candidate => replicas.some(replica => replica.id === candidate.id))
   if (!known && !anyHere && elsewhere.length > 0) {
     results.push(
-      find(
+      dtrFinding(
         'RB0888',
         path,
         `a registry is there already (${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')}) and none of the playbook's replicas belongs to it`,
@@ -309,17 +309,17 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
   }
   if (census.database !== 'told' && (known || anyHere) && elsewhere.length > 0)
     results.push(
-      find(
+      dtrFinding(
         'RB0893',
         path,
         `the registry does not say who its members are, and ${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')} may be among them`,
         '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer',
       ),
     )
-  const untold = census.database === 'told' ? [] : untoldHosts(wanted, facts)
-  if (isToShrink(wanted.topology) && untold.length > 0)
+  const untold = census.database === 'told' ? [] : hostsWithStoppedEngine(wanted, facts)
+  if (removesMembers(wanted.topology) && untold.length > 0)
     results.push(
-      find(
+      dtrFinding(
         'RB0893',
         path,
         `the registry does not say who its members are, and any of them may be on ${untold.join(', ')}, where the engine is off`,
@@ -329,7 +329,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
   // Port changes run first and need all replicas on the same version.
   if (census.mixed && changes.moved.length > 0)
     results.push(
-      find(
+      dtrFinding(
         'RB0894',
         path,
         'an upgrade stopped halfway, and replicas are to listen on other ports',
@@ -341,7 +341,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
     const where = candidate.host === undefined ? '' : ` on ${candidate.host}`
     if (isMember)
       results.push(
-        find(
+        dtrFinding(
           'RB0855',
           path,
           `the registry has a member ${candidate.id}${where} that is not in the playbook`,
@@ -350,7 +350,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
       )
     else if (!replicas.some(replica => replica.host === candidate.host))
       results.push(
-        find(
+        dtrFinding(
           'RB0883',
           path,
           `parts of replica ${candidate.id}${where}, which the registry does not know`,
@@ -361,7 +361,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
   replicas.forEach((replica, index) => {
     if (diagnosis.ghosts.includes(replica.id))
       results.push(
-        find(
+        dtrFinding(
           'RB0856',
           [...path, index],
           `replica ${replica.id} is a member of the registry and nothing of it is on ${replica.host}: a ghost`,
@@ -373,11 +373,11 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
     if (
       diagnosis.strays.includes(replica.id) &&
       !willBeDestroyed &&
-      stateOf(replica, facts) !== 'absent' &&
-      !answerTo(askMark(replica), facts)?.ours
+      replicaRunState(replica, facts) !== 'absent' &&
+      !lookUpAnswer(askInterruptedRun(replica), facts)?.ours
     )
       results.push(
-        find(
+        dtrFinding(
           'RB0857',
           [...path, index],
           `replica ${replica.id} is on ${replica.host} and the registry does not know it: a stray`,
@@ -390,7 +390,7 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
   if (leaving.length > 0 && replicas.length === 1 && census.version !== undefined) {
     if (compareVersions(census.version, '2.6.1') < 0)
       results.push(
-        find(
+        dtrFinding(
           'RB0890',
           path,
           `DTR ${census.version} cannot shrink from two replicas to one`,
@@ -402,20 +402,20 @@ function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
 }
 
 /** Reports the first planned step that is unsafe in the registry's state at that point. */
-function disallowed(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+function checkForbiddenSteps(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
   // Skip steps on unreachable hosts, because those steps never run.
-  const isAnswered = (question: FactRef): boolean => answerTo(question, facts) !== undefined
-  const steps = converge({ topology: wanted.topology, facts, after: [] }).filter(
+  const isAnswered = (question: FactRef): boolean => lookUpAnswer(question, facts) !== undefined
+  const steps = convergeDtr({ topology: wanted.topology, facts, after: [] }).filter(
     ({ host }) => isAnswered(askEngine(wanted.topology, host)) || isAnswered(askReplica({ host })),
   )
   // Report only the first forbidden step, since the later steps would not run.
-  return forbidden(steps, changes, facts)
+  return findForbiddenSteps(steps, changes, facts)
     .slice(0, 1)
     .map(({ step, operation, verdict: predicted }) => {
       // Prefer the observed state to the state predicted after the starts.
       const { verdict: current } = changes.diagnosis
       const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
-      return find(
+      return dtrFinding(
         'RB0885',
         ['dtr'],
         `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
@@ -425,7 +425,7 @@ function disallowed(wanted: Wanted, changes: Changes, facts: Facts): readonly Fi
 }
 
 /** Returns advice for a state that blocks the plan. Stopped replicas are the usual cause, so they come first. */
-function adviseOnVerdict(verdict: Verdict, { census, unlistedReplicas }: Changes): string {
+function adviseOnVerdict(verdict: Verdict, { census, unlistedReplicas }: DtrChanges): string {
   const stopped = census.carried.filter(
     replica => replica.containers > 0 && !replica.running && !replica.half,
   )
@@ -436,5 +436,5 @@ function adviseOnVerdict(verdict: Verdict, { census, unlistedReplicas }: Changes
   )
   return unwell
     ? `member ${unwell.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unwell.id}"]}' or use --prune`
-    : recipes[verdict]
+    : ADVICE_BY_VERDICT[verdict]
 }

@@ -4,14 +4,14 @@ import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findPullFailure, findPushFailure } from '../acceptance/front.ts'
 import type { ProductHealth } from '../product.ts'
-import { membersOf } from './members.ts'
-import { clocksApart } from './clockFindings.ts'
-import { askReports, askWebCertificate, donorOf, wantedOf } from './questions.ts'
-import { allowed, diagnose, type Diagnosis, recipes, type Verdict } from './verdict.ts'
-import { withoutStorage } from './withoutStorage.ts'
+import { observeMembership } from './members.ts'
+import { checkClockSkew } from './clockFindings.ts'
+import { askHealthReports, askWebCertificate, chooseDonorReplica, asDtrTopology } from './questions.ts'
+import { ALLOWED_OPERATIONS, diagnoseRegistry, type Diagnosis, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
+import { findReplicasWithoutStorage } from './withoutStorage.ts'
 
 /** Label that `runbook status` prints for each registry state. */
-const words: { readonly [verdict in Verdict]: string } = {
+const VERDICT_LABELS: { readonly [verdict in Verdict]: string } = {
   none: 'not installed',
   healthy: 'healthy',
   degraded: 'degraded',
@@ -23,11 +23,11 @@ const words: { readonly [verdict in Verdict]: string } = {
 }
 
 /** Summarizes the registry's health, the allowed operations and the advice for the operator. */
-export function health(topology: Topology, facts: Facts): ProductHealth {
-  const wanted = wantedOf(topology)
+export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
+  const wanted = asDtrTopology(topology)
   if (!wanted) throw new Error('the playbook wants no registry')
-  const membership = membersOf(wanted, facts)
-  const diagnosis = diagnose(membership)
+  const membership = observeMembership(wanted, facts)
+  const diagnosis = diagnoseRegistry(membership)
   const { verdict, even, strays } = diagnosis
   const versions = [
     ...new Set(membership.members.map(member => member.version).filter(version => version !== '')),
@@ -35,13 +35,13 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
   const knownVersions =
     versions.length > 0 ? versions : membership.version === undefined ? [] : [membership.version]
   const common = { product: 'DTR', versions: knownVersions.sort(compareVersions), wanted: wanted.dtr.version }
-  const [clockSkew] = clocksApart(wanted, membership, facts)
-  if (clockSkew) return { ...common, state: 'unknown', verdict: [words.unknown], recipe: clockSkew.message }
+  const [clockSkew] = checkClockSkew(wanted, membership, facts)
+  if (clockSkew) return { ...common, state: 'unknown', verdict: [VERDICT_LABELS.unknown], recipe: clockSkew.message }
   if (verdict === 'none' && membership.untold.length > 0)
     return {
       ...common,
       state: 'unknown',
-      verdict: [words.unknown],
+      verdict: [VERDICT_LABELS.unknown],
       recipe: `${membership.untold.join(', ')} could not be checked for DTR replicas: make sure that ${membership.untold.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
     }
   const pullFailure = findPullFailure(topology, facts)
@@ -50,50 +50,50 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
     return {
       ...common,
       state: 'degraded',
-      verdict: [words.degraded],
-      allows: allowed[verdict],
+      verdict: [VERDICT_LABELS.degraded],
+      allows: ALLOWED_OPERATIONS[verdict],
       recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${wanted.dtr.externalUrl} fails: ${failure}`,
     }
-  const cutOff = withoutStorage(topology, facts).map(({ host }) => host)
+  const cutOff = findReplicasWithoutStorage(topology, facts).map(({ host }) => host)
   const suspects = verdict === 'no-login' ? membership.failingManagers : []
   const recipe =
     cutOff.length > 0 && (verdict === 'degraded' || verdict === 'unwell')
       ? `the storage of the images does not answer ${cutOff.join(', ')}: mend that, and no replica is to be taken out for it; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
       : suspects.length > 0
-        ? `UCP is not healthy on ${suspects.join(', ')}; ${recipes['no-login']}`
-        : recipeOf(diagnosis)
+        ? `UCP is not healthy on ${suspects.join(', ')}; ${ADVICE_BY_VERDICT['no-login']}`
+        : adviseOnDiagnosis(diagnosis)
   return {
     ...common,
-    state: stateOf(diagnosis),
-    verdict: [words[verdict], ...(strays.length > 0 ? ['stray'] : []), ...(even ? ['even'] : [])],
-    allows: allowed[verdict],
+    state: toHealthState(diagnosis),
+    verdict: [VERDICT_LABELS[verdict], ...(strays.length > 0 ? ['stray'] : []), ...(even ? ['even'] : [])],
+    allows: ALLOWED_OPERATIONS[verdict],
     ...(recipe !== undefined && { recipe }),
   }
 }
 
-function stateOf({ verdict, even, strays }: Diagnosis): ProductHealth['state'] {
+function toHealthState({ verdict, even, strays }: Diagnosis): ProductHealth['state'] {
   if (verdict === 'none') return 'absent'
   if (verdict === 'lost' || verdict === 'unknown') return verdict
   return verdict === 'healthy' && !even && strays.length === 0 ? 'healthy' : 'degraded'
 }
 
-function recipeOf({ verdict, even, strays, ghosts, failed, stopped, half }: Diagnosis): string | undefined {
+function adviseOnDiagnosis({ verdict, even, strays, ghosts, failed, stopped, half }: Diagnosis): string | undefined {
   const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
   if (half.length > 0 && verdict === 'degraded')
     return `an interrupted join left an incomplete replica: \`runbook apply\` removes it and joins it again${formatIds(half)}`
-  if (verdict === 'ghost') return `${recipes.ghost}${formatIds(ghosts)}`
-  if (verdict === 'degraded') return `${recipes.degraded}${formatIds([...failed, ...stopped])}`
+  if (verdict === 'ghost') return `${ADVICE_BY_VERDICT.ghost}${formatIds(ghosts)}`
+  if (verdict === 'degraded') return `${ADVICE_BY_VERDICT.degraded}${formatIds([...failed, ...stopped])}`
   if (verdict === 'unwell' && stopped.length > 0)
     return `containers of replicas have not started: \`runbook apply FILE\` starts them${formatIds(stopped)}`
-  if (verdict !== 'healthy') return recipes[verdict]
+  if (verdict !== 'healthy') return ADVICE_BY_VERDICT[verdict]
   if (strays.length > 0)
     return `found leftovers of a replica that is not a database member: apply with --prune removes them${formatIds(strays)}`
   return even ? 'an even number of replicas adds no fault tolerance: add or remove one replica' : undefined
 }
 
 /** Lists the extra queries for `runbook status`: health report ages and certificate expiry dates. */
-export function reports(topology: Topology, facts: Facts): readonly FactRef[] {
-  const wanted = wantedOf(topology)
+export function dtrStatusQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
-  return [askReports(wanted, donorOf(wanted, facts)), ...wanted.dtr.replicas.map(askWebCertificate)]
+  return [askHealthReports(wanted, chooseDonorReplica(wanted, facts)), ...wanted.dtr.replicas.map(askWebCertificate)]
 }

@@ -1,20 +1,20 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
-import { asPuller } from '../acceptance/scripts.ts'
+import { LOG_IN_TO_LOCAL_REPLICA } from '../acceptance/scripts.ts'
 import { isObject, parseJson, textArg } from '../os/text.ts'
-import { curlUser } from './facts.ts'
-import { admin, type Wanted } from './questions.ts'
+import { curlLoginFromArgs } from './facts.ts'
+import { adminQueryArgs, type DtrTopology } from './questions.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
  * Checks that the manifest and blobs of one tag per repository exist, without downloading the blobs.
  * Arguments: REGISTRY PORT LIMIT; stdin: curl config with the login. Prints `"name:tag":BOOLEAN` lines, then `end`.
  */
-export const imagesScript = `set -u
+export const checkImagesScript = `set -u
 registry=$1 port=$2 most=$3
 config=$(cat)
 look() (
-${asPuller}
+${LOG_IN_TO_LOCAL_REPLICA}
 tag=$(as -f "$url/v2/$repository/tags/list") || exit
 tag=$(printf '%s' "$tag" | tr -d '\\n' | sed -n 's/.*"tags" *: *\\[ *"\\([^"]*\\)".*/\\1/p')
 [ -n "$tag" ] || exit 0
@@ -45,19 +45,19 @@ done
 echo end`
 
 /** Number of repositories to sample. Each takes a second or two. */
-const MOST = 3
+const SAMPLED_REPOSITORIES = 3
 
-export const images: Fact<{ readonly images: { readonly [tag: string]: Json } }> = {
+export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string]: Json } }> = {
   name: 'dtr.images',
   about:
     "Whether images of a few repositories are complete in the registry's storage, args {registry, port, username, password}: null if nothing listens, else {images: {'repository:tag': true | false}}.",
   scope: 'cluster',
   probe: args => ({
     argv: [
-      ...['sh', '-c', imagesScript, 'runbook-dtr-images'],
-      ...[textArg(args, 'registry'), textArg(args, 'port'), String(MOST)],
+      ...['sh', '-c', checkImagesScript, 'runbook-dtr-images'],
+      ...[textArg(args, 'registry'), textArg(args, 'port'), String(SAMPLED_REPOSITORIES)],
     ],
-    stdin: curlUser(args),
+    stdin: curlLoginFromArgs(args),
   }),
   parse(exit) {
     if (exit.code === 7) return null
@@ -68,7 +68,7 @@ export const images: Fact<{ readonly images: { readonly [tag: string]: Json } }>
   },
 }
 
-export function askImages(wanted: Wanted, replica: ReplicaSpec) {
+export function askImageIntegrity(wanted: DtrTopology, replica: ReplicaSpec) {
   const registry = new URL(wanted.dtr.externalUrl).host
-  return ask(images, replica.host, { ...admin(wanted, replica), registry })
+  return factQuery(imageIntegrityFact, replica.host, { ...adminQueryArgs(wanted, replica), registry })
 }

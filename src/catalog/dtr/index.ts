@@ -2,81 +2,81 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Check, Quorum } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
-import { facts } from './facts.ts'
-import { blobLinks } from './blobLinks.ts'
-import { copied } from './copied.ts'
-import { images } from './images.ts'
-import { data, majority, works } from './lossFacts.ts'
-import { mount } from './mount.ts'
-import { asks, findings } from './findings.ts'
-import { kinds } from './kinds.ts'
-import { health as healthAsWhole, reports } from './health.ts'
-import { model } from './model.ts'
-import { pages } from './pages.ts'
-import { converge } from './plays/converge.ts'
-import { membersOf } from './members.ts'
+import { dtrFacts } from './facts.ts'
+import { blobLinksFact } from './blobLinks.ts'
+import { copyComparisonFact } from './copied.ts'
+import { imageIntegrityFact } from './images.ts'
+import { lastWriteFact, majorityFact, databaseWorksFact } from './lossFacts.ts'
+import { mountFact } from './mount.ts'
+import { dtrQueries, dtrFindings } from './findings.ts'
+import { dtrStepKinds } from './kinds.ts'
+import { dtrHealth, dtrStatusQueries } from './health.ts'
+import { dtrModel } from './model.ts'
+import { dtrFindingPages } from './pages.ts'
+import { convergeDtr } from './plays/converge.ts'
+import { observeMembership } from './members.ts'
 import {
   askMember,
   askPing,
   askReplica,
-  clusterIsWhole,
-  donorOf,
-  replicaIsUp,
-  wantedOf,
+  clusterHealthyCheck,
+  chooseDonorReplica,
+  replicaUpChecks,
+  asDtrTopology,
 } from './questions.ts'
 import { pages as rulePages, rules } from './rules.ts'
-import { status } from './status.ts'
-import { storeKey } from './storeKey.ts'
-import { used } from './used.ts'
-import { withoutStorage } from './withoutStorage.ts'
+import { dtrStatus } from './status.ts'
+import { storeKeyFact } from './storeKey.ts'
+import { serviceImagesFact } from './used.ts'
+import { findReplicasWithoutStorage } from './withoutStorage.ts'
 
 /** Product definition of Docker Trusted Registry, later renamed Mirantis Secure Registry 2.x. */
 export const dtr: Product = {
   name: 'dtr',
-  wanted: topology => wantedOf(topology) !== undefined,
-  facts: [...facts, works, majority, data, copied, images, blobLinks, mount, storeKey, used],
-  asks,
-  plays: { converge },
-  quorums,
+  wanted: topology => asDtrTopology(topology) !== undefined,
+  facts: [...dtrFacts, databaseWorksFact, majorityFact, lastWriteFact, copyComparisonFact, imageIntegrityFact, blobLinksFact, mountFact, storeKeyFact, serviceImagesFact],
+  asks: dtrQueries,
+  plays: { converge: convergeDtr },
+  quorums: dtrQuorums,
   healthy: topology => {
-    const wanted = wantedOf(topology)
+    const wanted = asDtrTopology(topology)
     const [first] = wanted?.dtr.replicas ?? []
     if (!wanted || !first) return []
     const { replicas } = wanted.dtr
     return [
-      ...replicas.flatMap(replica => replicaIsUp(wanted, replica)),
-      clusterIsWhole(
+      ...replicas.flatMap(replica => replicaUpChecks(wanted, replica)),
+      clusterHealthyCheck(
         wanted,
         first,
         replicas.map(replica => replica.id),
       ),
     ]
   },
-  status,
-  health: healthAsWhole,
-  reports,
+  status: dtrStatus,
+  health: dtrHealth,
+  reports: dtrStatusQueries,
   rules,
-  findings,
-  pages: [...rulePages, ...pages],
-  kinds,
-  model,
+  findings: dtrFindings,
+  pages: [...rulePages, ...dtrFindingPages],
+  kinds: dtrStepKinds,
+  model: dtrModel,
 }
 
 /** Lists the voters of DTR's RethinkDB cluster, including members that the playbook does not name. */
-function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
-  const wanted = wantedOf(topology)
+function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
-  const { members, witness, writes } = membersOf(wanted, facts)
+  const { members, witness, writes } = observeMembership(wanted, facts)
   const ghosts = members.filter(member => member.state === 'ghost').map(member => member.id)
   const others = members.filter(member => !wanted.dtr.replicas.some(replica => replica.id === member.id))
-  const through = witness ?? donorOf(wanted, facts)
+  const through = witness ?? chooseDonorReplica(wanted, facts)
   // A replica whose port will change does not listen on the new port yet, so another replica is queried.
   const changesPort = (replica: ReplicaSpec): boolean =>
     members.some(
       member => member.id === replica.id && (member.httpsPort ?? replica.httpsPort) !== replica.httpsPort,
     )
   // A replica without storage fails its health check, but its database still votes.
-  const cutOff = writes ? withoutStorage(topology, facts) : []
+  const cutOff = writes ? findReplicasWithoutStorage(topology, facts) : []
   // A member without table copies responds to requests but does not help the quorum.
   const incompleteIds = members.filter(member => member.state === 'half').map(member => member.id)
   const hasAllTables = (id: string): Check => ({

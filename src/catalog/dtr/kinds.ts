@@ -1,7 +1,7 @@
 import type { KindPage } from '../../plan/kind.ts'
 
 /** Help pages that `runbook explain` shows for DTR's step kinds. */
-export const kinds: readonly KindPage[] = [
+export const dtrStepKinds: readonly KindPage[] = [
   {
     kind: 'dtr.clear',
     title: 'Remove a container left by the DTR installer',

@@ -1,14 +1,14 @@
 import { usedHosts } from '../usedHosts.ts'
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { isHealthy } from '../ucp/cluster.ts'
-import { isWell } from './clusterStatus.ts'
-import type { Part } from './containers.ts'
-import { askCluster, askMark, askPing, askReplica, askSettings, type Wanted } from './questions.ts'
+import { ucpHealthyCheck } from '../ucp/cluster.ts'
+import { isMemberHealthy } from './clusterStatus.ts'
+import type { ReplicaContainers } from './containers.ts'
+import { askCluster, askInterruptedRun, askPing, askReplica, askSettings, type DtrTopology } from './questions.ts'
 
 /**
  * State of one registry member.
@@ -21,7 +21,7 @@ import { askCluster, askMark, askPing, askReplica, askSettings, type Wanted } fr
 export type MemberState = 'healthy' | 'stopped' | 'half' | 'ghost' | 'failed'
 
 /** A database member, combined with the state of its containers. */
-export interface SeenMember {
+export interface ObservedMember {
   readonly id: string
   readonly state: MemberState
   /** Host of the member; undefined if unknown. */
@@ -33,13 +33,13 @@ export interface SeenMember {
 }
 
 /** A replica that has containers or volumes on a host but is not a database member. */
-export interface Stray {
+export interface StrayReplica {
   readonly id: string
   readonly host: HostName
 }
 
 /** The registry's state, combined from the facts of all hosts. */
-export interface Members {
+export interface DtrMembership {
   /**
    * Result of the request for the member list.
    * - told: the database listed its members
@@ -54,13 +54,13 @@ export interface Members {
   /** The replica that returned the member list. */
   readonly witness: ReplicaSpec | undefined
   /** Database members, sorted by id. */
-  readonly members: readonly SeenMember[]
+  readonly members: readonly ObservedMember[]
   /** Replicas that are not database members. Empty if the member list is unavailable. */
-  readonly strays: readonly Stray[]
+  readonly strays: readonly StrayReplica[]
   /** Every replica that has containers or volumes on a host, even if DTR is down. */
-  readonly carried: readonly (Stray & Part)[]
+  readonly carried: readonly (StrayReplica & ReplicaContainers)[]
   /** Playbook replicas that have data volumes but no containers. Only filled while no replica responds. */
-  readonly kept: readonly Stray[]
+  readonly kept: readonly StrayReplica[]
   /** Replica hosts whose containers could not be listed. */
   readonly untold: readonly HostName[]
   /** True if the database accepts writes, which proves that a majority of its members is running. */
@@ -73,17 +73,17 @@ export interface Members {
   readonly mixed: boolean
 }
 
-export function membersOf(wanted: Wanted, facts: Facts): Members {
+export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembership {
   const { topology, dtr } = wanted
   const carried = usedHosts(topology)
     .sort()
     .flatMap(host =>
-      Object.entries(answerTo(askReplica({ host }), facts) ?? {})
+      Object.entries(lookUpAnswer(askReplica({ host }), facts) ?? {})
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .map(([id, part]) => ({ ...part, id, host })),
     )
   const responses = dtr.replicas.flatMap(replica => {
-    const status = answerTo(askCluster(wanted, replica), facts)
+    const status = lookUpAnswer(askCluster(wanted, replica), facts)
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
@@ -93,23 +93,23 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
   )
   const { replica: witness, status } =
-    witnesses.find(({ replica }) => answerTo(askPing(replica), facts)?.code === 200) ?? witnesses[0] ?? {}
-  const places = witness && answerTo(askSettings(wanted, witness), facts)?.replicas
+    witnesses.find(({ replica }) => lookUpAnswer(askPing(replica), facts)?.code === 200) ?? witnesses[0] ?? {}
+  const places = witness && lookUpAnswer(askSettings(wanted, witness), facts)?.replicas
   const members = Object.entries(status?.members ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([id, reported]): SeenMember => {
+    .map(([id, reported]): ObservedMember => {
       const onHost = carried.find(replica => replica.id === id)
       const placed = places?.[id]
       const planned = dtr.replicas.find(replica => replica.id === id)
       const host = onHost?.host ?? planned?.host ?? (placed?.node || undefined)
       const stateOf = (): MemberState => {
-        if (host !== undefined && engineIsOff(topology, facts, host)) return 'stopped'
+        if (host !== undefined && isEngineStopped(topology, facts, host)) return 'stopped'
         if (onHost?.half || reported.copies === false) return 'half'
         const isThere = onHost !== undefined && onHost.containers > 0
-        if (!isThere && host !== undefined && answerTo(askReplica({ host }), facts) !== undefined)
+        if (!isThere && host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== undefined)
           return 'ghost'
         if (isThere && !onHost.running) return 'stopped'
-        return isWell(reported) ? 'healthy' : 'failed'
+        return isMemberHealthy(reported) ? 'healthy' : 'failed'
       }
       return {
         id,
@@ -129,13 +129,13 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
   const codes = responses.flatMap(({ status }) => status.code ?? [])
   const isKept = ({ id, host, containers }: (typeof carried)[number]): boolean => {
     const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
-    return planned !== undefined && containers === 0 && answerTo(askMark(planned), facts)?.ours !== true
+    return planned !== undefined && containers === 0 && lookUpAnswer(askInterruptedRun(planned), facts)?.ours !== true
   }
-  const failingManagers = wanted.ucp.managers.filter(host => !holds(isHealthy(wanted.ucp, host), facts))
-  const databaseState = (): Members['database'] => {
+  const failingManagers = wanted.ucp.managers.filter(host => !checkHolds(ucpHealthyCheck(wanted.ucp, host), facts))
+  const databaseState = (): DtrMembership['database'] => {
     if (witness) return 'told'
     if (codes.some(code => code < 500)) return 'refused'
-    const works = dtr.replicas.some(replica => answerTo(askPing(replica), facts)?.database === true)
+    const works = dtr.replicas.some(replica => lookUpAnswer(askPing(replica), facts)?.database === true)
     // A login through a powered-off manager may time out without a status code.
     if (works && (codes.length > 0 || failingManagers.length > 0)) return 'no-login'
     return codes.length === 0 ? 'silent' : 'broken'
@@ -151,7 +151,7 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
     carried,
     kept: witness || codes.length > 0 ? [] : carried.filter(isKept).map(({ id, host }) => ({ id, host })),
     untold: dtr.replicas
-      .filter(replica => answerTo(askReplica(replica), facts) === undefined)
+      .filter(replica => lookUpAnswer(askReplica(replica), facts) === undefined)
       .map(({ host }) => host),
     writes: status?.writable === true,
     version: versions[0],
@@ -161,7 +161,7 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
 }
 
 /** True if the host's Docker Engine is installed but stopped, so its containers cannot be listed. */
-export function engineIsOff(topology: Topology, facts: Facts, host: HostName): boolean {
-  const engine = answerTo(askEngine(topology, host), facts)
-  return answerTo(askReplica({ host }), facts) === undefined && engine?.running === false
+export function isEngineStopped(topology: Topology, facts: Facts, host: HostName): boolean {
+  const engine = lookUpAnswer(askEngine(topology, host), facts)
+  return lookUpAnswer(askReplica({ host }), facts) === undefined && engine?.running === false
 }

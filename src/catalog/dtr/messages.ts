@@ -1,5 +1,5 @@
 /** Log level and text of a line from DTR's installer, as captured from 2.6 and 2.7 in test/fixtures/dtr. */
-export type Message = readonly ['info' | 'warning' | 'fatal', string]
+export type LogMessage = readonly ['info' | 'warning' | 'fatal', string]
 
 /** Containers of a replica, in start order. */
 export const COMPONENTS = [
@@ -16,7 +16,7 @@ export const COMPONENTS = [
 /** Volumes of a replica with local storage. */
 export const VOLUMES = ['ca', 'notary', 'postgres', 'registry', 'rethink'] as const
 
-const phaseOne = (nodes: readonly string[]): readonly Message[] => [
+const phaseOneMessages = (nodes: readonly string[]): readonly LogMessage[] => [
   ['info', 'Validating UCP cert'],
   ['info', 'Connecting to UCP'],
   ['info', 'health checking ucp'],
@@ -29,10 +29,10 @@ export function installMessages(
   node: string,
   nodes: readonly string[],
   licensed: boolean,
-): readonly Message[] {
+): readonly LogMessage[] {
   return [
     ['info', 'Beginning Docker Trusted Registry installation'],
-    ...phaseOne(nodes),
+    ...phaseOneMessages(nodes),
     ['info', `verifying [80 443] ports on ${node}`],
     ['info', 'Waiting for running dtr-phase2 container to finish'],
     ['info', 'starting phase 2'],
@@ -48,7 +48,7 @@ export function installMessages(
       : ['warning', 'License config not copied from UCP because UCP has no valid license.'],
     ['info', 'Migrated database from version 0 to 10'],
     ['info', 'Starting all containers...'],
-    ...COMPONENTS.map((name): Message => ['info', `Creating dtr-${name}-${id}...`]),
+    ...COMPONENTS.map((name): LogMessage => ['info', `Creating dtr-${name}-${id}...`]),
     ['info', 'Verifying auth settings...'],
     ['info', 'Successfully registered dtr with UCP'],
     ['info', 'Installation is complete'],
@@ -65,11 +65,11 @@ export function joinMessages(
   node: string,
   nodes: readonly string[],
   members: readonly string[],
-): readonly Message[] {
+): readonly LogMessage[] {
   const count = members.length + 1
   return [
     ['info', 'Beginning Docker Trusted Registry replica join'],
-    ...phaseOne(nodes),
+    ...phaseOneMessages(nodes),
     ['info', `This cluster contains the replicas: ${members.join(' ')}`],
     ['info', `verifying [80 443] ports on ${node}`],
     ['info', 'Waiting for running dtr-phase2 container to finish'],
@@ -77,7 +77,7 @@ export function joinMessages(
     ['info', 'Overlay networking test passed.'],
     ['info', 'UCP connectivity test passed'],
     ['info', 'Setting up replica volumes...'],
-    ...COMPONENTS.map((name): Message => ['info', `Recreating dtr-${name}-${id}...`]),
+    ...COMPONENTS.map((name): LogMessage => ['info', `Recreating dtr-${name}-${id}...`]),
     ['info', `Transferring data to new replica: ${id}`],
     ['info', 'Database successfully copied'],
     ['info', 'Waiting for DTR to start...'],
@@ -97,7 +97,7 @@ export function joinMessages(
 }
 
 /** Returns the error of a refused join, as quoted in Docker's knowledge base. */
-export function unhealthyText(ids: readonly string[]): string {
+export function unhealthyReplicasError(ids: readonly string[]): string {
   return (
     'This DTR has replicas that are not working correctly. Make sure existing DTR replicas are healthy before joining new ones. ' +
     `To ignore this warning, use --unsafe-join. Error: Unhealthy replicas: ${ids.join(', ')}; reasons: Rethink replica is currently in state: disconnected`
@@ -105,15 +105,15 @@ export function unhealthyText(ids: readonly string[]): string {
 }
 
 /** Returns the installer's error for a failed second phase, as quoted in Docker's knowledge base. */
-export function phaseTwoText(image: string): string {
+export function phaseTwoError(image: string): string {
   return `Failed to execute phase2: Problem running container 'dtr-phase2' from image '${image}': non-zero return code returned from ${image} : 1`
 }
 
 /** The documented error when administrators may not run containers on DTR nodes. */
-export const NO_NODES =
+export const NO_NODES_ERROR =
   'Error response from daemon: {"message":"could not find any nodes on which the container could be created"}'
 
 /** Returns Docker's name conflict error, which occurs when two installer runs overlap. */
-export function clashText(image: string): string {
+export function nameConflictError(image: string): string {
   return `Problem running container 'dtr-phase2' from image '${image}': Error response from daemon: Conflict. The container name "/dtr-phase2" is already in use`
 }

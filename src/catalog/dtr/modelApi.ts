@@ -1,26 +1,26 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate, MutableJson } from '../../twin/estate.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { twinUcp } from '../ucp/estate.ts'
+import { getSimulatedUcp } from '../ucp/estate.ts'
 import { createHash } from 'node:crypto'
 import { reachesUcp, trustsUcp } from './modelTrust.ts'
 import {
   hasMajority,
-  hostSeconds,
-  isRunning,
-  pingOf,
-  replicaOn,
-  reportedMs,
-  stamp,
-  textOf,
+  hostUnixTime,
+  isReplicaRunning,
+  simulatePing,
+  findReplicaOnPort,
+  lastReportMs,
+  formatSimulatedTime,
+  stringOrEmpty,
   type TwinDtr,
   twinDtr,
-  unwellOf,
+  replicaHealthError,
 } from './state.ts'
 
 /** Returns curl's error for a refused connection. */
-export function nobodyListens(port: number): Exit {
+export function connectionRefusedExit(port: number): Exit {
   return exit(
     7,
     '',
@@ -29,8 +29,8 @@ export function nobodyListens(port: number): Exit {
 }
 
 /** True if the curl config has the administrator's credentials and DTR can verify them with UCP. */
-export function isAdmin(estate: Estate, config: string): boolean {
-  const ucp = twinUcp(estate)
+export function isAdminLogin(estate: Estate, config: string): boolean {
+  const ucp = getSimulatedUcp(estate)
   const login = /^user = (".*")$/m.exec(config)?.[1]
   if (!ucp || login === undefined || !trustsUcp(estate)) return false
   const [name, ...rest] = (JSON.parse(login) as string).split(':')
@@ -39,7 +39,7 @@ export function isAdmin(estate: Estate, config: string): boolean {
 }
 
 /** Simulates an API request to the replica on this host. Returns undefined if nothing listens on the port. */
-export function request(
+export function simulateApiRequest(
   estate: Estate,
   host: string,
   port: number,
@@ -48,19 +48,19 @@ export function request(
   path: string,
 ): { readonly code: number; readonly body: string } | undefined {
   const dtr = twinDtr(estate)
-  const ping = pingOf(estate, host, port)
+  const ping = simulatePing(estate, host, port)
   if (!dtr || !ping) return undefined
   if (ping.code === 500 || !reachesUcp(estate))
     return {
       code: 500,
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',
     }
-  if (!isAdmin(estate, config))
+  if (!isAdminLogin(estate, config))
     return { code: 401, body: '{"errors":[{"code":"UNAUTHORIZED","message":"Invalid credentials"}]}' }
   if (method === 'GET' && path === '/api/v0/meta/cluster_status')
-    return { code: 200, body: clusterStatus(estate, dtr) }
+    return { code: 200, body: renderClusterStatus(estate, dtr) }
   if (method === 'GET' && path === '/api/v0/meta/settings')
-    return { code: 200, body: settings(dtr, replicaOn(estate, host, port) ?? '') }
+    return { code: 200, body: renderSettings(dtr, findReplicaOnPort(estate, host, port) ?? '') }
   if (method === 'GET' && path === '/api/v0/meta/features')
     return {
       code: 200,
@@ -72,38 +72,38 @@ export function request(
     return { code: 200, body: JSON.stringify({ jobs }) }
   }
   if (method === 'GET' && path === '/api/v0/admin/settings/registry')
-    return { code: 200, body: JSON.stringify({ storage: storageSection(dtr) }) }
+    return { code: 200, body: JSON.stringify({ storage: renderStorageSettings(dtr) }) }
   if (method === 'GET' && path.startsWith('/api/v0/repositories?')) {
     return { code: 200, body: JSON.stringify({ repositories: dtr.repositories.map(name => ({ name })) }) }
   }
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry/simple')
-    return setStorage(dtr, bodyOf(config))
+    return setStorage(dtr, parseCurlData(config))
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry')
-    return setStorage(dtr, bodyOf(config), true)
+    return setStorage(dtr, parseCurlData(config), true)
   if (method === 'POST' && path === '/api/v0/meta/settings') {
-    dtr.readOnly = (JSON.parse(bodyOf(config)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
+    dtr.readOnly = (JSON.parse(parseCurlData(config)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
     return { code: 202, body: '{}' }
   }
   return { code: 404, body: '{"errors":[{"code":"NOT_FOUND"}]}' }
 }
 
 /** Extracts the request body from the `data = "…"` line of a curl config. */
-export function bodyOf(config: string): string {
+export function parseCurlData(config: string): string {
   const data = /^data = (".*")$/m.exec(config)?.[1]
   return data === undefined ? '' : (JSON.parse(data) as string)
 }
 
 /** Builds the response in the format of DTR 2.7; see test/fixtures/dtr/cluster_status.json. */
-function clusterStatus(estate: Estate, dtr: TwinDtr): string {
+function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
   const ids = Object.keys(dtr.members)
-  const up = ids.filter(id => isRunning(estate, id, dtr.members[id]?.host ?? ''))
+  const up = ids.filter(id => isReplicaRunning(estate, id, dtr.members[id]?.host ?? ''))
   const down = ids.filter(id => !up.includes(id))
   const health = (id: string): string => {
-    const last = reportedMs(estate, dtr, id)
-    if (last === undefined) return `Replica reported health too long ago: ${stamp(0)}`
-    if (estate.clockMs - last > 240_000) return `Replica reported health too long ago: ${stamp(last)}`
+    const last = lastReportMs(estate, dtr, id)
+    if (last === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`
+    if (estate.clockMs - last > 240_000) return `Replica reported health too long ago: ${formatSimulatedTime(last)}`
     // DTR caches health reports, so a dead replica stays "OK" until its report expires.
-    return up.includes(id) ? (unwellOf(estate, dtr, id) ?? 'OK') : 'OK'
+    return up.includes(id) ? (replicaHealthError(estate, dtr, id) ?? 'OK') : 'OK'
   }
   const servers = up.map(id => ({
     id: `00000000-0000-0000-0000-${id}`,
@@ -166,7 +166,7 @@ function clusterStatus(estate: Estate, dtr: TwinDtr): string {
     replica_timestamp: Object.fromEntries(
       Object.entries(dtr.members).map(([id, { host }]) => [
         id,
-        stamp((reportedMs(estate, dtr, id) ?? 0) + (estate.hosts[host] ? osOf(estate, host).skewMs : 0)),
+        formatSimulatedTime((lastReportMs(estate, dtr, id) ?? 0) + (estate.hosts[host] ? getOsState(estate, host).skewMs : 0)),
       ]),
     ),
     replica_readonly: Object.fromEntries(ids.map(id => [id, false])),
@@ -174,8 +174,8 @@ function clusterStatus(estate: Estate, dtr: TwinDtr): string {
   })
 }
 
-function settings(dtr: TwinDtr, id: string): string {
-  const url = /^nfs:\/\/([^/]+)(\/.*)$/.exec(textOf(dtr.storage['url']))
+function renderSettings(dtr: TwinDtr, id: string): string {
+  const url = /^nfs:\/\/([^/]+)(\/.*)$/.exec(stringOrEmpty(dtr.storage['url']))
   return JSON.stringify({
     dtrHost: dtr.externalHost,
     sso: true,
@@ -197,7 +197,7 @@ function settings(dtr: TwinDtr, id: string): string {
   })
 }
 
-function storageSection(dtr: TwinDtr): object {
+function renderStorageSettings(dtr: TwinDtr): object {
   const { kind, ...rest } = dtr.storage
   const common = { delete: { enabled: true }, maintenance: { readonly: { enabled: false } } }
   return ['local', 'path', 'nfs'].includes(kind)
@@ -223,6 +223,6 @@ function setStorage(
 }
 
 /** Returns the timestamp line that `clusterStatusScript` prints first. */
-export function secondsLine(estate: Estate, host: string): string {
-  return `${hostSeconds(estate, host)}\n`
+export function unixTimeLine(estate: Estate, host: string): string {
+  return `${hostUnixTime(estate, host)}\n`
 }

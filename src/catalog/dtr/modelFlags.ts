@@ -1,7 +1,7 @@
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 
 /** Flags without a value. Other flags consume the next argument, even if it begins with dashes as PEM text does. */
-const SWITCHES = [
+const BOOLEAN_FLAGS = [
   '--debug',
   '--help-extended',
   '--ucp-insecure-tls',
@@ -21,57 +21,57 @@ const SWITCHES = [
 ]
 
 /** Parses `--name value` and `--name=value` arguments. Flags without a value get 'true'. */
-export function flagsOf(args: readonly string[]): ReadonlyMap<string, string> {
+export function parseFlags(args: readonly string[]): ReadonlyMap<string, string> {
   const flags = new Map<string, string>()
   for (let i = 0; i < args.length; i++) {
     const arg = args[i] ?? ''
     if (!arg.startsWith('--')) continue
     const [name = '', ...rest] = arg.split('=')
     if (rest.length > 0) flags.set(name, rest.join('='))
-    else if (SWITCHES.includes(name)) flags.set(name, 'true')
+    else if (BOOLEAN_FLAGS.includes(name)) flags.set(name, 'true')
     else flags.set(name, args[++i] ?? '')
   }
   return flags
 }
 
-const everywhere = 'debug help-extended ucp-url ucp-username ucp-password ucp-ca ucp-insecure-tls'
-const settings =
+const COMMON_FLAGS = 'debug help-extended ucp-url ucp-username ucp-password ucp-ca ucp-insecure-tls'
+const SETTING_FLAGS =
   'replica-http-port replica-https-port replica-rethinkdb-cache-mb dtr-external-url dtr-ca dtr-cert dtr-key enable-pprof http-proxy https-proxy no-proxy log-host log-protocol log-level dtr-storage-volume nfs-storage-url'
-const more = 'client-cert-auth-ca enable-client-cert-auth nfs-options async-nfs'
+const AUTH_AND_NFS_FLAGS = 'client-cert-auth-ca enable-client-cert-auth nfs-options async-nfs'
 
 /** Flags that each command accepts, according to the manuals of DTR 2.6 and 2.7. */
-const taken: { readonly [verb: string]: string } = {
-  install: `ucp-node replica-id overlay-subnet ${settings} ${more}`,
+const FLAGS_BY_COMMAND: { readonly [verb: string]: string } = {
+  install: `ucp-node replica-id overlay-subnet ${SETTING_FLAGS} ${AUTH_AND_NFS_FLAGS}`,
   join: 'ucp-node existing-replica-id replica-id replica-http-port replica-https-port replica-rethinkdb-cache-mb skip-network-test unsafe-join',
-  reconfigure: `existing-replica-id storage-migrated ${settings} ${more}`,
+  reconfigure: `existing-replica-id storage-migrated ${SETTING_FLAGS} ${AUTH_AND_NFS_FLAGS}`,
   remove: 'existing-replica-id replica-ids replica-id',
   destroy: 'replica-id',
   backup: 'existing-replica-id offline-backup',
-  restore: `ucp-node replica-id dtr-use-default-storage ${settings}`,
+  restore: `ucp-node replica-id dtr-use-default-storage ${SETTING_FLAGS}`,
   upgrade: 'existing-replica-id',
   'emergency-repair': 'existing-replica-id overlay-subnet prune yes',
 }
 /** Additional flags that DTR 2.8 and later accept. */
-const taken28: { readonly [verb: string]: string } = {
+const FLAGS_SINCE_2_8: { readonly [verb: string]: string } = {
   remove: 'force',
   restore: 'async-nfs client-cert-auth-ca',
   upgrade: 'max-wait',
 }
 
-export function unknownFlag(
+export function findUnknownFlag(
   verb: string,
   version: string,
   flags: ReadonlyMap<string, string>,
 ): string | undefined {
   const versionFlags = [
-    ...(atLeast(version, '2.8.0') ? [`nocolor ${taken28[verb] ?? ''}`] : []),
-    ...(atLeast(version, '2.9.0') && verb === 'install' ? ['custom-ca-cert-bundle'] : []),
+    ...(isVersionAtLeast(version, '2.8.0') ? [`nocolor ${FLAGS_SINCE_2_8[verb] ?? ''}`] : []),
+    ...(isVersionAtLeast(version, '2.9.0') && verb === 'install' ? ['custom-ca-cert-bundle'] : []),
     ...(version.startsWith('2.6.') && verb === 'upgrade' ? ['no-image-check'] : []),
   ].join(' ')
-  const known = new Set(`${everywhere} ${taken[verb] ?? ''} ${versionFlags}`.split(' '))
-  if (!atLeast(version, '2.6.4')) known.delete('storage-migrated')
+  const known = new Set(`${COMMON_FLAGS} ${FLAGS_BY_COMMAND[verb] ?? ''} ${versionFlags}`.split(' '))
+  if (!isVersionAtLeast(version, '2.6.4')) known.delete('storage-migrated')
   // These flags were added in DTR 2.6.0.
-  if (!atLeast(version, '2.6.0'))
+  if (!isVersionAtLeast(version, '2.6.0'))
     for (const name of ['dtr-use-default-storage', 'nfs-options', 'async-nfs']) known.delete(name)
   return [...flags.keys()].map(name => name.slice(2)).find(name => !known.has(name))
 }

@@ -1,14 +1,14 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate } from '../../twin/estate.ts'
-import { containerOn, type EngineState, engineState, peekEngine } from '../docker/estate.ts'
+import { findContainerOnHost, type EngineState, ensureEngineState, peekEngine } from '../docker/estate.ts'
 import { exit } from '../os/model.ts'
-import { nfsParts } from '../storage/target.ts'
-import { logLine } from '../ucp/logText.ts'
-import { COMPONENTS, type Message } from './messages.ts'
-import { hasMajority, isRunning, type TwinDtr } from './state.ts'
+import { parseNfsUrl } from '../storage/target.ts'
+import { formatLogLine } from '../ucp/logText.ts'
+import { COMPONENTS, type LogMessage } from './messages.ts'
+import { hasMajority, isReplicaRunning, type TwinDtr } from './state.ts'
 
 /** Simulated command durations. Observed: 114 to 160 s and 100 to 183 s for install and join, 20 s for destroy. */
-export const takesMs = {
+export const COMMAND_DURATION_MS = {
   install: 130_000,
   restore: 150_000,
   join: 140_000,
@@ -20,7 +20,7 @@ export const takesMs = {
 } as const
 
 /** Creates a replica's containers in the simulation, all running immediately. */
-export function start(
+export function createReplicaContainers(
   estate: Estate,
   host: string,
   id: string,
@@ -30,7 +30,7 @@ export function start(
 ): void {
   const repository = image.slice(0, image.lastIndexOf(':')).replace(/dtr$/, 'dtr-')
   for (const name of COMPONENTS.slice(0, containerCount)) {
-    engineState(estate, host).containers[`dtr-${name}-${id}`] = {
+    ensureEngineState(estate, host).containers[`dtr-${name}-${id}`] = {
       image: `${repository}${name.replace('rethinkdb', 'rethink').replace('scanningstore', 'postgres')}:${version}`,
       startsMs: estate.clockMs,
       healthyMs: name === 'nginx' ? estate.clockMs + 20_000 : null,
@@ -41,40 +41,40 @@ export function start(
 }
 
 /** Returns the installer's error if this replica cannot serve as --existing-replica-id, else undefined. */
-export function unfitEntry(estate: Estate, dtr: TwinDtr, id: string, image: string): string | undefined {
+export function validateExistingReplica(estate: Estate, dtr: TwinDtr, id: string, image: string): string | undefined {
   const entry = dtr.members[id]
-  if (!entry || !isRunning(estate, id, entry.host)) return `Replica ${id} was not found`
+  if (!entry || !isReplicaRunning(estate, id, entry.host)) return `Replica ${id} was not found`
   if (!hasMajority(estate, dtr))
     return 'Failed to connect to the database: no majority of replicas is available'
-  const version = versionOf(estate, id, entry.host)
+  const version = replicaVersionLabel(estate, id, entry.host)
   const wanted = image.slice(image.lastIndexOf(':') + 1)
   return version === wanted ? undefined : `The bootstrapper is ${wanted}, the replica ${id} is ${version}`
 }
 
 /** Returns the version label of the replica's database container; '' if the container is missing. */
-export function versionOf(estate: Estate, id: string, host: string): string {
-  return containerOn(estate, host, `dtr-rethinkdb-${id}`)?.labels['com.docker.dtr.version'] ?? ''
+export function replicaVersionLabel(estate: Estate, id: string, host: string): string {
+  return findContainerOnHost(estate, host, `dtr-rethinkdb-${id}`)?.labels['com.docker.dtr.version'] ?? ''
 }
 
 /** Builds a replica's NFS volume. Empty `options` select DTR's defaults. */
-export function nfsVolume(url: string, options: string): EngineState['volumes'][string] {
-  const { server = '', export: device = '' } = nfsParts(url) ?? {}
+export function createNfsVolume(url: string, options: string): EngineState['volumes'][string] {
+  const { server = '', export: device = '' } = parseNfsUrl(url) ?? {}
   const o = `addr=${server},${options === '' ? 'rw,sync,actimeo=0' : options}`
   return { driver: 'local', options: { type: 'nfs', device: `:${device}`, o }, files: {} }
 }
 
 /** Returns a replica's NFS mount options without `addr=`. A joining replica inherits these options. */
-export function mountOptions(estate: Estate, dtr: TwinDtr | undefined, id: string): string {
+export function readMountOptions(estate: Estate, dtr: TwinDtr | undefined, id: string): string {
   const host = dtr?.members[id]?.host
   const volume = host === undefined ? undefined : peekEngine(estate, host).volumes[`dtr-registry-nfs-${id}`]
   return (volume?.options['o'] ?? '').replace(/^addr=[^,]*,?/, '')
 }
 
 /** Simulates an installer failure: fatal log lines and exit code 1. */
-export function refuse(...messages: readonly string[]): Exit {
-  return exit(1, '', print(messages.map((text): Message => ['fatal', text])))
+export function fatalExit(...messages: readonly string[]): Exit {
+  return exit(1, '', formatLog(messages.map((text): LogMessage => ['fatal', text])))
 }
 
-export function print(messages: readonly Message[]): string {
-  return messages.map(([level, text]) => `${logLine(level, text)}\n`).join('')
+export function formatLog(messages: readonly LogMessage[]): string {
+  return messages.map(([level, text]) => `${formatLogLine(level, text)}\n`).join('')
 }

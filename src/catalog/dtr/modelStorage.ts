@@ -1,25 +1,25 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
-import { storageHost } from '../storage/state.ts'
-import { nobodyListens, request } from './modelApi.ts'
-import { reachesStorage, replicaOn, storeName, twinDtr } from './state.ts'
+import { getStorageHost } from '../storage/state.ts'
+import { connectionRefusedExit, simulateApiRequest } from './modelApi.ts'
+import { canReachStorage, findReplicaOnPort, blobStoreId, twinDtr } from './state.ts'
 
 /** Simulates the scripts of a storage migration. Each image counts as one file. */
 
 /** Simulates `compareStorageScript`, which counts the images that are missing from the new storage. */
-export function copiesOn(
+export function simulateStorageComparison(
   [, id = '', kind = '', serverOrPath = '', folder = '']: readonly string[],
   host: string,
   estate: Estate,
 ): Exit {
   const dtr = twinDtr(estate)
   if (!dtr?.members[id]) return exit(1, '', `Error: No such object: dtr-registry-${id}\n`)
-  if (!reachesStorage(estate, dtr, host)) return exit(137, '', 'Killed\n')
-  if (kind === 'nfs' && !storageHost(estate, host).nfs) return exit(32, '', 'mount: /mnt: bad option\n')
+  if (!canReachStorage(estate, dtr, host)) return exit(137, '', 'Killed\n')
+  if (kind === 'nfs' && !getStorageHost(estate, host).nfs) return exit(32, '', 'mount: /mnt: bad option\n')
   const other =
     kind === 'nfs' ? { kind, url: `nfs://${serverOrPath}${folder}` } : { kind, path: serverOrPath }
-  const [from, to] = [storeName(estate, dtr, id), storeName(estate, dtr, id, other)]
+  const [from, to] = [blobStoreId(estate, dtr, id), blobStoreId(estate, dtr, id, other)]
   const old = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(from))
   const missing = old.filter(([, { stores }]) => !stores.includes(to)).map(([tag]) => tag)
   const lines = [`looked=${old.length}`, `missing=${missing.length}`, `first=${missing[0] ?? ''}`, 'end=1\n']
@@ -27,17 +27,17 @@ export function copiesOn(
 }
 
 /** Simulates `checkImagesScript`, which checks the blobs of one tag per repository. */
-export function imagesOn(
+export function simulateImageCheck(
   [, port = '', limit = '']: readonly string[],
   config: string,
   host: string,
   estate: Estate,
 ): Exit {
-  const answer = request(estate, host, Number(port), config, 'GET', '/api/v0/repositories?')
+  const answer = simulateApiRequest(estate, host, Number(port), config, 'GET', '/api/v0/repositories?')
   const dtr = twinDtr(estate)
-  if (!answer || !dtr) return nobodyListens(Number(port))
+  if (!answer || !dtr) return connectionRefusedExit(Number(port))
   if (answer.code !== 200) return exit(22, '', `${answer.body}\n`)
-  const store = storeName(estate, dtr, replicaOn(estate, host, Number(port)) ?? '')
+  const store = blobStoreId(estate, dtr, findReplicaOnPort(estate, host, Number(port)) ?? '')
   const lines = dtr.repositories.slice(0, Number(limit)).flatMap(name => {
     const found = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`))
     return found ? [`"${found[0]}":${String(found[1].stores.includes(store))}`] : []
@@ -46,11 +46,11 @@ export function imagesOn(
 }
 
 /** Simulates `switchStorageScript`, which switches the storage driver and keeps the tags. */
-export function keepTags(port: number, stdin: string, host: string, estate: Estate): Exit {
+export function simulateStorageSwitch(port: number, stdin: string, host: string, estate: Estate): Exit {
   const [login = '', section = ''] = stdin.split('\n')
   const body = JSON.stringify({ keep_metadata: true, storage: JSON.parse(section) as object })
   const config = `${login}\ndata = ${JSON.stringify(body)}\n`
-  const answer = request(estate, host, port, config, 'PUT', '/api/v0/admin/settings/registry')
-  if (!answer) return nobodyListens(port)
+  const answer = simulateApiRequest(estate, host, port, config, 'PUT', '/api/v0/admin/settings/registry')
+  if (!answer) return connectionRefusedExit(port)
   return answer.code < 300 ? exit(0) : exit(22, '', `${answer.body}\n${answer.code}\n`)
 }

@@ -1,16 +1,16 @@
 import type { Estate } from '../../twin/estate.ts'
-import { osOf } from '../os/bareHost.ts'
-import { authorityOn, controllerOn, twinUcp } from '../ucp/estate.ts'
+import { getOsState } from '../os/bareHost.ts'
+import { getServedCa, findControllerOnHost, getSimulatedUcp } from '../ucp/estate.ts'
 import { type TwinDtr, twinDtr } from './state.ts'
 
 /** Returns the CA that UCP serves at a URL. An unknown address counts as a load balancer with the original CA. */
-export function authorityAt(estate: Estate, url: string): string {
-  const ucp = twinUcp(estate)
-  return ucp ? authorityOn(ucp, managerAt(estate, url) ?? '') : ''
+export function ucpCaAtUrl(estate: Estate, url: string): string {
+  const ucp = getSimulatedUcp(estate)
+  return ucp ? getServedCa(ucp, findHostByUrl(estate, url) ?? '') : ''
 }
 
 /** Extracts the UCP URL and CA from the installer's flags; DTR stores both for logins. */
-export function askingOf(flag: (name: string) => string): Pick<TwinDtr, 'asks'> {
+export function ucpEndpointFromFlags(flag: (name: string) => string): Pick<TwinDtr, 'asks'> {
   const ca = flag('--ucp-ca')
   return ca === '' ? {} : { asks: { url: flag('--ucp-url'), ca } }
 }
@@ -18,20 +18,20 @@ export function askingOf(flag: (name: string) => string): Pick<TwinDtr, 'asks'> 
 /** True if DTR trusts the certificate of the UCP manager that authenticates its users. */
 export function trustsUcp(estate: Estate): boolean {
   const endpoint = twinDtr(estate)?.asks
-  const host = endpoint && managerAt(estate, endpoint.url)
+  const host = endpoint && findHostByUrl(estate, endpoint.url)
   // An unreachable manager is handled by `reachesUcp`.
-  if (!endpoint || host === undefined || !controllerOn(estate, host)) return true
-  return endpoint.ca.trim() === authorityAt(estate, endpoint.url).trim()
+  if (!endpoint || host === undefined || !findControllerOnHost(estate, host)) return true
+  return endpoint.ca.trim() === ucpCaAtUrl(estate, endpoint.url).trim()
 }
 
 /** False while the UCP manager that authenticates DTR's users is down. */
 export function reachesUcp(estate: Estate): boolean {
   const endpoint = twinDtr(estate)?.asks
-  const host = endpoint && managerAt(estate, endpoint.url)
-  return host === undefined || controllerOn(estate, host) !== undefined
+  const host = endpoint && findHostByUrl(estate, endpoint.url)
+  return host === undefined || findControllerOnHost(estate, host) !== undefined
 }
 
-function managerAt(estate: Estate, url: string): string | undefined {
+function findHostByUrl(estate: Estate, url: string): string | undefined {
   const name = new URL(url).hostname.replace(/^\[|\]$/g, '')
-  return Object.keys(estate.hosts).find(host => osOf(estate, host).address === name)
+  return Object.keys(estate.hosts).find(host => getOsState(estate, host).address === name)
 }

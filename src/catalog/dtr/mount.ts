@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
-import { fieldsOf, isMissing, textArg } from '../os/text.ts'
+import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
 
 /** Prints the options of a replica's NFS volume. Argument: ID. Manuals and real output differ on the volume's name. */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
@@ -11,28 +11,28 @@ options=$(docker volume inspect --format '{{index .Options "o"}}' "$name") || ex
 echo "options=$options"
 echo end=1`
 
-export const mount: Fact<{ readonly options: readonly string[] }> = {
+export const mountFact: Fact<{ readonly options: readonly string[] }> = {
   name: 'dtr.mount',
   about:
     'The options with which a replica mounts its NFS export, args {id}: null if none is mounted, else {options}: sorted, without addr.',
   scope: 'cluster',
   probe: args => ({ argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', textArg(args, 'id')] }),
   parse(exit) {
-    if (isMissing(exit, 'docker')) return null
-    const fields = fieldsOf(exit.stdout)
+    if (isProgramMissing(exit, 'docker')) return null
+    const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
-    return fields.get('none') === '1' ? null : { options: listed(fields.get('options') ?? '') }
+    return fields.get('none') === '1' ? null : { options: parseMountOptions(fields.get('options') ?? '') }
   },
 }
 
 /** Returns a check that the replica uses the playbook's NFS mount options; undefined if the playbook sets none. */
-export function mountsAs(storage: StorageSpec, { host, id }: ReplicaSpec): Check | undefined {
+export function mountOptionsCheck(storage: StorageSpec, { host, id }: ReplicaSpec): Check | undefined {
   if (storage.kind !== 'nfs' || storage.options === undefined) return undefined
-  return { fact: mount.name, host, args: { id }, is: { options: listed(storage.options) } }
+  return { fact: mountFact.name, host, args: { id }, is: { options: parseMountOptions(storage.options) } }
 }
 
 /** Splits and sorts mount options. Drops `addr=`, which Docker adds itself. */
-function listed(options: string): readonly string[] {
+function parseMountOptions(options: string): readonly string[] {
   return options
     .split(',')
     .map(option => option.trim())

@@ -1,26 +1,26 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { findReplicas } from '../recover/sleeping.ts'
 import { mayHaveRegistry } from '../ucp/atOdds.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import type { Changes } from './changes.ts'
-import { isWell } from './clusterStatus.ts'
-import { find } from './find.ts'
-import { askCluster, askReplica, askSettings, type Wanted } from './questions.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import type { DtrChanges } from './changes.ts'
+import { isMemberHealthy } from './clusterStatus.ts'
+import { dtrFinding } from './find.ts'
+import { askCluster, askReplica, askSettings, type DtrTopology } from './questions.ts'
 
 /** Refuses to install a second registry when one may already run on swarm nodes outside the playbook. */
-export function onOtherNodes(
-  { topology, ucp }: Wanted,
-  { census }: Changes,
+export function checkRegistryOnUnlistedNodes(
+  { topology, ucp }: DtrTopology,
+  { census }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   if (census.database !== 'silent' || census.carried.length > 0) return []
   // Replicas on stopped Docker Engines are reported as RB1101 instead.
   if (findReplicas(topology, facts).length > 0) return []
-  const others = nodesSeen(ucp, facts).filter(({ hostname }) => topology.hosts[hostname] === undefined)
+  const others = listSwarmNodes(ucp, facts).filter(({ hostname }) => topology.hosts[hostname] === undefined)
   if (others.length === 0 || !mayHaveRegistry(ucp, facts)) return []
   return [
-    find(
+    dtrFinding(
       'RB0888',
       ['dtr', 'replicas'],
       `a registry may run on ${others.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
@@ -30,10 +30,10 @@ export function onOtherNodes(
 }
 
 /** Reports that no running replica listens on its playbook port. A port change needs one reachable replica. */
-export function onOtherPorts({ dtr }: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
+export function checkReplicaPorts({ dtr }: DtrTopology, { census }: DtrChanges, facts: Facts): readonly Finding[] {
   if (census.database !== 'silent') return []
   const running = dtr.replicas.flatMap(replica => {
-    const found = answerTo(askReplica(replica), facts)?.[replica.id]
+    const found = lookUpAnswer(askReplica(replica), facts)?.[replica.id]
     return found?.running ? [{ ...replica, now: found.httpsPort ?? replica.httpsPort }] : []
   })
   // If any replica already has the planned port, the failure has another cause.
@@ -43,7 +43,7 @@ export function onOtherPorts({ dtr }: Wanted, { census }: Changes, facts: Facts)
       ? 'set the current port in the playbook; to change the port of a single replica, use the DTR command `reconfigure --replica-https-port`'
       : 'keep one replica on its current port and apply, then change its port too and apply again'
   return [
-    find(
+    dtrFinding(
       'RB0817',
       ['dtr', 'replicas'],
       `replicas run (${running.map(({ host, now }) => `${host} at ${now}`).join(', ')}), and none of them listens where the playbook says`,
@@ -53,17 +53,17 @@ export function onOtherPorts({ dtr }: Wanted, { census }: Changes, facts: Facts)
 }
 
 /** Reports playbook replicas whose id belongs to a member on another host. */
-export function elsewhere(wanted: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
+export function checkMovedReplicas(wanted: DtrTopology, { census }: DtrChanges, facts: Facts): readonly Finding[] {
   const { witness, carried } = census
   if (!witness) return []
-  const placed = answerTo(askSettings(wanted, witness), facts)?.replicas
-  const members = answerTo(askCluster(wanted, witness), facts)?.members
+  const placed = lookUpAnswer(askSettings(wanted, witness), facts)?.replicas
+  const members = lookUpAnswer(askCluster(wanted, witness), facts)?.members
   return wanted.dtr.replicas.flatMap(({ host, id }, i) => {
     const found = carried.filter(replica => replica.id === id && replica.containers > 0)
-    const now = found.length > 0 ? found[0]?.host : isWell(members?.[id]) && placed?.[id]?.node
+    const now = found.length > 0 ? found[0]?.host : isMemberHealthy(members?.[id]) && placed?.[id]?.node
     if (!now || found.some(replica => replica.host === host) || now === host) return []
     return [
-      find(
+      dtrFinding(
         'RB0874',
         ['dtr', 'replicas', i],
         `replica ${id} is on ${now}, the playbook wants it on ${host}`,

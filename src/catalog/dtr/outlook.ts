@@ -1,45 +1,45 @@
 import type { Facts } from '../../plan/fact.ts'
-import { holds } from '../../plan/check.ts'
-import { project } from '../../plan/project.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { assumeChecks } from '../../plan/project.ts'
 import type { Step } from '../../plan/step.ts'
-import { allowed, type Operation, type Verdict, wordFor } from './verdict.ts'
-import type { Changes } from './changes.ts'
+import { ALLOWED_OPERATIONS, type Operation, type Verdict, verdictFromCounts } from './verdict.ts'
+import type { DtrChanges } from './changes.ts'
 import { isObject } from '../os/text.ts'
 
 /** A planned step that the registry's predicted state does not allow. */
-export interface Forbidden {
+export interface ForbiddenStep {
   readonly step: Step
   readonly operation: Operation
   readonly verdict: Verdict
 }
 
 /** Simulates the members' health through the plan and returns the steps that are not allowed at their turn. */
-export function forbidden(steps: readonly Step[], changes: Changes, facts: Facts): readonly Forbidden[] {
+export function findForbiddenSteps(steps: readonly Step[], changes: DtrChanges, facts: Facts): readonly ForbiddenStep[] {
   const { census, diagnosis } = changes
   const state = new Map(census.members.map(member => [member.id, member.state]))
   const currentVerdict = (): Verdict =>
-    wordFor(
+    verdictFromCounts(
       state.size,
       [...state.values()].filter(entry => entry === 'healthy').length,
       [...state.values()].filter(entry => entry === 'ghost').length,
       census.writes,
     )
-  const forbiddenSteps: Forbidden[] = []
+  const forbiddenSteps: ForbiddenStep[] = []
   let expected = facts
   let verdict = diagnosis.verdict
   for (const step of steps) {
-    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => holds(check, expected))
+    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expected))
     if (step.kind === 'dtr.storage' && !isAlreadyDone) {
       for (const id of changes.idsWithoutStorage) state.set(id, 'healthy')
       verdict = state.size === 0 ? verdict : currentVerdict()
     }
-    const action = operationOf(step, state)
+    const action = classifyStep(step, state)
     if (action === undefined || isAlreadyDone) continue
     const { operation, id } = action
     // Skip installs and joins of healthy members. A recovery gathers too few facts to see that their goals hold.
     if ((operation === 'install' || operation === 'join') && state.get(id ?? '') === 'healthy') continue
-    if (!allowed[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
-    expected = project(expected, step.goal)
+    if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
+    expected = assumeChecks(expected, step.goal)
     if (id !== undefined) {
       // An emergency repair drops all other members.
       if (operation === 'emergency-repair') state.clear()
@@ -59,11 +59,11 @@ export function forbidden(steps: readonly Step[], changes: Changes, facts: Facts
   return forbiddenSteps
 }
 
-function operationOf(
+function classifyStep(
   step: Step,
   state: ReadonlyMap<string, string>,
 ): { readonly operation: Operation; readonly id?: string } | undefined {
-  const id = step.kind === 'dtr.remove' ? step.id.split(':').at(-1) : replicaOf(step)
+  const id = step.kind === 'dtr.remove' ? step.id.split(':').at(-1) : replicaIdFromGoal(step)
   const named = id === undefined ? {} : { id }
   switch (step.kind) {
     case 'dtr.install':
@@ -89,7 +89,7 @@ function operationOf(
   return undefined
 }
 
-function replicaOf({ goal }: Step): string | undefined {
+function replicaIdFromGoal({ goal }: Step): string | undefined {
   const carried = goal.find(check => check.fact === 'dtr.replica')?.is
   return isObject(carried) ? Object.keys(carried)[0] : undefined
 }

@@ -1,7 +1,7 @@
 import type { RulePage } from '../../plan/finding.ts'
 
 /** Help pages that `runbook explain` shows for findings about DTR's state. */
-export const pages: readonly RulePage[] = [
+export const dtrFindingPages: readonly RulePage[] = [
   {
     code: 'RB0806',
     title: 'The registry is gone, but a backup set has it',

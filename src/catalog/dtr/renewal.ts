@@ -1,17 +1,17 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { members } from '../docker/swarmFacts.ts'
-import { founder } from '../ucp/cluster.ts'
-import { leavers } from '../ucp/leavers.ts'
-import { ofAnotherAuthority, runsOn } from '../ucp/plays/recertify.ts'
-import { askAsked, managerOf, type Wanted } from './questions.ts'
+import { swarmMembersFact } from '../docker/swarmFacts.ts'
+import { pickPrimaryManager } from '../ucp/cluster.ts'
+import { findNodesToRemove } from '../ucp/leavers.ts'
+import { findManagersWithOtherCa, isUcpOnHost } from '../ucp/plays/recertify.ts'
+import { askLoginManager, chooseHealthyManager, type DtrTopology } from './questions.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
  * Order of a UCP CA change that keeps DTR's logins working: renew the managers that DTR does not use,
  * point DTR at a renewed manager, then renew the last one.
  */
-export interface Renewal {
+export interface CaRotationOrder {
   /** The manager that DTR uses for logins at the start. */
   readonly asks: HostName
   /** True if DTR uses another address, such as a load balancer, and must first be pointed at the manager. */
@@ -23,26 +23,26 @@ export interface Renewal {
 }
 
 /** The reason why UCP's CA cannot be changed automatically. */
-export interface NoRenewal {
+export interface CaRotationRefusal {
   readonly why: string
 }
 
 /** Plans the order of a UCP CA change; undefined if the CA stays the same. */
-export function renewalOf(
-  wanted: Wanted,
+export function planCaRotation(
+  wanted: DtrTopology,
   through: ReplicaSpec,
   facts: Facts,
-): Renewal | NoRenewal | undefined {
+): CaRotationOrder | CaRotationRefusal | undefined {
   const { ucp } = wanted
-  const outdatedManagers = ofAnotherAuthority(ucp, facts)
+  const outdatedManagers = findManagersWithOtherCa(ucp, facts)
   if (outdatedManagers.length === 0) return undefined
-  const answer = answerTo(askAsked(wanted, through), facts)
+  const answer = lookUpAnswer(askLoginManager(wanted, through), facts)
   if (answer === undefined) return { why: 'the registry does not tell which manager it asks' }
   // If DTR is not installed yet, it will use the manager passed to its installer.
   const asks =
-    (answer === null ? managerOf(wanted, facts) : (answer.manager ?? outdatedManagers.at(-1))) ?? ''
+    (answer === null ? chooseHealthyManager(wanted, facts) : (answer.manager ?? outdatedManagers.at(-1))) ?? ''
   if (!outdatedManagers.includes(asks)) return { asks, detour: false, first: outdatedManagers }
-  const running = ucp.managers.filter(host => runsOn(facts, host))
+  const running = ucp.managers.filter(host => isUcpOnHost(facts, host))
   const other = running.find(host => host !== asks)
   if (other === undefined)
     return { why: 'no other manager could verify the registry logins during the change' }
@@ -55,13 +55,13 @@ export function renewalOf(
 }
 
 /** True if the UCP manager that authenticates DTR's users is about to be removed. */
-export function losesItsManager(wanted: Wanted, through: ReplicaSpec, facts: Facts): boolean {
+export function isLoginManagerLeaving(wanted: DtrTopology, through: ReplicaSpec, facts: Facts): boolean {
   const { topology, ucp } = wanted
-  const loginAddress = answerTo(askAsked(wanted, through), facts)?.at
+  const loginAddress = lookUpAnswer(askLoginManager(wanted, through), facts)?.at
   if (loginAddress === undefined) return false
   const address = new URL(`https://${loginAddress}`).hostname.replace(/^\[|\]$/g, '')
-  const nodes = answerTo(ask(members, founder(ucp, facts)), facts) ?? []
-  return leavers(topology, facts).some(
+  const nodes = lookUpAnswer(factQuery(swarmMembersFact, pickPrimaryManager(ucp, facts)), facts) ?? []
+  return findNodesToRemove(topology, facts).some(
     ({ id, name }) =>
       [name, topology.hosts[name]?.address].includes(address) ||
       nodes.some(node => node.id === id && node.address === address),

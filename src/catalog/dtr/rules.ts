@@ -1,13 +1,13 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { DtrSpec, Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { contains, overlaps, parseCidr, parseIpv4, showCidr } from '../cidr.ts'
-import { extraFlagPages, extraFlagRules, flagValue } from '../extraFlags.ts'
-import { interlockPorts, portsOf } from '../ports.ts'
-import { deadlySite } from '../spread.ts'
+import { applyAcceptances } from '../accept.ts'
+import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../cidr.ts'
+import { extraFlagPages, checkExtraFlags, findFlagValue } from '../extraFlags.ts'
+import { interlockPorts, listUcpPorts } from '../ports.ts'
+import { findCriticalSite } from '../spread.ts'
 import { networkPages } from '../ucp/networkRules.ts'
-import { dtrVersionRules, versionPages } from '../versions.ts'
+import { checkDtrVersion, versionPages } from '../versions.ts'
 
 const ownPages: readonly RulePage[] = [
   {
@@ -117,37 +117,37 @@ const ownPages: readonly RulePage[] = [
 
 export const pages: readonly RulePage[] = [...ownPages, ...versionPages, ...extraFlagPages]
 
-const find = finder([...ownPages, ...networkPages])
+const ruleFinding = createFindingFactory([...ownPages, ...networkPages])
 
 /** Validates the playbook's DTR settings without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
-  return settle(topology, pages, [
+  return applyAcceptances(topology, pages, [
     ...(topology.ucp === undefined
-      ? [find('RB0310', ['dtr'], "a registry needs UCP, and there is no 'ucp'", "add a 'ucp' section")]
+      ? [ruleFinding('RB0310', ['dtr'], "a registry needs UCP, and there is no 'ucp'", "add a 'ucp' section")]
       : []),
-    ...sizing(topology, dtr),
-    ...hosts(topology, dtr),
-    ...ports(topology, dtr),
-    ...overlay(topology, dtr),
-    ...dtrVersionRules(topology),
-    ...extraFlagRules('dtr', dtr.extraFlags),
+    ...checkReplicaCount(topology, dtr),
+    ...checkReplicaHosts(topology, dtr),
+    ...checkPortConflicts(topology, dtr),
+    ...checkOverlaySubnet(topology, dtr),
+    ...checkDtrVersion(topology),
+    ...checkExtraFlags('dtr', dtr.extraFlags),
   ])
 }
 
-function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
+function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
   const path = ['dtr', 'replicas']
   const count = replicas.length
   const tolerated = Math.ceil(count / 2) - 1
   const findings: Finding[] = []
   if (count === 1)
     findings.push(
-      find('RB0316', path, 'one replica: the registry does not survive its loss', 'three tolerate one lost'),
+      ruleFinding('RB0316', path, 'one replica: the registry does not survive its loss', 'three tolerate one lost'),
     )
   else if (count === 2)
     findings.push(
-      find(
+      ruleFinding(
         'RB0311',
         path,
         '2 replicas tolerate 0 lost: each needs the other to write',
@@ -156,7 +156,7 @@ function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
     )
   else if (count > 7)
     findings.push(
-      find(
+      ruleFinding(
         'RB0313',
         path,
         `${count} replicas are too many: DTR recommends at most 7`,
@@ -165,7 +165,7 @@ function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
     )
   else if (count % 2 === 0 && count > 0) {
     findings.push(
-      find(
+      ruleFinding(
         'RB0312',
         path,
         `${count} replicas tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
@@ -173,13 +173,13 @@ function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
       ),
     )
   }
-  const majoritySite = deadlySite(
+  const majoritySite = findCriticalSite(
     topology,
     replicas.map(({ host }) => host),
   )
   if (majoritySite !== undefined)
     findings.push(
-      find(
+      ruleFinding(
         'RB0319',
         path,
         `${majoritySite.count} of ${count} replicas stand in site '${majoritySite.site}': the majority goes with it`,
@@ -189,14 +189,14 @@ function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
   return findings
 }
 
-function hosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
+function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
   const free = (ucp?.workers ?? []).filter(host => !replicas.some(replica => replica.host === host))
   return replicas.flatMap(({ host }, i) => {
     const path = ['dtr', 'replicas', i, 'host']
     const first = replicas.findIndex(other => other.host === host)
     if (first < i)
       return [
-        find(
+        ruleFinding(
           'RB0314',
           path,
           `'${host}' already carries replica ${first + 1}`,
@@ -207,7 +207,7 @@ function hosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
       ]
     if (ucp?.managers.includes(host))
       return [
-        find(
+        ruleFinding(
           'RB0315',
           path,
           `'${host}' is a manager; replicas belong on workers`,
@@ -220,18 +220,18 @@ function hosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
   })
 }
 
-function ports({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
+function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
   // Check a manager's ports only if the playbook accepts replicas on managers (RB0315).
   const mayShare = accepts?.some(({ code }) => code === 'RB0315') === true
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const taken =
       mayShare && ucp?.managers.includes(host)
-        ? { ...portsOf(ucp.version, 'manager'), [ucp.controllerPort]: 'its controller' }
-        : portsOf(ucp?.version ?? '3', 'worker')
+        ? { ...listUcpPorts(ucp.version, 'manager'), [ucp.controllerPort]: 'its controller' }
+        : listUcpPorts(ucp?.version ?? '3', 'worker')
     const findings: Finding[] = []
     if (httpPort === httpsPort)
       findings.push(
-        find(
+        ruleFinding(
           'RB0708',
           ['dtr', 'replicas', i, 'httpsPort'],
           `the replica on '${host}' has HTTP and HTTPS on port ${httpPort}`,
@@ -245,7 +245,7 @@ function ports({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Find
       const use = taken[port]
       if (use !== undefined)
         findings.push(
-          find(
+          ruleFinding(
             'RB0709',
             ['dtr', 'replicas', i, key],
             `port ${port} of '${host}' is UCP's own (${use})`,
@@ -254,7 +254,7 @@ function ports({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Find
         )
       if (interlockPorts.includes(port))
         findings.push(
-          find(
+          ruleFinding(
             'RB0710',
             ['dtr', 'replicas', i, key],
             `port ${port} of '${host}' is Interlock's once layer 7 routing is on`,
@@ -266,40 +266,40 @@ function ports({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Find
   })
 }
 
-function overlay(topology: Topology, { replicas, extraFlags }: DtrSpec): readonly Finding[] {
-  const flag = flagValue(extraFlags, '--overlay-subnet')
+function checkOverlaySubnet(topology: Topology, { replicas, extraFlags }: DtrSpec): readonly Finding[] {
+  const flag = findFlagValue(extraFlags, '--overlay-subnet')
   if (flag === undefined) return []
   const path = ['dtr', 'extraFlags', flag.index]
   const subnet = parseCidr(flag.value)
-  if (subnet === undefined || showCidr(subnet) !== flag.value) {
+  if (subnet === undefined || formatCidr(subnet) !== flag.value) {
     return [
-      find(
+      ruleFinding(
         'RB0705',
         path,
         `${flag.value} is not a valid CIDR address range`,
-        subnet === undefined ? 'write a range such as 10.2.0.0/24' : `write ${showCidr(subnet)}`,
+        subnet === undefined ? 'write a range such as 10.2.0.0/24' : `write ${formatCidr(subnet)}`,
       ),
     ]
   }
   const used = replicas.find(({ host }) => {
     const ip = parseIpv4(topology.hosts[host]?.address ?? '')
-    return ip !== undefined && contains(subnet, ip)
+    return ip !== undefined && rangeContains(subnet, ip)
   })
   const pods = parseCidr(topology.ucp?.podCidr ?? '')
   return [
     ...(used === undefined
       ? []
       : [
-          find(
+          ruleFinding(
             'RB0706',
             path,
             `${flag.value} is in use on '${used.host}' (${topology.hosts[used.host]?.address ?? ''})`,
             'choose an unused address range for --overlay-subnet',
           ),
         ]),
-    ...(pods !== undefined && overlaps(subnet, pods)
+    ...(pods !== undefined && rangesOverlap(subnet, pods)
       ? [
-          find(
+          ruleFinding(
             'RB0706',
             path,
             `${flag.value} overlaps the pods (${topology.ucp?.podCidr ?? ''})`,

@@ -4,14 +4,14 @@
  */
 
 /** Lists DTR's containers and volumes on this host. Older releases put the version in the compose project label. */
-export const replicaScript = `{ docker volume ls --quiet --filter name=dtr- && echo end; } | {
+export const listReplicasScript = `{ docker volume ls --quiet --filter name=dtr- && echo end; } | {
   docker ps --all --no-trunc --filter name=dtr- --format '{{.Names}}|{{or (.Label "com.docker.dtr.version") (.Label "com.docker.compose.project")}}|{{.Status}}|{{.CreatedAt}}|{{.Ports}}' || exit
   echo volumes
   cat
 }`
 
 /** Prints the host's time, which is needed for report ages, and DTR's cluster status. Argument: PORT. */
-export const clusterScript = `date -u +%s
+export const clusterStatusScript = `date -u +%s
 exec curl -sS -k --max-time 8 --config - -w '\\n%{http_code}\\n' "https://127.0.0.1:$1/api/v0/meta/cluster_status"`
 
 /** Runs a command unless the local replica accepts the login on stdin. Arguments: PORT COMMAND... */
@@ -20,7 +20,7 @@ code=$(curl -s -k --max-time 20 --config - -o /dev/null -w '%{http_code}' "https
 [ "$code" = 200 ] || exec "$@"`
 
 /** Runs the arguments as a command and ignores its failure. */
-export const tryScript = '"$@" || true'
+export const ignoreFailureScript = '"$@" || true'
 
 /** Prints the name, image and published ports of each DTR nginx container on this host. */
 export const portsScript = `docker ps --all --no-trunc --filter name=dtr-nginx- --format '{{.Names}}|{{.Image}}|{{.Ports}}' || exit
@@ -48,7 +48,7 @@ printf '%s\\n' "$answer" >&2
 exit 22`
 
 /** Awk program that prints a JSON object's members except `storage` and `keep_metadata`. Fails without `storage`. */
-const OTHERS = `{ text = text $0 "\\n" }
+const OTHER_SETTINGS_AWK = `{ text = text $0 "\\n" }
 END {
   for (i = 1; i <= length(text); i++) {
     c = substr(text, i, 1)
@@ -72,7 +72,7 @@ END {
  * Replaces DTR's storage settings and sets `keep_metadata`, which preserves the tags.
  * Argument: PORT; stdin: the login as a curl config line, then the new `storage` section.
  */
-export const keepScript = `set -u
+export const switchStorageScript = `set -u
 IFS= read -r login || exit
 storage=$(cat)
 call() { curl -sS -k --max-time 60 --config - -w '\\n%{http_code}' "$@" "https://127.0.0.1:$port/api/v0/admin/settings/registry"; }
@@ -82,7 +82,7 @@ code=\${answer##*
 }
 [ "$code" = 200 ] || { printf '%s\\n' "$answer" | tail -c 400 >&2; exit 22; }
 rest=$(printf '%s' "\${answer%
-*}" | awk '${OTHERS}') || {
+*}" | awk '${OTHER_SETTINGS_AWK}') || {
   echo "runbook: the registry's settings have no 'storage' where it was looked for: nothing was changed" >&2
   exit 3
 }
@@ -95,7 +95,7 @@ printf '%s\\n' "$answer" | tail -c 400 >&2
 exit 22`
 
 /** Exits with 3 if the replica is a database member, whose data must not be deleted. Arguments: PORT ID. */
-export const unknownScript = `set -u
+export const assertNotMemberScript = `set -u
 answer=$(curl -sS -k --max-time 20 --config - -w '\\n%{http_code}' "https://127.0.0.1:$1/api/v0/meta/cluster_status") || exit
 code=\${answer##*
 }
@@ -110,8 +110,8 @@ case $health in
 esac`
 
 /** Runs the removal command only if the replica is a database member. Arguments: PORT ID COMMAND... */
-export const leaveScript = `known() (
-${unknownScript}
+export const removeIfMemberScript = `known() (
+${assertNotMemberScript}
 )
 port=$1 id=$2
 shift 2
@@ -126,8 +126,8 @@ esac`
  * Removes the member left by an interrupted join. Fails if the id is a member for any other reason.
  * Arguments: MARK PORT ID COMMAND..., where MARK is the output of `readMarkerScript`.
  */
-export const anewScript = `known() (
-${unknownScript}
+export const removeFailedJoinScript = `known() (
+${assertNotMemberScript}
 )
 left=$1 port=$2 id=$3
 shift 3
@@ -142,7 +142,7 @@ printf '%s\\n' "$why" >&2
 exit "$code"`
 
 /** Removes an exited helper container, then pulls the installer image if it is missing. Argument: IMAGE. */
-export const imageScript = `if [ "$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)" = false ]; then
+export const pullImageScript = `if [ "$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)" = false ]; then
   docker logs --tail 20 dtr-phase2 2>&1
   docker rm dtr-phase2 >/dev/null || exit
 fi
@@ -155,7 +155,7 @@ docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
  * Signals do not reach the installer's containers, so on TERM the script removes them. Phase 1 is removed first,
  * because it could restart phase 2.
  */
-export const runScript = `set -u
+export const guardedRunScript = `set -u
 id=$1; shift
 mark=/run/runbook-dtr-$id
 names=$(docker ps --all --format '{{.Names}}') || exit 1
@@ -196,21 +196,21 @@ fi
 exit "$code"`
 
 /** Prints 'ours' if `guardedRunScript` left a recent marker file for the replica, else 'none'. Argument: ID. */
-export const markScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
+export const readMarkerScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**
  * Waits until a replica has been healthy for 30 s or unhealthy for 60 s. Argument: PORT.
  * The registry only reports a storage failure after three failed checks, ten seconds apart:
  * https://distribution.github.io/distribution/about/configuration/#storagedriver
  */
-export const steadyScript = `good=0 bad=0
+export const awaitStableHealthScript = `good=0 bad=0
 while [ "$good" -lt 7 ] && [ "$bad" -lt 12 ]; do
   if curl -sfk -o /dev/null --max-time 5 "https://127.0.0.1:$1/_ping"; then good=$((good + 1)) bad=0; else good=0 bad=$((bad + 1)); fi
   sleep 5
 done`
 
 /** Prints the end of an exited helper container's log and removes the container. Fails if it still runs. */
-export const clearScript = `set -u
+export const removeHelperScript = `set -u
 running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null) || exit 0
 [ "$running" = false ] || { echo "runbook: dtr-phase2 runs: another bootstrapper is at work" >&2; exit 3; }
 docker logs --tail 20 dtr-phase2 2>&1
@@ -233,7 +233,7 @@ docker start "dtr-rethinkdb-$1" && docker start $c`
  * Prints the Unix time of the last write to a replica's database tables. Argument: ID.
  * Log and metadata files are ignored, because even an outdated member writes them at startup.
  */
-export const dataScript = `v=$(docker volume ls --quiet --filter "name=dtr-rethink-$1") || exit
+export const lastWriteScript = `v=$(docker volume ls --quiet --filter "name=dtr-rethink-$1") || exit
 case $v in *"dtr-rethink-$1"*) ;; *) echo none=1; echo end=1; exit 0 ;; esac
 folder=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-rethink-$1") || exit
 [ -r "$folder" ] && cd "$folder" || { echo "cannot look into $folder" >&2; exit 1; }

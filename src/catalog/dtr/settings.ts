@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto'
 import type { Json } from '../../plan/step.ts'
-import { isObject, member, objectOf, type OrRefused, parseJson, textOf } from '../os/text.ts'
+import { isObject, getProperty, objectOrEmpty, type OrRefused, parseJson, stringOrEmpty } from '../os/text.ts'
 
 /** DTR's settings, as read from its API. */
-export type Settings = {
+export type DtrSettings = {
   /** External host name, in lower case and without ':443'. */
   readonly host: string
-  readonly storage: Storage
+  readonly storage: StorageSettings
   /** True if the registry has no repositories. */
   readonly empty: boolean
   readonly createOnPush: boolean
@@ -25,13 +25,13 @@ export type Settings = {
 }
 
 /** Result of a settings query: null if nothing listens, undefined if unknown. */
-export type SeenSettings = OrRefused<Settings> | null | undefined
+export type SettingsAnswer = OrRefused<DtrSettings> | null | undefined
 
 /** Storage type (local, path, nfs or an object store) and its non-secret settings. */
-export type Storage = { readonly kind: string; readonly [name: string]: Json }
+export type StorageSettings = { readonly kind: string; readonly [name: string]: Json }
 
 /** Storage settings that are not secret. All other settings are discarded. */
-const OPEN = [
+const PUBLIC_STORAGE_KEYS = [
   'bucket',
   'region',
   'regionendpoint',
@@ -47,7 +47,7 @@ const OPEN = [
 const OBJECT_STORES = ['s3', 'azure', 'gcs', 'swift', 'oss']
 
 /** Parses the output of `settingsScript`. Returns undefined if the output is incomplete. */
-export function readSettings(stdout: string): OrRefused<Settings> | undefined {
+export function parseDtrSettings(stdout: string): OrRefused<DtrSettings> | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.at(-1) !== 'end') return undefined
   const answers: { readonly code: number; readonly body: Json | undefined }[] = []
@@ -63,61 +63,61 @@ export function readSettings(stdout: string): OrRefused<Settings> | undefined {
   const failure = answers.find(response => response.code !== 200)
   if (failure) return { code: failure.code }
   const [meta, registry, repositories] = answers.map(response => response.body)
-  const listed = member(repositories, 'repositories')
+  const listed = getProperty(repositories, 'repositories')
   if (!isObject(meta) || !isObject(registry) || !Array.isArray(listed)) return undefined
   return {
-    host: plainName(textOf(member(meta, 'dtrHost'))),
-    storage: storage(meta, registry),
+    host: normalizeHostName(stringOrEmpty(getProperty(meta, 'dtrHost'))),
+    storage: parseStorageSettings(meta, registry),
     empty: listed.length === 0,
-    createOnPush: member(meta, 'createRepositoryOnPush') === true,
-    readOnly: member(meta, 'readOnlyRegistry') === true,
-    replicas: places(member(meta, 'replicaSettings')),
-    certificate: fingerprint(textOf(member(meta, 'webTLSCert'))),
-    authority: fingerprint(textOf(member(meta, 'webTLSCA'))),
+    createOnPush: getProperty(meta, 'createRepositoryOnPush') === true,
+    readOnly: getProperty(meta, 'readOnlyRegistry') === true,
+    replicas: parseReplicaSettings(getProperty(meta, 'replicaSettings')),
+    certificate: pemFingerprint(stringOrEmpty(getProperty(meta, 'webTLSCert'))),
+    authority: pemFingerprint(stringOrEmpty(getProperty(meta, 'webTLSCA'))),
   }
 }
 
 /** Normalizes a host name for comparison: 'DTR.example.com:443' becomes 'dtr.example.com'. */
-export function plainName(host: string): string {
+export function normalizeHostName(host: string): string {
   return host.toLowerCase().replace(/:443$/, '')
 }
 
-function places(replicaSettings: Json | undefined): Settings['replicas'] {
+function parseReplicaSettings(replicaSettings: Json | undefined): DtrSettings['replicas'] {
   return Object.fromEntries(
-    Object.entries(objectOf(replicaSettings))
+    Object.entries(objectOrEmpty(replicaSettings))
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([id, entry]) => [
         id,
         {
-          node: textOf(member(entry, 'node')),
-          httpPort: port(member(entry, 'HTTPPort')),
-          httpsPort: port(member(entry, 'HTTPSPort')),
+          node: stringOrEmpty(getProperty(entry, 'node')),
+          httpPort: numberOrNull(getProperty(entry, 'HTTPPort')),
+          httpsPort: numberOrNull(getProperty(entry, 'HTTPSPort')),
         },
       ]),
   )
 }
 
-function port(value: Json | undefined): number | null {
+function numberOrNull(value: Json | undefined): number | null {
   return typeof value === 'number' ? value : null
 }
 
 /** Hashes PEM text with exactly one trailing newline, so that the hash matches that of the file. */
-function fingerprint(pem: string): string {
+function pemFingerprint(pem: string): string {
   return pem.trim() === '' ? '' : createHash('sha256').update(`${pem.trim()}\n`).digest('hex')
 }
 
-function storage(meta: Json, registry: Json): Storage {
-  const section = member(registry, 'storage') ?? member(member(registry, 'config'), 'storage')
-  const kind = OBJECT_STORES.find(name => isObject(member(section, name)))
+function parseStorageSettings(meta: Json, registry: Json): StorageSettings {
+  const section = getProperty(registry, 'storage') ?? getProperty(getProperty(registry, 'config'), 'storage')
+  const kind = OBJECT_STORES.find(name => isObject(getProperty(section, name)))
   if (kind !== undefined) {
-    const publicSettings = Object.entries(objectOf(member(section, kind))).filter(([name]) =>
-      OPEN.includes(name),
+    const publicSettings = Object.entries(objectOrEmpty(getProperty(section, kind))).filter(([name]) =>
+      PUBLIC_STORAGE_KEYS.includes(name),
     )
     return { kind, ...Object.fromEntries(publicSettings) }
   }
-  const nfsHost = textOf(member(meta, 'nfsHost'))
+  const nfsHost = stringOrEmpty(getProperty(meta, 'nfsHost'))
   if (nfsHost !== '')
-    return { kind: 'nfs', url: `nfs://${nfsHost}/${textOf(member(meta, 'nfsPath')).replace(/^\//, '')}` }
-  const volume = textOf(member(meta, 'storageVolume'))
+    return { kind: 'nfs', url: `nfs://${nfsHost}/${stringOrEmpty(getProperty(meta, 'nfsPath')).replace(/^\//, '')}` }
+  const volume = stringOrEmpty(getProperty(meta, 'storageVolume'))
   return volume.startsWith('/') ? { kind: 'path', path: volume } : { kind: 'local' }
 }

@@ -1,7 +1,7 @@
 import type { Estate, MutableJson } from '../../twin/estate.ts'
-import { containerOn, engineIsUp, engineState, hostCalled } from '../docker/estate.ts'
-import { osOf } from '../os/bareHost.ts'
-import { storageHost, storeOf } from '../storage/state.ts'
+import { findContainerOnHost, isEngineUp, ensureEngineState, findHostByHostname } from '../docker/estate.ts'
+import { getOsState } from '../os/bareHost.ts'
+import { getStorageHost, getStore } from '../storage/state.ts'
 
 /** A database member of the simulated registry. */
 export interface TwinMember {
@@ -50,9 +50,9 @@ export interface TwinDtr {
 /** Interval between a replica's health reports. */
 export const REPORT_EVERY_MS = 30_000
 /** Delay between the start of a replica's containers and its first healthy response. */
-export const SETTLES_MS = 20_000
+export const STARTUP_MS = 20_000
 /** Unix time at which every simulation starts (2024-01-01). */
-const BEGAN_MS = 1_704_067_200_000
+const SIMULATION_EPOCH_MS = 1_704_067_200_000
 
 /** Returns the mutable state of the simulated registry; undefined if DTR is not installed. */
 export function twinDtr(estate: Estate): TwinDtr | undefined {
@@ -60,78 +60,78 @@ export function twinDtr(estate: Estate): TwinDtr | undefined {
 }
 
 /** True if the replica's essential containers are running on its host. */
-export function isRunning(estate: Estate, id: string, host: string): boolean {
+export function isReplicaRunning(estate: Estate, id: string, host: string): boolean {
   // A host that a drill has cut off from the network counts as down.
-  if (!engineIsUp(estate, host) || estate.hosts[host]?.state['cutOff'] === true) return false
+  if (!isEngineUp(estate, host) || estate.hosts[host]?.state['cutOff'] === true) return false
   return ['rethinkdb', 'nginx', 'api', 'registry'].every(name => {
-    const container = containerOn(estate, host, `dtr-${name}-${id}`)
+    const container = findContainerOnHost(estate, host, `dtr-${name}-${id}`)
     return container !== undefined && container.exitCode === null && container.startsMs <= estate.clockMs
   })
 }
 
 export function hasMajority(estate: Estate, dtr: TwinDtr): boolean {
   const members = Object.entries(dtr.members)
-  return members.filter(([id, { host }]) => isRunning(estate, id, host)).length > members.length / 2
+  return members.filter(([id, { host }]) => isReplicaRunning(estate, id, host)).length > members.length / 2
 }
 
 /** Returns the simulated time at which the replica finishes starting; undefined if it is not running. */
-export function settledMs(estate: Estate, id: string, host: string): number | undefined {
-  const started = containerOn(estate, host, `dtr-nginx-${id}`)?.startsMs
-  return started === undefined || !isRunning(estate, id, host) ? undefined : started + SETTLES_MS
+export function readyAtMs(estate: Estate, id: string, host: string): number | undefined {
+  const started = findContainerOnHost(estate, host, `dtr-nginx-${id}`)?.startsMs
+  return started === undefined || !isReplicaRunning(estate, id, host) ? undefined : started + STARTUP_MS
 }
 
 /** Simulates `GET /_ping`. Returns undefined if nothing listens on the port. */
-export function pingOf(
+export function simulatePing(
   estate: Estate,
   host: string,
   port: number,
 ): { readonly code: number; readonly error: string } | undefined {
   const dtr = twinDtr(estate)
-  const replicaId = replicaOn(estate, host, port)
+  const replicaId = findReplicaOnPort(estate, host, port)
   if (!dtr || !replicaId) return undefined
   if (!hasMajority(estate, dtr)) return { code: 500, error: 'an internal server error occurred' }
-  const readyMs = settledMs(estate, replicaId, host)
+  const readyMs = readyAtMs(estate, replicaId, host)
   if (readyMs === undefined || readyMs > estate.clockMs)
     return { code: 503, error: 'metadata: rethinkdb is not ready' }
-  const error = unwellOf(estate, dtr, replicaId)
+  const error = replicaHealthError(estate, dtr, replicaId)
   return error === undefined ? { code: 200, error: '' } : { code: 503, error }
 }
 
 /** Returns the health error of a running member; undefined if the member is healthy. */
-export function unwellOf(estate: Estate, dtr: TwinDtr, id: string): string | undefined {
+export function replicaHealthError(estate: Estate, dtr: TwinDtr, id: string): string | undefined {
   const member = dtr.members[id]
-  const isCutOff = member?.staleMount === true || !reachesStorage(estate, dtr, member?.host ?? '')
+  const isCutOff = member?.staleMount === true || !canReachStorage(estate, dtr, member?.host ?? '')
   return isCutOff ? 'storage: registry is not reachable' : undefined
 }
 
 /** Returns the id of the replica that listens on this host and port. */
-export function replicaOn(estate: Estate, host: string, port: number): string | undefined {
+export function findReplicaOnPort(estate: Estate, host: string, port: number): string | undefined {
   const dtr = twinDtr(estate)
   const entry = Object.entries(dtr?.members ?? {}).find(
     ([, item]) => item.host === host && item.httpsPort === port,
   )
-  return entry && isRunning(estate, entry[0], host) ? entry[0] : undefined
+  return entry && isReplicaRunning(estate, entry[0], host) ? entry[0] : undefined
 }
 
 /** Returns an identifier of a replica's blob store. Replicas with equal identifiers share their blobs. */
-export function storeName(estate: Estate, dtr: TwinDtr, id: string, storage = dtr.storage): string {
+export function blobStoreId(estate: Estate, dtr: TwinDtr, id: string, storage = dtr.storage): string {
   const host = dtr.members[id]?.host ?? ''
   const { kind } = storage
-  const hostSuffix = storageHost(estate, host).ownDisk ? `@${host}` : ''
+  const hostSuffix = getStorageHost(estate, host).ownDisk ? `@${host}` : ''
   if (kind === 'local') return `local:${id}`
-  if (kind === 'nfs') return `${textOf(storage['url'])}${hostSuffix}`
-  if (kind === 'path') return `path:${textOf(storage['path'])}${hostSuffix}`
-  const root = textOf(storage['rootdirectory'])
-  return `${kind}:${textOf(storage['bucket'] ?? dtr.storage['container'])}${root === '' ? '' : `/${root}`}`
+  if (kind === 'nfs') return `${stringOrEmpty(storage['url'])}${hostSuffix}`
+  if (kind === 'path') return `path:${stringOrEmpty(storage['path'])}${hostSuffix}`
+  const root = stringOrEmpty(storage['rootdirectory'])
+  return `${kind}:${stringOrEmpty(storage['bucket'] ?? dtr.storage['container'])}${root === '' ? '' : `/${root}`}`
 }
 
-export function reachesStorage(estate: Estate, dtr: TwinDtr, host: string): boolean {
+export function canReachStorage(estate: Estate, dtr: TwinDtr, host: string): boolean {
   if (dtr.storage.kind === 'local') return true
-  if (storageHost(estate, host).cutOff) return false
+  if (getStorageHost(estate, host).cutOff) return false
   // Tests list endpoints in `estate.shared.unreachable` that DTR's containers cannot reach.
   const unreachable = (estate.shared['unreachable'] ?? []) as readonly MutableJson[]
   if (unreachable.includes(dtr.storage['regionendpoint'] ?? '')) return false
-  return dtr.storage.kind !== 'nfs' || storeOf(estate, textOf(dtr.storage['url'])).down !== true
+  return dtr.storage.kind !== 'nfs' || getStore(estate, stringOrEmpty(dtr.storage['url'])).down !== true
 }
 
 /** Test helper: makes the registry read-only and copies all images to another storage. */
@@ -140,14 +140,14 @@ export function copyImages(estate: Estate, target: TwinDtr['storage']): void {
   const [id] = Object.keys(dtr?.members ?? {})
   if (!dtr || id === undefined) throw new Error('there is no registry')
   dtr.readOnly = true
-  for (const tag of Object.values(dtr.tags)) tag.stores.push(storeName(estate, dtr, id, target))
+  for (const tag of Object.values(dtr.tags)) tag.stores.push(blobStoreId(estate, dtr, id, target))
 }
 
 /** Returns the simulated time of a member's last health report; undefined if there is none. */
-export function reportedMs(estate: Estate, dtr: TwinDtr, id: string): number | undefined {
+export function lastReportMs(estate: Estate, dtr: TwinDtr, id: string): number | undefined {
   const member = dtr.members[id]
   if (!member) return undefined
-  const readyMs = settledMs(estate, id, member.host)
+  const readyMs = readyAtMs(estate, id, member.host)
   const last =
     Math.floor((readyMs === undefined ? (member.downFromMs ?? 0) : estate.clockMs) / REPORT_EVERY_MS) *
     REPORT_EVERY_MS
@@ -156,13 +156,13 @@ export function reportedMs(estate: Estate, dtr: TwinDtr, id: string): number | u
 }
 
 /** Formats a simulated time as an ISO timestamp. */
-export function stamp(ms: number): string {
-  return new Date(BEGAN_MS + ms).toISOString()
+export function formatSimulatedTime(ms: number): string {
+  return new Date(SIMULATION_EPOCH_MS + ms).toISOString()
 }
 
 /** Returns the Unix time on a simulated host, including its clock skew. */
-export function hostSeconds(estate: Estate, host: string): number {
-  return Math.floor((BEGAN_MS + estate.clockMs + osOf(estate, host).skewMs) / 1000)
+export function hostUnixTime(estate: Estate, host: string): number {
+  return Math.floor((SIMULATION_EPOCH_MS + estate.clockMs + getOsState(estate, host).skewMs) / 1000)
 }
 
 /** Kills a simulated replica's containers, for tests and drills. */
@@ -170,14 +170,14 @@ export function stopReplica(estate: Estate, id: string): void {
   const member = twinDtr(estate)?.members[id]
   if (!member) throw new Error(`no replica ${id}`)
   member.downFromMs = estate.clockMs
-  for (const [name, item] of Object.entries(engineState(estate, member.host).containers))
+  for (const [name, item] of Object.entries(ensureEngineState(estate, member.host).containers))
     if (name.endsWith(`-${id}`)) item.exitCode = 137
 }
 
 export function hostOfNode(estate: Estate, nodeName: string): string | undefined {
-  return hostCalled(estate, nodeName)
+  return findHostByHostname(estate, nodeName)
 }
 
-export function textOf(value: MutableJson | undefined): string {
+export function stringOrEmpty(value: MutableJson | undefined): string {
   return typeof value === 'string' ? value : ''
 }

@@ -1,48 +1,48 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 import type { StatusRow } from '../product.ts'
 import { FRESH_SECONDS } from './clusterStatus.ts'
-import { neededIn, type Part } from './containers.ts'
-import { membersOf } from './members.ts'
+import { requiredComponents, type ReplicaContainers } from './containers.ts'
+import { observeMembership } from './members.ts'
 import {
   askCluster,
   askPing,
   askReplica,
-  askReports,
+  askHealthReports,
   askWebCertificate,
-  donorOf,
-  type Wanted,
-  wantedOf,
+  chooseDonorReplica,
+  type DtrTopology,
+  asDtrTopology,
 } from './questions.ts'
 
 /** Builds the status rows for each replica, the certificate and the database. */
-export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const wanted = wantedOf(topology)
+export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
   const rows: StatusRow[] = wanted.dtr.replicas.map((replica): StatusRow => {
     const row = { item: `DTR replica ${replica.id}`, host: replica.host }
-    const onHost = answerTo(askReplica(replica), facts)
+    const onHost = lookUpAnswer(askReplica(replica), facts)
     if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
     if (onHost === null) return { ...row, state: 'absent', detail: 'not installed' }
     const containers = onHost[replica.id]
     if (!containers) return { ...row, state: 'absent', detail: 'another replica is on this host' }
     const { version } = containers
     if (!containers.running)
-      return { ...row, state: 'degraded', detail: `${version}: ${containersUp(containers)}` }
-    const ping = answerTo(askPing(replica), facts)
+      return { ...row, state: 'degraded', detail: `${version}: ${describeRunningContainers(containers)}` }
+    const ping = lookUpAnswer(askPing(replica), facts)
     if (ping === undefined)
       return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
     if (ping?.code === 200)
-      return { ...row, state: 'ok', detail: `${version}${reportedAgo(wanted, replica.id, facts)}` }
+      return { ...row, state: 'ok', detail: `${version}${describeReportAge(wanted, replica.id, facts)}` }
     const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
     return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
   })
-  const donor = donorOf(wanted, facts)
+  const donor = chooseDonorReplica(wanted, facts)
   rows.push(...certificateRows(wanted, facts))
-  const cluster = answerTo(askCluster(wanted, donor), facts)
+  const cluster = lookUpAnswer(askCluster(wanted, donor), facts)
   const row = { item: 'DTR database' }
-  if (membersOf(wanted, facts).database === 'no-login')
+  if (observeMembership(wanted, facts).database === 'no-login')
     return [
       ...rows,
       { ...row, state: 'degraded', detail: 'has its majority; logins fail, so members cannot be listed' },
@@ -62,23 +62,23 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
 }
 
 /** Describes how many of the replica's expected containers are running. */
-function containersUp({ version, containers, up, half }: Part): string {
+function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {
   if (!half) return `${up} of ${containers} containers up`
-  return `${up} of ${neededIn(version).length} containers up; the others were never made or are gone`
+  return `${up} of ${requiredComponents(version).length} containers up; the others were never made or are gone`
 }
 
 /** Formats the age of a replica's health report, such as ', reported itself 12 s ago'. */
-function reportedAgo(wanted: Wanted, id: string, facts: Facts): string {
-  const age = answerTo(askReports(wanted, donorOf(wanted, facts)), facts)?.[id]?.ageSeconds
+function describeReportAge(wanted: DtrTopology, id: string, facts: Facts): string {
+  const age = lookUpAnswer(askHealthReports(wanted, chooseDonorReplica(wanted, facts)), facts)?.[id]?.ageSeconds
   if (age === undefined || age === null) return ''
   return `, reported itself ${Math.max(0, age)} s ago${age > FRESH_SECONDS ? ', which is too long' : ''}`
 }
 
 /** Returns one status row per distinct certificate expiry date. */
-function certificateRows(wanted: Wanted, facts: Facts): readonly StatusRow[] {
+function certificateRows(wanted: DtrTopology, facts: Facts): readonly StatusRow[] {
   const hostsByExpiry = new Map<string, string>()
   for (const replica of wanted.dtr.replicas) {
-    const endsAt = answerTo(askWebCertificate(replica), facts)?.expires
+    const endsAt = lookUpAnswer(askWebCertificate(replica), facts)?.expires
     if (endsAt !== undefined && !hostsByExpiry.has(endsAt)) hostsByExpiry.set(endsAt, replica.host)
   }
   return [...hostsByExpiry].map(([endsAt, host]) => ({

@@ -1,63 +1,63 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
-import { shown } from '../os/text.ts'
-import { askCopied, canLook, type Copied } from './copied.ts'
-import { find } from './find.ts'
-import { type Changes, differs, keepsFrom, mayMigrate, STORAGE_DIFFERS } from './changes.ts'
-import { exactStorage } from './plays/objectStorage.ts'
+import { formatJsonValue } from '../os/text.ts'
+import { askCopyComparison, canVerifyCopy, type CopyComparison } from './copied.ts'
+import { dtrFinding } from './find.ts'
+import { type DtrChanges, needsStorageSwitch, minVersionKeepingTags, canMigrateStorage, STORAGE_DIFFERS } from './changes.ts'
+import { storageLocationSettings } from './plays/objectStorage.ts'
 import { askStoreKey } from './storeKey.ts'
-import { askSettings, donorOf, type Wanted } from './questions.ts'
-import type { SeenSettings } from './settings.ts'
+import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
+import type { SettingsAnswer } from './settings.ts'
 
 const path = ['storage']
 
 /** Reports differences between DTR's storage and the playbook. A switch needs the operator's confirmation. */
-export function storageDiffers(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
-  const donor = donorOf(wanted, facts)
+export function checkStorageSettings(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
+  const donor = chooseDonorReplica(wanted, facts)
   const { storage: target, accepts } = wanted.topology
-  const settings = answerTo(askSettings(wanted, donor), facts)
-  if (!settings?.storage || !differs(target, settings))
+  const settings = lookUpAnswer(askSettings(wanted, donor), facts)
+  if (!settings?.storage || !needsStorageSwitch(target, settings))
     return [
-      ...otherWay(target, settings, donor.host),
-      ...otherKey(wanted, facts),
-      ...otherMount(wanted, changes, donor.host),
-      ...takesNoPushes(settings, donor.host),
+      ...checkStorageConnection(target, settings, donor.host),
+      ...checkStorageAccessKey(wanted, facts),
+      ...checkMountOptions(wanted, changes, donor.host),
+      ...warnIfReadOnly(settings, donor.host),
     ]
-  const mismatch = find(
+  const mismatch = dtrFinding(
     STORAGE_DIFFERS,
     path,
-    `the registry keeps its images in ${show(settings.storage)}, the playbook says ${show(exactStorage(target))}`,
+    `the registry keeps its images in ${describeStorage(settings.storage)}, the playbook says ${describeStorage(storageLocationSettings(target))}`,
     'write what is there; or copy the blobs with the registry read-only, and accept this finding with where and when: the switch then keeps the tags',
     donor.host,
   )
   if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [mismatch]
-  if (changes.migrationOrder !== undefined) return [mismatch, ...notReady(wanted, settings, facts)]
+  if (changes.migrationOrder !== undefined) return [mismatch, ...checkMigrationReadiness(wanted, settings, facts)]
   const version = changes.census.version ?? wanted.dtr.version
   const refused =
     target.kind === 'local'
-      ? find(
+      ? dtrFinding(
           'RB0887',
           path,
           'DTR cannot switch back to local disk storage',
           'set the storage that the registry currently uses in the playbook',
           donor.host,
         )
-      : find(
+      : dtrFinding(
           'RB0887',
           path,
           `DTR ${version} erases every tag when its storage is switched to ${target.kind}`,
-          `upgrade to ${keepsFrom(target)} or later first`,
+          `upgrade to ${minVersionKeepingTags(target)} or later first`,
           donor.host,
         )
   return [mismatch, refused]
 }
 
 /** Reports replicas with local storage whose removal would delete images. */
-export function imagesThatGo(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+export function checkLocalImageLoss(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
   const { witness, carried } = changes.census
-  const settings = witness && answerTo(askSettings(wanted, witness), facts)
+  const settings = witness && lookUpAnswer(askSettings(wanted, witness), facts)
   // Ignore lost hosts, because their images are gone already.
   const members = [...changes.broken, ...changes.blockingMembers, ...changes.leavers].filter(
     member => member.state === 'healthy' || carried.some(({ id }) => id === member.id),
@@ -66,7 +66,7 @@ export function imagesThatGo(wanted: Wanted, changes: Changes, facts: Facts): re
   if (going.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = going.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
   return [
-    find(
+    dtrFinding(
       'RB0807',
       ['dtr', 'replicas'],
       `${names} would be removed, along with images that exist only on its local disk`,
@@ -76,7 +76,7 @@ export function imagesThatGo(wanted: Wanted, changes: Changes, facts: Facts): re
 }
 
 /** Reports connection settings of the object store that differ from the playbook. */
-function otherWay(target: StorageSpec, settings: SeenSettings, host: string): readonly Finding[] {
+function checkStorageConnection(target: StorageSpec, settings: SettingsAnswer, host: string): readonly Finding[] {
   const current = settings?.storage
   const wanted: { readonly [key: string]: readonly [name: string, value: Json] } =
     target.kind === 's3'
@@ -89,11 +89,11 @@ function otherWay(target: StorageSpec, settings: SeenSettings, host: string): re
         ? { realm: ['realm', target.realm] }
         : {}
   return Object.entries(wanted).flatMap(([key, [name, value]]) => {
-    const observed = shown(current?.[name])
-    if (current?.kind !== target.kind || observed === '' || observed === shown(value)) return []
-    const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${shown(value)}`
+    const observed = formatJsonValue(current?.[name])
+    if (current?.kind !== target.kind || observed === '' || observed === formatJsonValue(value)) return []
+    const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${formatJsonValue(value)}`
     return [
-      find(
+      dtrFinding(
         'RB0899',
         [...path, key],
         message,
@@ -105,12 +105,12 @@ function otherWay(target: StorageSpec, settings: SeenSettings, host: string): re
 }
 
 /** Reports that DTR uses another S3 access key than the playbook. Revoking that key would break all replicas. */
-function otherKey(wanted: Wanted, facts: Facts): readonly Finding[] {
-  const donor = donorOf(wanted, facts)
+function checkStorageAccessKey(wanted: DtrTopology, facts: Facts): readonly Finding[] {
+  const donor = chooseDonorReplica(wanted, facts)
   const query = askStoreKey(wanted, donor)
-  if (!query || answerTo(query, facts)?.key !== 'other') return []
+  if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
   return [
-    find(
+    dtrFinding(
       'RB0899',
       [...path, 'accessKey'],
       'the registry reaches its s3 storage with another access key than the playbook names',
@@ -121,36 +121,36 @@ function otherKey(wanted: Wanted, facts: Facts): readonly Finding[] {
 }
 
 /** Reports changed NFS mount options if this DTR version cannot apply them without erasing all tags. */
-function otherMount(
-  { topology, dtr }: Wanted,
-  { changesMountOptions }: Changes,
+function checkMountOptions(
+  { topology, dtr }: DtrTopology,
+  { changesMountOptions }: DtrChanges,
   host: string,
 ): readonly Finding[] {
   const { storage } = topology
-  if (!changesMountOptions || mayMigrate(dtr.version, storage)) return []
+  if (!changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
   return [
-    find(
+    dtrFinding(
       'RB0899',
       [...path, 'options'],
       `the registry mounts its export with other options than the playbook says, and with DTR ${dtr.version} a change erases every tag`,
-      `upgrade to ${keepsFrom(storage)} or later first`,
+      `upgrade to ${minVersionKeepingTags(storage)} or later first`,
       host,
     ),
   ]
 }
 
 /** Reports what blocks a storage switch: missing files, or a registry that still accepts pushes. */
-function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonly Finding[] {
-  const donor = donorOf(wanted, facts)
-  const query = askCopied(wanted.topology.storage, donor)
-  const comparison = query && answerTo(query, facts)
-  const observed = canLook(settings?.storage, comparison) ? comparison : undefined
-  const missing = observed === null ? 'the target folder does not exist' : lacking(observed)
+function checkMigrationReadiness(wanted: DtrTopology, settings: SettingsAnswer, facts: Facts): readonly Finding[] {
+  const donor = chooseDonorReplica(wanted, facts)
+  const query = askCopyComparison(wanted.topology.storage, donor)
+  const comparison = query && lookUpAnswer(query, facts)
+  const observed = canVerifyCopy(settings?.storage, comparison) ? comparison : undefined
+  const missing = observed === null ? 'the target folder does not exist' : describeMissingFiles(observed)
   return [
     ...(missing === undefined
       ? []
       : [
-          find(
+          dtrFinding(
             'RB0859',
             path,
             `the copy of the images is incomplete: ${missing}`,
@@ -160,11 +160,11 @@ function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonl
         ]),
     ...(settings?.readOnly === false
       ? [
-          find(
+          dtrFinding(
             'RB0895',
             path,
             'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch',
-            `${READ_ONLY}, copy the images again, then retry; apply allows pushes again after the switch`,
+            `${READ_ONLY_ADVICE}, copy the images again, then retry; apply allows pushes again after the switch`,
             donor.host,
           ),
         ]
@@ -172,18 +172,18 @@ function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonl
   ]
 }
 
-function lacking(observed: Copied | undefined): string | undefined {
+function describeMissingFiles(observed: CopyComparison | undefined): string | undefined {
   if (!observed?.missing) return undefined
   return `${observed.missing} of ${observed.looked} checked files are missing or differ in size, for example ${observed.first}`
 }
 
-const READ_ONLY = `make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true})`
+const READ_ONLY_ADVICE = `make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true})`
 
 /** Warns that the registry is in read-only mode. */
-function takesNoPushes(settings: SeenSettings, host: string): readonly Finding[] {
+function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Finding[] {
   if (!settings?.readOnly) return []
   return [
-    find(
+    dtrFinding(
       'RB0896',
       ['dtr'],
       'the registry is read-only: every push is refused',
@@ -193,7 +193,7 @@ function takesNoPushes(settings: SeenSettings, host: string): readonly Finding[]
   ]
 }
 
-function show({ kind, ...rest }: { readonly [name: string]: Json }): string {
+function describeStorage({ kind, ...rest }: { readonly [name: string]: Json }): string {
   const details = Object.values(rest).filter(value => typeof value === 'string' && value !== '')
-  return details.length === 0 ? shown(kind) : `${shown(kind)} (${details.map(shown).join(', ')})`
+  return details.length === 0 ? formatJsonValue(kind) : `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
 }

@@ -1,8 +1,8 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { fieldsOf, member, textArg } from '../os/text.ts'
-import { curlUser } from './facts.ts'
-import { admin, type Wanted } from './questions.ts'
+import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
+import { curlLoginFromArgs } from './facts.ts'
+import { adminQueryArgs, type DtrTopology } from './questions.ts'
 
 /**
  * Compares an access key with DTR's S3 key without printing either. Prints 'none' if they cannot be compared.
@@ -19,25 +19,25 @@ case $has in
 esac
 echo end=1`
 
-export const storeKey: Fact<{ readonly key: string }> = {
+export const storeKeyFact: Fact<{ readonly key: string }> = {
   name: 'dtr.storekey',
   about:
     "Whether the registry uses the playbook's access key for its store, args {port, username, password, key}: null if nothing listens, else {key: same | other | none}; none: it does not say.",
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', storeKeyScript, 'runbook-dtr-storekey', textArg(args, 'port')],
-    stdin: { join: [{ secret: textArg(member(args, 'key'), 'secret') }, '\n', curlUser(args)] },
+    stdin: { join: [{ secret: textArg(getProperty(args, 'key'), 'secret') }, '\n', curlLoginFromArgs(args)] },
   }),
   parse(exit) {
     if (exit.code === 7) return null
-    const fields = fieldsOf(exit.stdout)
+    const fields = parseKeyValueLines(exit.stdout)
     return exit.code === 0 && fields.get('end') === '1' ? { key: fields.get('key') ?? 'none' } : undefined
   },
 }
 
 /** Returns the query that compares S3 access keys; undefined if the playbook sets no key. */
-export function askStoreKey(wanted: Wanted, replica: ReplicaSpec) {
+export function askStoreKey(wanted: DtrTopology, replica: ReplicaSpec) {
   const { storage } = wanted.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined
-  return ask(storeKey, replica.host, { ...admin(wanted, replica), key: { ...storage.accessKey } })
+  return factQuery(storeKeyFact, replica.host, { ...adminQueryArgs(wanted, replica), key: { ...storage.accessKey } })
 }

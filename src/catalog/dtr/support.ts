@@ -1,7 +1,7 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
 /** Minor versions of DTR (later MSR) with their end-of-support dates, oldest first. */
-export const lines: readonly SupportLine[] = [
+export const dtrSupportLines: readonly SupportLine[] = [
   { line: '2.5' },
   { line: '2.6', ends: '2020-11-06', source: DOCKER_LIFECYCLE },
   { line: '2.7', ends: '2021-07-21', source: 'https://docs.mirantis.com/docker-enterprise' },

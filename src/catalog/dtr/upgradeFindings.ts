@@ -1,13 +1,13 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { unlessBackedUp } from '../backup/wanted.ts'
-import { trustOf, trustSwitchedOff } from '../ucp/trust.ts'
-import { find } from './find.ts'
-import type { Changes } from './changes.ts'
-import { managerOf, type Wanted } from './questions.ts'
+import { downgradeIfBackedUp } from '../backup/wanted.ts'
+import { getContentTrustSetting, getContentTrustOffConfig } from '../ucp/trust.ts'
+import { dtrFinding } from './find.ts'
+import type { DtrChanges } from './changes.ts'
+import { chooseHealthyManager, type DtrTopology } from './questions.ts'
 
 /** Reports a pending upgrade and anything that blocks it. */
-export function versions(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+export function checkDtrUpgrade(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
   const { way, census } = changes
   const from = census.version ?? ''
   const path = ['dtr', 'version']
@@ -20,11 +20,11 @@ export function versions(wanted: Wanted, changes: Changes, facts: Facts): readon
       const description = census.mixed
         ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
         : `the registry is DTR ${from}`
-      return [find('RB0880', path, `${description}, the playbook says ${to}`, `write ${newest}, or later`)]
+      return [dtrFinding('RB0880', path, `${description}, the playbook says ${to}`, `write ${newest}, or later`)]
     }
     case 'no-station':
       return [
-        find(
+        dtrFinding(
           'RB0881',
           path,
           `from ${from} to ${to} the upgrade must pass through ${way.line}, but runbook knows no ${way.line} release`,
@@ -36,14 +36,14 @@ export function versions(wanted: Wanted, changes: Changes, facts: Facts): readon
   if (way.versions.length === 0) return []
   const balancer = wanted.topology.loadBalancer
   return [
-    find(
+    dtrFinding(
       'RB0851',
       path,
       `the registry is DTR ${from}, the playbook says ${to}: ${way.versions.length} upgrade${way.versions.length === 1 ? '' : 's'}, ${[from, ...way.versions].join(' → ')}`,
       'an upgrade cannot be undone',
     ),
-    unlessBackedUp(
-      find(
+    downgradeIfBackedUp(
+      dtrFinding(
         'RB0882',
         path,
         'an upgrade cannot be undone: only a backup leads back',
@@ -52,10 +52,10 @@ export function versions(wanted: Wanted, changes: Changes, facts: Facts): readon
       wanted.topology,
       facts,
     ),
-    ...(trustOf(wanted.ucp, managerOf(wanted, facts), facts) === true &&
-    trustSwitchedOff(wanted.ucp) === undefined
+    ...(getContentTrustSetting(wanted.ucp, chooseHealthyManager(wanted, facts), facts) === true &&
+    getContentTrustOffConfig(wanted.ucp) === undefined
       ? [
-          find(
+          dtrFinding(
             'RB0886',
             ['ucp'],
             'UCP enforces content trust, and refuses the images of an upgrade',
@@ -65,7 +65,7 @@ export function versions(wanted: Wanted, changes: Changes, facts: Facts): readon
       : []),
     ...(balancer !== undefined && balancer.kind !== 'haproxy' && balancer.dtr !== undefined
       ? [
-          find(
+          dtrFinding(
             'RB0889',
             ['loadBalancer'],
             'replicas restart one by one, and nothing tells this balancer: clients meet a restarting one for seconds',

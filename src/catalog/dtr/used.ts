@@ -1,20 +1,20 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import { textArg } from '../os/text.ts'
-import type { Wanted } from './questions.ts'
+import type { DtrTopology } from './questions.ts'
 
 /** Prints the pinned image of every swarm service. Runs on a manager. */
-export const usedScript = `ids=$(docker service ls --quiet) || exit
+export const serviceImagesScript = `ids=$(docker service ls --quiet) || exit
 [ -z "$ids" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' $ids || exit
 echo end`
 
 /** Image digests that swarm services use. These images may have no tag, and registries do not list untagged images. */
-export const used: Fact<readonly string[]> = {
+export const serviceImagesFact: Fact<readonly string[]> = {
   name: 'dtr.used',
   subject: (_, host) => `the services that ${host} manages`,
   about:
     "Images of a registry that services of the swarm name by digest, args {registry}: ['team/app@sha256:…'].",
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', usedScript, 'runbook-dtr-used'] }),
+  probe: () => ({ argv: ['sh', '-c', serviceImagesScript, 'runbook-dtr-used'] }),
   parse(exit, args) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
@@ -30,6 +30,6 @@ export const used: Fact<readonly string[]> = {
   },
 }
 
-export function askUsed({ ucp, dtr }: Wanted): Question<readonly string[]> {
-  return ask(used, ucp.managers[0] ?? '', { registry: new URL(dtr.externalUrl).host })
+export function askServiceImages({ ucp, dtr }: DtrTopology): Question<readonly string[]> {
+  return factQuery(serviceImagesFact, ucp.managers[0] ?? '', { registry: new URL(dtr.externalUrl).host })
 }

@@ -1,4 +1,4 @@
-import type { Members, SeenMember } from './members.ts'
+import type { DtrMembership, ObservedMember } from './members.ts'
 
 /**
  * Overall state of the registry. With 'unwell', the database has quorum but most members are unhealthy, as in a
@@ -34,7 +34,7 @@ export type Operation =
   | 'restore'
 
 /** Safe operations per registry state, inferred from the DTR manual. `destroy` is for non-members only. */
-export const allowed: { readonly [verdict in Verdict]: readonly Operation[] } = {
+export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Operation[] } = {
   none: ['install', 'start', 'destroy', 'restore'],
   healthy: ['start', 'join', 'remove-healthy', 'destroy', 'reconfigure', 'backup', 'upgrade'],
   degraded: ['start', 'remove-failed', 'destroy', 'backup'],
@@ -46,7 +46,7 @@ export const allowed: { readonly [verdict in Verdict]: readonly Operation[] } = 
 }
 
 /** Advice for the operator in each registry state. */
-export const recipes: { readonly [verdict in Verdict]: string } = {
+export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
   none: 'nothing is installed: install first',
   healthy: 'all is well',
   degraded:
@@ -62,8 +62,8 @@ export const recipes: { readonly [verdict in Verdict]: string } = {
     'the registry does not say who its members are: see `runbook status`, check its hosts and the login',
 }
 
-export function diagnose(membership: Members): Diagnosis {
-  const ids = (state: SeenMember['state']): readonly string[] =>
+export function diagnoseRegistry(membership: DtrMembership): Diagnosis {
+  const ids = (state: ObservedMember['state']): readonly string[] =>
     membership.members.filter(member => member.state === state).map(member => member.id)
   const parts = {
     even: membership.members.length > 0 && membership.members.length % 2 === 0,
@@ -74,10 +74,10 @@ export function diagnose(membership: Members): Diagnosis {
     half: ids('half'),
     healthy: ids('healthy'),
   }
-  return { verdict: verdictOf(membership, parts.healthy.length), ...parts }
+  return { verdict: classifyRegistry(membership, parts.healthy.length), ...parts }
 }
 
-function verdictOf(membership: Members, healthy: number): Verdict {
+function classifyRegistry(membership: DtrMembership, healthy: number): Verdict {
   const { database, members, carried, kept, untold } = membership
   if (database === 'broken') return 'lost'
   if (database === 'no-login') return 'no-login'
@@ -87,11 +87,11 @@ function verdictOf(membership: Members, healthy: number): Verdict {
     return kept.length === 0 ? 'none' : untold.length > 0 ? 'unknown' : 'lost'
   }
   const ghosts = members.filter(member => member.state === 'ghost').length
-  return wordFor(members.length, healthy, ghosts, membership.writes)
+  return verdictFromCounts(members.length, healthy, ghosts, membership.writes)
 }
 
 /** Classifies the registry by its member counts. `writes` is true if the database accepts writes. */
-export function wordFor(members: number, healthy: number, ghosts: number, writes: boolean): Verdict {
+export function verdictFromCounts(members: number, healthy: number, ghosts: number, writes: boolean): Verdict {
   if (members === 0) return 'none'
   if (healthy < Math.floor(members / 2) + 1) return writes ? 'unwell' : 'lost'
   if (ghosts > 0) return 'ghost'

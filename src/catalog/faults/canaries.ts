@@ -2,15 +2,15 @@ import type { Canaries, CanaryLine, CanarySeen } from '../../plan/drill.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { login } from '../dtr/facts.ts'
-import { testerOf } from '../registry/facts.ts'
+import { curlLoginConfig } from '../dtr/facts.ts'
+import { chooseTestAccount } from '../registry/facts.ts'
 import { canaryScript, openCanaryScript } from './canaryScript.ts'
 
-const NAME = 'runbook-drill'
+const CANARY_REPOSITORY = 'runbook-drill'
 const TIMEOUT_SECONDS = 40
 
 /** Settings of the canary, a test client that pushes to and pulls from the registry during a drill. */
-interface Client {
+interface CanaryClient {
   readonly script: string
   /** The script's `$0`, by which simulated hosts recognise the command. */
   readonly named: string
@@ -21,30 +21,30 @@ interface Client {
   readonly realm?: string
 }
 
-function clientOf({ ucp, dtr, registry }: Topology): Client | undefined {
+function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | undefined {
   if (ucp && dtr)
     return {
       script: canaryScript,
       named: 'runbook-drill-canary',
       registry: new URL(dtr.externalUrl).host,
-      repository: `${ucp.adminUsername}/${NAME}`,
-      login: login(ucp.adminUsername, ucp.adminPassword),
+      repository: `${ucp.adminUsername}/${CANARY_REPOSITORY}`,
+      login: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
     }
   if (!registry) return undefined
-  const user = testerOf(registry)
+  const user = chooseTestAccount(registry)
   return {
     script: openCanaryScript,
     named: 'runbook-drill-client',
     registry: registry.externalUrl.replace(/^https:\/\//, ''),
-    repository: `${NAME}/images`,
-    login: user ? login(user.username, user.password) : '',
+    repository: `${CANARY_REPOSITORY}/images`,
+    login: user ? curlLoginConfig(user.username, user.password) : '',
     ...(registry.tokenServer && { realm: registry.tokenServer.realm }),
   }
 }
 
 /** Builds the test pushes and pulls that run on host `from`. Returns undefined if the playbook has no registry. */
-export function canariesOf(topology: Topology, from: HostName): Canaries | undefined {
-  const client = clientOf(topology)
+export function buildCanaries(topology: Topology, from: HostName): Canaries | undefined {
+  const client = chooseCanaryClient(topology)
   if (!client) return undefined
   const { script, named, registry, repository } = client
   const buildCommand = (verb: string, target: string, ...extraArgs: readonly string[]): CanaryLine => ({
@@ -55,7 +55,7 @@ export function canariesOf(topology: Topology, from: HostName): Canaries | undef
       ...(client.realm !== undefined && { env: { REALM: client.realm } }),
     },
     timeoutSeconds: TIMEOUT_SECONDS,
-    read,
+    read: parseCanaryResult,
   })
   return {
     prepare: buildCommand('prepare', '-'),
@@ -68,7 +68,7 @@ export function canariesOf(topology: Topology, from: HostName): Canaries | undef
 }
 
 /** Exit code 3 with `absent` means that the registry confirmed the item is missing. Other failures are inconclusive. */
-function read({ code, stdout, stderr }: Exit): CanarySeen {
+function parseCanaryResult({ code, stdout, stderr }: Exit): CanarySeen {
   const digest = /^digest (sha256:[0-9a-f]{64})$/m.exec(stdout)?.[1]
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }
   if (code === 3 && stdout.includes('absent')) return { ok: false, detail: 'absent' }

@@ -10,7 +10,7 @@
  * - find TAG DIGEST: checks that the tag points to the digest and can be pulled.
  * - make NAME, have NAME: creates a repository, checks that one exists.
  */
-const client = (ownVerbs: string): string => `set -u
+const buildCanaryScript = (ownVerbs: string): string => `set -u
 verb=$1 registry=$2 repository=$3 what=$4
 config=$(cat)
 case $registry in http://*) url=$registry ;; *) url=https://$registry ;; esac
@@ -84,7 +84,7 @@ case $verb in
 esac`
 
 /** Canary script for DTR, where repositories must be created through DTR's API. */
-export const canaryScript = client(`repositories=$url/api/v0/repositories
+export const canaryScript = buildCanaryScript(`repositories=$url/api/v0/repositories
 body() { printf '{"name":"%s","shortDescription":"a canary of runbook drill","visibility":"private"}' "$1"; }
 make() {
   seen=$(admin -w '\\n%{http_code}' "$repositories/$space/$1") || return
@@ -106,7 +106,7 @@ esac
 `)
 
 /** Canary script for the open registry, which creates a repository on the first push. */
-export const openCanaryScript = client(`case $verb in
+export const openCanaryScript = buildCanaryScript(`case $verb in
   prepare) command -v curl >/dev/null || { echo 'runbook: curl is not on this host' >&2; exit 4; }; exit 0 ;;
   make) verb=push repository=$space/$what what=made ;;
   have) repository=$space/$what what=made ;;

@@ -1,6 +1,6 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
-import { lookScript } from './scripts.ts'
+import { listFaultsScript } from './scripts.ts'
 
 /**
  * Reads the drill faults recorded on a host: null if there are none, else `{id: {state, by?, off?}}`.
@@ -8,13 +8,13 @@ import { lookScript } from './scripts.ts'
  * - `by`: what undid the fault: 'timer', 'drill', 'stop', 'hand', or 'failed' if the injection failed partway.
  * - `off`: a recovery continued without this host, so its stopped services stay stopped.
  */
-export const faults: Fact = {
+export const drillFaultsFact: Fact = {
   name: 'drill.faults',
   about:
     'Drill faults that a host knows of: null, or {id: {state: armed, on or undone, by: timer, drill, stop, hand, failed; off: a recovery gave the host up, and it stays off}}.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', lookScript, 'runbook-drill-look'] }),
+  probe: () => ({ argv: ['sh', '-c', listFaultsScript, 'runbook-drill-look'] }),
   parse(exit) {
     const lines = exit.stdout.split('\n')
     if (exit.code !== 0 || lines.at(-2) !== 'end') return undefined

@@ -1,12 +1,12 @@
 import type { FaultKind, FaultSpec } from '../../plan/drill.ts'
 import type { Check, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { plain } from '../os/steps.ts'
-import { pools } from '../loadBalancer/pools.ts'
-import { folderOf } from '../registry/config.ts'
-import { strikeScript, undoScript } from './scripts.ts'
+import { stepDefaults } from '../os/steps.ts'
+import { listPools } from '../loadBalancer/pools.ts'
+import { storageFolder } from '../registry/config.ts'
+import { injectFaultScript, undoScript } from './scripts.ts'
 
-const words: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) => string } = {
+const faultTitles: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) => string } = {
   'stop-containers': ({ match = '' }, host) => `Stop all containers ${match}* on ${host}`,
   'stop-engine': (_, host) => `Stop the engine of ${host}`,
   'stop-balancer': (_, host) => `Stop the balancer on ${host}`,
@@ -44,7 +44,7 @@ const stepKinds = {
 const CONTROLLER_CERTIFICATES = '/var/lib/docker/volumes/ucp-controller-server-certs/_data'
 
 /** The id becomes a folder name on the host, so unsafe characters are replaced. */
-export function faultId(drill: string, phase: string, number: number, host: HostName): string {
+export function buildFaultId(drill: string, phase: string, number: number, host: HostName): string {
   return `${drill}.${phase}.${number}.${host}`.replaceAll(/[^A-Za-z0-9._-]/g, '-')
 }
 
@@ -52,7 +52,7 @@ export function faultId(drill: string, phase: string, number: number, host: Host
  * Builds one step per fault and host, chained in the order of the drill file. Each step starts an undo timer on the
  * host before it injects the fault.
  */
-export function faultSteps(
+export function buildFaultSteps(
   faults: readonly FaultSpec[],
   topology: Topology,
   drill: string,
@@ -61,24 +61,24 @@ export function faultSteps(
   const steps: Step[] = []
   for (const [number, fault] of faults.entries()) {
     for (const host of fault.hosts) {
-      const id = faultId(drill, phase, number + 1, host)
+      const id = buildFaultId(drill, phase, number + 1, host)
       const previous = steps.at(-1)
       steps.push({
-        ...plain,
+        ...stepDefaults,
         id: `${stepKinds[fault.do].kind}@${host}${number === 0 ? '' : `:${number + 1}`}`,
         ...stepKinds[fault.do],
-        title: words[fault.do](fault, host),
+        title: faultTitles[fault.do](fault, host),
         section: 'Faults',
         host,
         needs: previous === undefined ? [] : [previous.id],
-        goal: [isOn(host, id)],
+        goal: [faultIsOnCheck(host, id)],
         run: [
           {
             exec: {
               argv: [
-                ...['sh', '-c', strikeScript, 'runbook-drill-strike', id, String(fault.undoAfterSeconds)],
+                ...['sh', '-c', injectFaultScript, 'runbook-drill-strike', id, String(fault.undoAfterSeconds)],
                 fault.do,
-                ...wordsFor(fault, host, topology),
+                ...buildFaultArgs(fault, host, topology),
               ],
             },
             timeoutSeconds: 300,
@@ -87,7 +87,7 @@ export function faultSteps(
         withinSeconds: 10,
         risk: 'interrupts',
         takes: { p50Seconds: 3, p90Seconds: 60 },
-        undo: undoOf(host, id),
+        undo: buildUndo(host, id),
       })
     }
   }
@@ -95,17 +95,17 @@ export function faultSteps(
 }
 
 /** The goal is checked first, so a fault that the timer has already undone is skipped. */
-function undoOf(host: HostName, id: string, by = 'drill'): Required<Pick<Step, 'undo'>>['undo'] {
+function buildUndo(host: HostName, id: string, by = 'drill'): Required<Pick<Step, 'undo'>>['undo'] {
   const op: Op = {
     exec: { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', id, by] },
     timeoutSeconds: 300,
   }
-  return { goal: [{ ...known(host), is: { [id]: { state: 'undone' } } }], run: [op], withinSeconds: 10 }
+  return { goal: [{ ...faultsFactRef(host), is: { [id]: { state: 'undone' } } }], run: [op], withinSeconds: 10 }
 }
 
-export function undoStep(host: HostName, id: string, by: string): Step {
+export function buildUndoStep(host: HostName, id: string, by: string): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `drill.undo@${host}:${id}`,
     kind: 'drill.undo',
     title: `Undo ${id}`,
@@ -113,19 +113,19 @@ export function undoStep(host: HostName, id: string, by: string): Step {
     host,
     needs: [],
     takes: { p50Seconds: 2, p90Seconds: 30 },
-    ...undoOf(host, id, by),
+    ...buildUndo(host, id, by),
   }
 }
 
-function isOn(host: HostName, id: string): Check {
-  return { ...known(host), is: { [id]: { state: 'on' } } }
+function faultIsOnCheck(host: HostName, id: string): Check {
+  return { ...faultsFactRef(host), is: { [id]: { state: 'on' } } }
 }
 
-function known(host: HostName): Pick<Check, 'fact' | 'host'> {
+function faultsFactRef(host: HostName): Pick<Check, 'fact' | 'host'> {
   return { fact: 'drill.faults', host }
 }
 
-function wordsFor(fault: FaultSpec, host: HostName, topology: Topology): readonly string[] {
+function buildFaultArgs(fault: FaultSpec, host: HostName, topology: Topology): readonly string[] {
   const address = (name: HostName): string => topology.hosts[name]?.address ?? name
   switch (fault.do) {
     case 'stop-containers':
@@ -137,12 +137,12 @@ function wordsFor(fault: FaultSpec, host: HostName, topology: Topology): readonl
     case 'fill-disk':
       return [fault.path ?? '/var', String(fault.leaveMb ?? 0)]
     case 'cut-storage':
-      return [storageOf(topology)]
+      return [getStorageLocation(topology)]
     case 'slow-storage':
-      return [storageOf(topology), String(fault.byMilliseconds ?? 0)]
+      return [getStorageLocation(topology), String(fault.byMilliseconds ?? 0)]
     case 'break-health-check':
       return [
-        pools(topology)
+        listPools(topology)
           .filter(pool => pool.name === 'dtr_https' || pool.name === 'registry')
           .flatMap(pool => pool.servers.map(server => `${server.address}:${server.checkPort}`))
           .join(','),
@@ -150,7 +150,7 @@ function wordsFor(fault: FaultSpec, host: HostName, topology: Topology): readonl
     case 'expire-certificate':
       return [CONTROLLER_CERTIFICATES, 'docker restart ucp-controller']
     case 'lose-images':
-      return [folderOf(topology.storage) ?? '', String(topology.registry?.uid ?? 0)]
+      return [storageFolder(topology.storage) ?? '', String(topology.registry?.uid ?? 0)]
     case 'skew-clock':
       return [String(fault.bySeconds ?? 0)]
     case 'stop-engine':
@@ -161,7 +161,7 @@ function wordsFor(fault: FaultSpec, host: HostName, topology: Topology): readonl
 }
 
 /** Returns the folder that holds the images, or the name of the storage server. */
-function storageOf({ storage }: Topology): string {
+function getStorageLocation({ storage }: Topology): string {
   switch (storage.kind) {
     case 'path':
       return storage.path

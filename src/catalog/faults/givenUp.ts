@@ -6,7 +6,7 @@ import { giveUpScript } from './scripts.ts'
  * Step kinds that turn one member into a new single-member cluster. Each entry holds an argument that identifies the
  * decisive command, and a function that lists the old members.
  */
-const founding: {
+const newClusterSteps: {
   readonly [kind: string]: readonly [string, (topology: Topology) => readonly HostName[] | undefined]
 } = {
   'docker.refound': ['runbook-docker-refound', ({ ucp }) => ucp?.managers],
@@ -19,17 +19,17 @@ const founding: {
  * True if the step rebuilds a cluster from one member. Once it has started, undoing faults may leave the other members
  * off.
  */
-export function isFounding(step: StepId): boolean {
-  return Object.keys(founding).some(kind => step.startsWith(`${kind}@`))
+export function startsNewCluster(step: StepId): boolean {
+  return Object.keys(newClusterSteps).some(kind => step.startsWith(`${kind}@`))
 }
 
 /** Lists the hosts that a recovery plan continues without. Undoing a fault must not restart their services. */
-export function leftBehind({ steps }: Plan, topology: Topology): readonly HostName[] {
-  return [...new Set(steps.flatMap(step => othersOf(step, topology)))]
+export function listAbandonedHosts({ steps }: Plan, topology: Topology): readonly HostName[] {
+  return [...new Set(steps.flatMap(step => listOtherMembers(step, topology)))]
 }
 
-function othersOf({ kind, host }: Step, topology: Topology): readonly HostName[] {
-  return founding[kind]?.[1](topology)?.filter(member => member !== host) ?? []
+function listOtherMembers({ kind, host }: Step, topology: Topology): readonly HostName[] {
+  return newClusterSteps[kind]?.[1](topology)?.filter(member => member !== host) ?? []
 }
 
 /**
@@ -37,16 +37,16 @@ function othersOf({ kind, host }: Step, topology: Topology): readonly HostName[]
  * Timers, `drill stop` and the end of the drill then leave the old members off. Otherwise those members could form a
  * majority of the old cluster (split brain).
  */
-export function givingUp(
+export function keepAbandonedHostsOff(
   plan: Plan,
   topology: Topology,
   faults: readonly { readonly fault: string; readonly host: HostName }[],
 ): Plan {
   const steps = plan.steps.map((step): Step => {
-    const others = othersOf(step, topology)
+    const others = listOtherMembers(step, topology)
     const abandoned = faults.filter(({ host }) => others.includes(host))
     if (abandoned.length === 0) return step
-    const marker = founding[step.kind]?.[0] ?? ''
+    const marker = newClusterSteps[step.kind]?.[0] ?? ''
     const insertAt = Math.max(
       0,
       step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(marker)),

@@ -1,14 +1,14 @@
 import type { Product } from '../product.ts'
-import { faults } from './facts.ts'
-import { kinds } from './kinds.ts'
-import { model } from './model.ts'
+import { drillFaultsFact } from './facts.ts'
+import { drillKindPages } from './kinds.ts'
+import { drillModel } from './model.ts'
 import { drillPages } from './pages.ts'
 
 /** Product that provides fault injection and test clients. Only drills use its steps; playbooks never enable it. */
-export const drill: Product = {
+export const drillProduct: Product = {
   name: 'drill',
   wanted: () => false,
-  facts: [faults],
+  facts: [drillFaultsFact],
   asks: () => [],
   plays: { converge: () => [] },
   quorums: () => [],
@@ -17,6 +17,6 @@ export const drill: Product = {
   rules: () => [],
   findings: () => [],
   pages: drillPages,
-  kinds,
-  model,
+  kinds: drillKindPages,
+  model: drillModel,
 }

@@ -1,18 +1,18 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Model, MutableJson, Pending } from '../../twin/estate.ts'
-import { engineIsUp, engineState, engineStops, nodeIsUp, nodeOf, peekEngine } from '../docker/estate.ts'
+import type { Estate, CommandModel, MutableJson, PendingCommand } from '../../twin/estate.ts'
+import { isEngineUp, ensureEngineState, simulateEngineStop, isNodeUp, findNodeOfHost, peekEngine } from '../docker/estate.ts'
 import { twinDtr } from '../dtr/state.ts'
-import { settle } from '../loadBalancer/address/state.ts'
-import { osOf } from '../os/bareHost.ts'
+import { updateAddressHeldSince } from '../loadBalancer/address/state.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { storeAt } from '../registry/state.ts'
-import { keepStorageHost, keepStore, storeOf } from '../storage/state.ts'
-import { twinUcp } from '../ucp/estate.ts'
-import { canary } from './canaryModel.ts'
-import { openCanary } from './openCanaryModel.ts'
+import { resolveFolderStore } from '../registry/state.ts'
+import { updateStorageHost, setStore, getStore } from '../storage/state.ts'
+import { getSimulatedUcp } from '../ucp/estate.ts'
+import { simulateDtrCanary } from './canaryModel.ts'
+import { simulateRegistryCanary } from './openCanaryModel.ts'
 
 /** A fault on a simulated host, stored at `estate.hosts[host].state.drill[id]`. */
-interface TwinFault {
+interface SimulatedFault {
   kind: string
   state: 'on' | 'undone'
   by?: string
@@ -27,69 +27,69 @@ interface TwinFault {
 }
 
 /** Simulates the fault and canary scripts. Undo timers run on virtual time, even while no controller is connected. */
-export const model: Model = (line, host, estate) => {
+export const drillModel: CommandModel = (line, host, estate) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
-  ring(estate)
+  fireExpiredTimers(estate)
   if (program !== 'sh' || flag !== '-c') return undefined
-  if (scriptName === 'runbook-drill-canary') return canary(estate, host, args, line.stdin ?? '')
-  if (scriptName === 'runbook-drill-client') return openCanary(estate, host, args, line.stdin ?? '')
-  if (scriptName === 'runbook-drill-look') return look(estate, host)
-  if (scriptName === 'runbook-drill-strike') return strike(estate, host, args)
-  if (scriptName === 'runbook-drill-undo') return undoCommand(estate, host, args)
-  if (scriptName === 'runbook-drill-give-up') return giveUp(estate, host, args)
+  if (scriptName === 'runbook-drill-canary') return simulateDtrCanary(estate, host, args, line.stdin ?? '')
+  if (scriptName === 'runbook-drill-client') return simulateRegistryCanary(estate, host, args, line.stdin ?? '')
+  if (scriptName === 'runbook-drill-look') return simulateListFaults(estate, host)
+  if (scriptName === 'runbook-drill-strike') return simulateInjectScript(estate, host, args)
+  if (scriptName === 'runbook-drill-undo') return simulateUndoScript(estate, host, args)
+  if (scriptName === 'runbook-drill-give-up') return simulateGiveUpScript(estate, host, args)
   return undefined
 }
 
-function faultsOf(estate: Estate, host: string): { [id: string]: TwinFault } {
-  return (estate.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: TwinFault }
+function getHostFaults(estate: Estate, host: string): { [id: string]: SimulatedFault } {
+  return (estate.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: SimulatedFault }
 }
 
-function ring(estate: Estate): void {
+function fireExpiredTimers(estate: Estate): void {
   for (const host of Object.keys(estate.hosts))
-    for (const fault of Object.values(faultsOf(estate, host)))
-      if (fault.state === 'on' && fault.undoMs <= estate.clockMs) undo(estate, host, fault, 'timer')
+    for (const fault of Object.values(getHostFaults(estate, host)))
+      if (fault.state === 'on' && fault.undoMs <= estate.clockMs) undoFault(estate, host, fault, 'timer')
 }
 
-function look(estate: Estate, host: string): Exit {
-  const lines = Object.entries(faultsOf(estate, host)).map(
+function simulateListFaults(estate: Estate, host: string): Exit {
+  const lines = Object.entries(getHostFaults(estate, host)).map(
     ([id, fault]) =>
       `${id} ${fault.state}${fault.by === undefined ? '' : ` ${fault.by}`}${fault.off ? ' off' : ''}\n`,
   )
   return exit(0, `${lines.join('')}end\n`)
 }
 
-const took = (tookMs: number, finish: (estate: Estate) => Exit): Pending => ({ tookMs, finish })
+const finishAfter = (tookMs: number, finish: (estate: Estate) => Exit): PendingCommand => ({ tookMs, finish })
 
-function strike(estate: Estate, host: string, args: readonly string[]): Exit | Pending {
+function simulateInjectScript(estate: Estate, host: string, args: readonly string[]): Exit | PendingCommand {
   const [id = '', seconds = '', kind = '', ...faultArgs] = args
-  const known = faultsOf(estate, host)[id]
+  const known = getHostFaults(estate, host)[id]
   if (known?.state === 'on') return exit(0)
   if (known) return exit(4, '', `runbook: fault ${id} was undone already\n`)
   const hostState = estate.hosts[host]
   if (!hostState) return exit(1)
-  return took(1_000, now => {
-    const kept = apply(now, host, kind, faultArgs)
-    settle(now)
+  return finishAfter(1_000, now => {
+    const kept = injectFault(now, host, kind, faultArgs)
+    updateAddressHeldSince(now)
     if (typeof kept === 'string') return exit(4, '', `runbook: ${kept}\n`)
-    const fault: TwinFault = { kind, state: 'on', undoMs: now.clockMs + Number(seconds) * 1000, kept }
+    const fault: SimulatedFault = { kind, state: 'on', undoMs: now.clockMs + Number(seconds) * 1000, kept }
     const state = now.hosts[host]?.state
-    if (state) state['drill'] = { ...(faultsOf(now, host) as object), [id]: fault } as unknown as MutableJson
+    if (state) state['drill'] = { ...(getHostFaults(now, host) as object), [id]: fault } as unknown as MutableJson
     return exit(0)
   })
 }
 
-function undoCommand(estate: Estate, host: string, [id = '', by = '']: readonly string[]): Exit | Pending {
-  const known = faultsOf(estate, host)[id]
+function simulateUndoScript(estate: Estate, host: string, [id = '', by = '']: readonly string[]): Exit | PendingCommand {
+  const known = getHostFaults(estate, host)[id]
   if (known?.state !== 'on') return exit(0)
-  return took(1_000, now => {
-    const fault = faultsOf(now, host)[id]
-    if (fault?.state === 'on') undo(now, host, fault, by)
+  return finishAfter(1_000, now => {
+    const fault = getHostFaults(now, host)[id]
+    if (fault?.state === 'on') undoFault(now, host, fault, by)
     return exit(0)
   })
 }
 
-function giveUp(estate: Estate, host: string, [id = '']: readonly string[]): Exit {
-  const fault = faultsOf(estate, host)[id]
+function simulateGiveUpScript(estate: Estate, host: string, [id = '']: readonly string[]): Exit {
+  const fault = getHostFaults(estate, host)[id]
   if (!fault || (fault.state === 'undone' && !fault.off))
     return exit(4, '', `runbook: fault ${id} is undone, so this host is back\n`)
   fault.givenUp = true
@@ -97,24 +97,24 @@ function giveUp(estate: Estate, host: string, [id = '']: readonly string[]): Exi
 }
 
 /** Returns the state needed to undo the fault, or an error message (a string) if the fault cannot be injected. */
-function apply(estate: Estate, host: string, kind: string, args: readonly string[]): MutableJson {
-  const os = osOf(estate, host)
+function injectFault(estate: Estate, host: string, kind: string, args: readonly string[]): MutableJson {
+  const os = getOsState(estate, host)
   switch (kind) {
     case 'stop-containers': {
-      if (!engineIsUp(estate, host)) return 'Cannot connect to the Docker daemon'
-      const stopped = Object.entries(engineState(estate, host).containers).filter(
+      if (!isEngineUp(estate, host)) return 'Cannot connect to the Docker daemon'
+      const stopped = Object.entries(ensureEngineState(estate, host).containers).filter(
         ([name, container]) => name.startsWith(args[0] ?? '') && container.exitCode === null,
       )
       if (stopped.length === 0) return `no container whose name begins with ${args[0] ?? ''} runs here`
       for (const [, container] of stopped) container.exitCode = 137
-      fellSilent(estate, host)
+      markHostSilent(estate, host)
       return stopped.map(([name]) => name)
     }
     case 'stop-engine': {
       const { docker } = os.services
-      engineStops(estate, host)
+      simulateEngineStop(estate, host)
       if (docker) docker.active = false
-      fellSilent(estate, host)
+      markHostSilent(estate, host)
       return []
     }
     case 'stop-balancer': {
@@ -130,11 +130,11 @@ function apply(estate: Estate, host: string, kind: string, args: readonly string
       return [args[0] ?? '']
     }
     case 'partition':
-      cutOff(estate, host, true)
-      fellSilent(estate, host)
+      setPartitioned(estate, host, true)
+      markHostSilent(estate, host)
       return []
     case 'cut-storage':
-      keepStorageHost(estate, host, { cutOff: true })
+      updateStorageHost(estate, host, { cutOff: true })
       return []
     case 'break-health-check':
     case 'slow-storage':
@@ -152,7 +152,7 @@ function apply(estate: Estate, host: string, kind: string, args: readonly string
     case 'lose-images':
       return removeStoredImages(estate, host, args)
     case 'expire-certificate': {
-      const ucp = twinUcp(estate)
+      const ucp = getSimulatedUcp(estate)
       if (!ucp) return 'there is no cert.pem and key.pem here'
       const before = ucp.certificateEnds ?? null
       ucp.certificateEnds = 'Jan  2 00:00:00 2020 GMT'
@@ -164,34 +164,34 @@ function apply(estate: Estate, host: string, kind: string, args: readonly string
 }
 
 function wipeEngineData(estate: Estate, host: string): MutableJson {
-  if (!engineIsUp(estate, host)) return 'the engine does not say where it keeps its data'
-  const before = engineState(estate, host)
-  const known = nodeOf(estate, host)?.node
+  if (!isEngineUp(estate, host)) return 'the engine does not say where it keeps its data'
+  const before = ensureEngineState(estate, host)
+  const known = findNodeOfHost(estate, host)?.node
   const state = estate.hosts[host]?.state
   if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
   if (known) known.silentMs = estate.clockMs
-  fellSilent(estate, host)
+  markHostSilent(estate, host)
   // UCP's data lives on the managers, so losing the last manager loses UCP.
   const { ucp } = estate.shared
-  const hasManager = Object.keys(estate.hosts).some(other => nodeOf(estate, other)?.node.role === 'manager')
+  const hasManager = Object.keys(estate.hosts).some(other => findNodeOfHost(estate, other)?.node.role === 'manager')
   if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
   Reflect.deleteProperty(estate.shared, 'ucp')
   return [before as unknown as MutableJson, ucp]
 }
 
 function removeStoredImages(estate: Estate, host: string, args: readonly string[]): MutableJson {
-  const name = storeAt(estate, host, args[0] ?? '')
-  const { files, ...store } = storeOf(estate, name)
+  const name = resolveFolderStore(estate, host, args[0] ?? '')
+  const { files, ...store } = getStore(estate, name)
   const isLost = ([path, content]: readonly [string, string]): boolean =>
     content.startsWith('sha256:') || content === 'image' || path.startsWith('.runbook-restore-')
   const all = Object.entries(files)
-  keepStore(estate, name, { ...store, files: Object.fromEntries(all.filter(file => !isLost(file))) })
+  setStore(estate, name, { ...store, files: Object.fromEntries(all.filter(file => !isLost(file))) })
   return [name, Object.fromEntries(all.filter(isLost))]
 }
 
 /** Undoes a fault on a host that a recovery has abandoned. Returns true if the host's services stay off. */
-function staysOff(estate: Estate, host: string, { kind, kept }: TwinFault): boolean {
-  const { docker } = osOf(estate, host).services
+function keepServicesOff(estate: Estate, host: string, { kind, kept }: SimulatedFault): boolean {
+  const { docker } = getOsState(estate, host).services
   const { swarm, containers } = peekEngine(estate, host)
   switch (kind) {
     case 'stop-engine':
@@ -206,30 +206,30 @@ function staysOff(estate: Estate, host: string, { kind, kept }: TwinFault): bool
     case 'partition':
       // The services kept running during the partition, so they must be stopped now.
       if (docker) docker.active = false
-      cutOff(estate, host, false)
-      fellSilent(estate, host)
+      setPartitioned(estate, host, false)
+      markHostSilent(estate, host)
       return true
     default:
       return false
   }
 }
 
-function undo(estate: Estate, host: string, fault: TwinFault, by: string): void {
-  const os = osOf(estate, host)
+function undoFault(estate: Estate, host: string, fault: SimulatedFault, by: string): void {
+  const os = getOsState(estate, host)
   const kept = Array.isArray(fault.kept) ? fault.kept : []
-  if (fault.givenUp && staysOff(estate, host, fault)) {
+  if (fault.givenUp && keepServicesOff(estate, host, fault)) {
     Object.assign(fault, { state: 'undone', by, off: true })
     return
   }
   switch (fault.kind) {
     case 'stop-containers':
-      wakeUp(estate, host, new Set(kept.map(String)))
+      restartContainers(estate, host, new Set(kept.map(String)))
       break
     case 'stop-engine':
       // If the Docker engine was restarted in the meantime, leave it and its containers alone.
       if (os.services['docker']?.active === false) {
         os.services['docker'].active = true
-        wakeUp(estate, host)
+        restartContainers(estate, host)
       }
       break
     case 'stop-balancer':
@@ -237,10 +237,10 @@ function undo(estate: Estate, host: string, fault: TwinFault, by: string): void 
       for (const name of kept.map(String)) Object.assign(os.services[name] ?? {}, { active: true })
       break
     case 'partition':
-      cutOff(estate, host, false)
+      setPartitioned(estate, host, false)
       break
     case 'cut-storage':
-      keepStorageHost(estate, host, { cutOff: false })
+      updateStorageHost(estate, host, { cutOff: false })
       break
     case 'fill-disk':
       os.freeDiskMb = Number(kept[0])
@@ -255,30 +255,30 @@ function undo(estate: Estate, host: string, fault: TwinFault, by: string): void 
       if (!state || swarm !== null || Object.keys(containers).length > 0) break
       state['docker'] = kept[0] ?? {}
       if (kept[1] !== undefined) estate.shared['ucp'] ??= kept[1]
-      wakeUp(estate, host)
+      restartContainers(estate, host)
       break
     }
     case 'lose-images': {
       const [name] = kept
       if (typeof name !== 'string') break
-      const store = storeOf(estate, name)
+      const store = getStore(estate, name)
       // Do not overwrite images that were restored from a backup since the fault.
       if (Object.keys(store.files).some(path => path.startsWith('.runbook-restore-'))) break
-      keepStore(estate, name, { ...store, files: { ...(kept[1] as typeof store.files), ...store.files } })
+      setStore(estate, name, { ...store, files: { ...(kept[1] as typeof store.files), ...store.files } })
       break
     }
     case 'expire-certificate': {
-      const ucp = twinUcp(estate)
+      const ucp = getSimulatedUcp(estate)
       if (ucp && typeof kept[0] === 'string') ucp.certificateEnds = kept[0]
       else if (ucp) Reflect.deleteProperty(ucp, 'certificateEnds')
     }
   }
   fault.state = 'undone'
   fault.by = by
-  settle(estate)
+  updateAddressHeldSince(estate)
 }
 
-function cutOff(estate: Estate, host: string, isPartitioned: boolean): void {
+function setPartitioned(estate: Estate, host: string, isPartitioned: boolean): void {
   const state = estate.hosts[host]?.state
   if (!state) return
   if (isPartitioned) state['cutOff'] = true
@@ -286,15 +286,15 @@ function cutOff(estate: Estate, host: string, isPartitioned: boolean): void {
 }
 
 /** Records the time at which the host's swarm node and DTR replicas stopped responding. */
-function fellSilent(estate: Estate, host: string): void {
-  const swarmNode = nodeOf(estate, host)
-  if (swarmNode && !nodeIsUp(estate, swarmNode.node)) swarmNode.node.silentMs = estate.clockMs
+function markHostSilent(estate: Estate, host: string): void {
+  const swarmNode = findNodeOfHost(estate, host)
+  if (swarmNode && !isNodeUp(estate, swarmNode.node)) swarmNode.node.silentMs = estate.clockMs
   for (const member of Object.values(twinDtr(estate)?.members ?? {}))
     if (member.host === host) member.downFromMs ??= estate.clockMs
 }
 
 /** Restarts the named containers. Without names, simulates an engine restart, which restarts all that have not exited. */
-function wakeUp(estate: Estate, host: string, names?: ReadonlySet<string>): void {
+function restartContainers(estate: Estate, host: string, names?: ReadonlySet<string>): void {
   for (const [name, container] of Object.entries(peekEngine(estate, host).containers)) {
     // Skip named containers that already run. On an engine restart, skip containers that have exited.
     if (names === undefined ? container.exitCode !== null : container.exitCode === null || !names.has(name))
@@ -303,7 +303,7 @@ function wakeUp(estate: Estate, host: string, names?: ReadonlySet<string>): void
     container.startsMs = estate.clockMs
     if (container.healthyMs !== null) container.healthyMs = estate.clockMs + 20_000
   }
-  const swarmNode = nodeOf(estate, host)
+  const swarmNode = findNodeOfHost(estate, host)
   if (swarmNode) Reflect.deleteProperty(swarmNode.node, 'silentMs')
   for (const member of Object.values(twinDtr(estate)?.members ?? {}))
     if (member.host === host) Reflect.deleteProperty(member, 'downFromMs')

@@ -1,45 +1,45 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Pending } from '../../twin/estate.ts'
+import type { Estate, PendingCommand } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
-import { paths } from '../registry/paths.ts'
-import { answerOf, runningOn, storeName } from '../registry/state.ts'
-import { keepStore, storeOf } from '../storage/state.ts'
-import { GIVES_UP_MS, memberReached, TAKES_MS } from './clientWay.ts'
+import { registryPaths } from '../registry/paths.ts'
+import { simulateHttpStatus, getLoadedFiles, resolveStoreName } from '../registry/state.ts'
+import { setStore, getStore } from '../storage/state.ts'
+import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientWay.ts'
 
 /** Simulates `openCanaryScript` (same arguments) against the open registry behind its load balancer. */
-export function openCanary(
+export function simulateRegistryCanary(
   estate: Estate,
   host: string,
   args: readonly string[],
   config: string,
-): Exit | Pending {
+): Exit | PendingCommand {
   if (estate.hosts[host]?.up !== true) return exit(7)
   return {
-    tookMs: frontOf(estate) === undefined ? GIVES_UP_MS : TAKES_MS,
-    finish: now => answer(now, args, config),
+    tookMs: findServingHost(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
+    finish: now => answerCanaryRequest(now, args, config),
   }
 }
 
 /** The simulated store holds each image as a file named `REPOSITORY:TAG` that contains the digest. */
-function answer(
+function answerCanaryRequest(
   estate: Estate,
   [verb = '', registry = '', repository = '', target = '', digest = '']: readonly string[],
   config: string,
 ): Exit {
   if (verb === 'prepare') return exit(0)
-  const member = frontOf(estate)
+  const member = findServingHost(estate)
   if (member === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const registryConfig = runningOn(estate, member)?.[paths.config] ?? ''
+  const registryConfig = getLoadedFiles(estate, member)?.[registryPaths.config] ?? ''
   if (registryConfig.includes('\nauth:\n') && !config.startsWith('user = '))
     return exit(22, '', 'status 401\n')
-  const name = storeName(estate, member, registryConfig)
-  const store = storeOf(estate, name)
+  const name = resolveStoreName(estate, member, registryConfig)
+  const store = getStore(estate, name)
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
   const push = (tag: string): Exit => {
     if (registryConfig.includes('readonly: { enabled: true }')) return exit(22, '', 'status 405\n')
     const pushedDigest = `sha256:${createHash('sha256').update(tag).digest('hex')}`
-    keepStore(estate, name, { ...store, files: { ...store.files, [tag]: pushedDigest } })
+    setStore(estate, name, { ...store, files: { ...store.files, [tag]: pushedDigest } })
     return exit(0, `digest ${pushedDigest}\n`)
   }
   const reportPresence = (exists: boolean): Exit =>
@@ -61,10 +61,10 @@ function answer(
   return exit(64)
 }
 
-function frontOf(estate: Estate): string | undefined {
+function findServingHost(estate: Estate): string | undefined {
   const isHealthy = (host: string): boolean => {
-    const port = /^ {2}addr: ':(\d+)'$/m.exec(runningOn(estate, host)?.[paths.config] ?? '')?.[1]
-    return port !== undefined && [200, 401].includes(answerOf(estate, host, Number(port)))
+    const port = /^ {2}addr: ':(\d+)'$/m.exec(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')?.[1]
+    return port !== undefined && [200, 401].includes(simulateHttpStatus(estate, host, Number(port)))
   }
-  return memberReached(estate, 'registry', Object.keys(estate.hosts).filter(isHealthy))
+  return pickBackendHost(estate, 'registry', Object.keys(estate.hosts).filter(isHealthy))
 }

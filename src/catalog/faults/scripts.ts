@@ -6,7 +6,7 @@
  * - `undo.sh`: runs `undo` once. An operator can run it by hand: `sh /var/lib/runbook/faults/ID/undo.sh hand`.
  * - `off`: replaces `undo` once a recovery has abandoned the host.
  */
-const FAULTS = '${RUNBOOK_FAULTS:-/var/lib/runbook/faults}'
+const FAULTS_DIR = '${RUNBOOK_FAULTS:-/var/lib/runbook/faults}'
 
 /**
  * Injects a fault. Arguments: ID SECONDS KIND, then the arguments of that kind. The order matters:
@@ -19,10 +19,10 @@ const FAULTS = '${RUNBOOK_FAULTS:-/var/lib/runbook/faults}'
  * network. A reboot loses the timer, but also resets firewall rules and stopped units. Faults that survive a reboot (a
  * full disk, a replaced certificate) need `drill stop`.
  */
-export const strikeScript = `set -u
+export const injectFaultScript = `set -u
 id=$1 seconds=$2 kind=$3
 shift 3
-dir=${FAULTS}/$id
+dir=${FAULTS_DIR}/$id
 umask 077
 [ ! -e "$dir/undone" ] || { echo "runbook: fault $id was undone already" >&2; exit 4; }
 # Without a word in them the host lost its power before the strike.
@@ -230,7 +230,7 @@ mv "$dir/state.on" "$dir/state"
 [ ! -e "$dir/undone" ] || sh "$dir/undo"`
 
 /** Undoes one fault, unless it is unknown or already undone. Arguments: ID BY. */
-export const undoScript = `dir=${FAULTS}/$1
+export const undoScript = `dir=${FAULTS_DIR}/$1
 [ -s "$dir/undo" ] && [ -s "$dir/undo.sh" ] || rm -f "$dir/state"
 [ -e "$dir/state" ] || exit 0
 sh "$dir/undo.sh" "$2" || exit
@@ -242,12 +242,12 @@ exit 0`
  * the host. The original undo is kept as `back`, for manual use if the recovery fails. Exits with 4 if the fault was
  * already undone, since the host is then running again.
  */
-export const giveUpScript = `dir=${FAULTS}/$1
+export const giveUpScript = `dir=${FAULTS_DIR}/$1
 [ ! -e "$dir/undone" ] || [ -e "$dir/stays-off" ] || { echo "runbook: fault $1 is undone, so this host is back" >&2; exit 4; }
 [ ! -e "$dir/off" ] || { ln -f "$dir/undo" "$dir/back" && mv -f "$dir/off" "$dir/undo"; }`
 
 /** Prints `ID STATE` or `ID undone BY [off]` for every fault on the host, then `end`. Read-only. */
-export const lookScript = `cd ${FAULTS} 2>/dev/null || { echo end; exit 0; }
+export const listFaultsScript = `cd ${FAULTS_DIR} 2>/dev/null || { echo end; exit 0; }
 for dir in *; do
   if [ -e "$dir/undone" ]; then echo "$dir undone $(cat "$dir/undone")$([ ! -e "$dir/stays-off" ] || echo ' off')"
   elif [ -e "$dir/state" ]; then state=$(cat "$dir/state"); echo "$dir \${state:-armed}"; fi

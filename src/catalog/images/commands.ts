@@ -1,4 +1,4 @@
-import { flagsFor } from '../ucp/commands.ts'
+import { pickExtraFlags } from '../ucp/commands.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import type { Release } from './release.ts'
 
@@ -20,11 +20,11 @@ export const commands = [
 ] as const
 
 /** Returns the command that lists a release's images. It sets no container name, which would act as a lock. */
-export function listCommand({ product, image }: Release, ucp: UcpSpec | undefined): readonly string[] {
+export function listImagesCommand({ product, image }: Release, ucp: UcpSpec | undefined): readonly string[] {
   if (product === 'dtr') return ['docker', 'run', '--rm', image, 'images']
   const socket = '/var/run/docker.sock:/var/run/docker.sock'
   return [
     ...['docker', 'container', 'run', '--rm', '--security-opt', 'label=disable', '--volume', socket],
-    ...[image, 'images', '--list', ...(ucp ? flagsFor(ucp, ['--swarm-only']) : [])],
+    ...[image, 'images', '--list', ...(ucp ? pickExtraFlags(ucp, ['--swarm-only']) : [])],
   ]
 }

@@ -1,10 +1,10 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { isMissing, textArg } from '../os/text.ts'
+import { isProgramMissing, textArg } from '../os/text.ts'
 import { listScript } from './scripts.ts'
 
 /** Whether a host has all images that a UCP or DTR installer lists. */
-export const listed: Fact<{ readonly complete: boolean; readonly missing: readonly string[] }> = {
+export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly missing: readonly string[] }> = {
   name: 'images.listed',
   subject: (args, host) => `the images of ${textArg(args, 'image')} on ${host}`,
   about:
@@ -13,7 +13,7 @@ export const listed: Fact<{ readonly complete: boolean; readonly missing: readon
   probe: args => ({ argv: ['sh', '-c', listScript, 'runbook-images-listed', textArg(args, 'image')] }),
   parse(exit) {
     const errors = exit.stderr.split('\n').filter(line => line.trim() !== '')
-    if (exit.code === 3 || isMissing(exit, 'docker')) return null
+    if (exit.code === 3 || isProgramMissing(exit, 'docker')) return null
     const missing = errors.flatMap(line => /No such image: (\S+)/i.exec(line)?.[1] ?? [])
     const [head = '', ...present] = exit.stdout.trimEnd().split('\n')
     const count = Number(/^listed=(\d+)$/.exec(head)?.[1])
@@ -24,6 +24,6 @@ export const listed: Fact<{ readonly complete: boolean; readonly missing: readon
   },
 }
 
-export function askListed(host: HostName, image: string) {
-  return ask(listed, host, { image })
+export function queryReleaseImages(host: HostName, image: string) {
+  return factQuery(releaseImagesFact, host, { image })
 }

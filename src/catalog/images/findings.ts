@@ -1,43 +1,43 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
-import { finder } from '../../plan/finder.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { sizeText } from '../../plan/size.ts'
+import { formatBytes } from '../../plan/size.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
+import { applyAcceptances } from '../accept.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { outdated } from '../docker/upgrade.ts'
+import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { freeDataMb } from '../os/preflight.ts'
-import { archiveOf, HELP, lacking } from './bundled.ts'
-import { pages } from './pages.ts'
-import { wantedReleases } from './wanted.ts'
+import { findBundledArchive, BUNDLE_HELP, findBundleProblem } from './bundled.ts'
+import { imageFindingPages } from './pages.ts'
+import { listNeededReleases } from './wanted.ts'
 
-const find = finder(pages)
+const createFinding = createFindingFactory(imageFindingPages)
 
 /** Reports archives missing from the offline bundle, and hosts without enough disk space for the images. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkBundleAgainstHosts(topology: Topology, facts: Facts): readonly Finding[] {
   if (!topology.bundle) return []
-  const wanted = wantedReleases(topology, facts)
-  const wrong = new Set(wanted.flatMap(needed => lacking(topology, needed) ?? []))
-  return settle(topology, pages, [
-    ...[...wrong, ...brokenPackages(topology, facts)].map(message =>
-      find('RB0231', ['bundle'], message, HELP),
+  const wanted = listNeededReleases(topology, facts)
+  const wrong = new Set(wanted.flatMap(needed => findBundleProblem(topology, needed) ?? []))
+  return applyAcceptances(topology, imageFindingPages, [
+    ...[...wrong, ...listBrokenPackages(topology, facts)].map(message =>
+      createFinding('RB0231', ['bundle'], message, BUNDLE_HELP),
     ),
     ...[...new Set(wanted.map(({ host }) => host))].flatMap(host => {
       const archives = wanted.flatMap(needed =>
-        needed.host === host ? (archiveOf(topology, needed) ?? []) : [],
+        needed.host === host ? (findBundledArchive(topology, needed) ?? []) : [],
       )
       const unpackedTotal = archives.reduce((sum, archive) => sum + archive.unpackedBytes, 0)
       const needed =
         unpackedTotal + Math.max(0, ...archives.map(archive => archive.bytes + archive.unpackedBytes))
       const freeMb = freeDataMb(facts, host)
       if (freeMb === undefined || freeMb * 1024 * 1024 >= needed) return []
-      const free = sizeText(freeMb * 1024 * 1024)
+      const free = formatBytes(freeMb * 1024 * 1024)
       return [
         {
-          ...find(
+          ...createFinding(
             'RB0232',
             ['hosts', host],
-            `${host} has ${free} free under /var, and its images take ${sizeText(needed)} while they are loaded`,
+            `${host} has ${free} free under /var, and its images take ${formatBytes(needed)} while they are loaded`,
             `make room on ${host}: \`docker system df\` says what fills it`,
           ),
           host,
@@ -48,12 +48,12 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
 }
 
 /** Lists the damaged or missing packages in the bundle, if an engine install or upgrade needs them. */
-function brokenPackages(topology: Topology, facts: Facts): readonly string[] {
+function listBrokenPackages(topology: Topology, facts: Facts): readonly string[] {
   const { bundle, docker } = topology
   const isNeeded =
     docker.install !== undefined &&
-    (outdated(topology, facts).length > 0 ||
-      docker.hosts.some(host => answerTo(askEngine(topology, host), facts) === null))
+    (findOutdatedEngineHosts(topology, facts).length > 0 ||
+      docker.hosts.some(host => lookUpAnswer(askEngine(topology, host), facts) === null))
   if (!bundle || !isNeeded) return []
   return bundle.packages.flatMap(({ file, wrong }) => (wrong === undefined ? [] : [`${file} ${wrong}`]))
 }

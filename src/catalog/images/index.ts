@@ -1,28 +1,28 @@
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
-import { listed } from './facts.ts'
-import { findings } from './findings.ts'
-import { pages } from './pages.ts'
+import { releaseImagesFact } from './facts.ts'
+import { checkBundleAgainstHosts } from './findings.ts'
+import { imageFindingPages } from './pages.ts'
 import { pages as rulePages, rules } from './rules.ts'
-import { kinds } from './kinds.ts'
-import { model } from './model.ts'
-import { afterEngines, beforeEngines } from './plays.ts'
+import { imageStepKinds } from './kinds.ts'
+import { imagesModel } from './model.ts'
+import { fetchImagesAfterEngines, fetchImagesBeforeEngines } from './plays.ts'
 
 /** Fetches the UCP and DTR images on all hosts in parallel. During an install, a host waits only for its own images. */
 export const images: Product = {
   name: 'images',
-  wanted,
-  facts: [listed],
+  wanted: usesUcp,
+  facts: [releaseImagesFact],
   asks: () => [],
-  plays: { converge: afterEngines },
+  plays: { converge: fetchImagesAfterEngines },
   quorums: () => [],
   healthy: () => [],
   status: () => [],
   rules,
-  findings,
-  pages: [...rulePages, ...pages],
-  kinds,
-  model,
+  findings: checkBundleAgainstHosts,
+  pages: [...rulePages, ...imageFindingPages],
+  kinds: imageStepKinds,
+  model: imagesModel,
 }
 
 /** Fetches images before an engine upgrade. A separate product, because it must be ordered before Docker. */
@@ -33,11 +33,11 @@ export const imagesAhead: Product = {
   rules: () => [],
   findings: () => [],
   pages: [],
-  plays: { converge: beforeEngines },
+  plays: { converge: fetchImagesBeforeEngines },
   kinds: [],
   model: () => undefined,
 }
 
-function wanted({ ucp }: Topology): boolean {
+function usesUcp({ ucp }: Topology): boolean {
   return ucp !== undefined
 }

@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const imageStepKinds: readonly KindPage[] = [
   {
     kind: 'images.pull',
     title: 'Pull the images of a product to a host',

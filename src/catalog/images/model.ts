@@ -1,7 +1,7 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Model, Pending } from '../../twin/estate.ts'
-import { engineIsUp, engineState, engineVersion, peekEngine } from '../docker/estate.ts'
-import { notFound } from '../docker/model.ts'
+import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import { isEngineUp, ensureEngineState, getEngineVersion, peekEngine } from '../docker/estate.ts'
+import { commandNotFound } from '../docker/model.ts'
 import { exit } from '../os/model.ts'
 
 const NO_DAEMON =
@@ -12,47 +12,47 @@ const PULL_TAKES_MS = 60_000
 const LOAD_TAKES_MS = 30_000
 
 /** Simulates the image scripts. A host has a release's images if it has stored the release's image list. */
-export const model: Model = (line, host, estate) => {
+export const imagesModel: CommandModel = (line, host, estate) => {
   const [program, flag, , name, image = ''] = line.argv
   if (program !== 'sh' || flag !== '-c' || !name?.startsWith('runbook-images-')) return undefined
   if (name === 'runbook-images-listed') {
     const images = peekEngine(estate, host).images?.[image]
     if (images === undefined) return exit(3)
-    if (engineVersion(estate, host) === undefined) return notFound('docker')
-    return engineIsUp(estate, host)
+    if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
+    return isEngineUp(estate, host)
       ? exit(0, `listed=${images.length}\n${images.map(() => 'there\n').join('')}`)
       : exit(1, `listed=${images.length}\n`, NO_DAEMON)
   }
-  if (engineVersion(estate, host) === undefined) return notFound('docker')
-  if (!engineIsUp(estate, host)) return exit(1, '', NO_DAEMON)
-  if (name === 'runbook-images-load') return load(estate, host, image, line.argv[5] ?? '')
+  if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
+  if (!isEngineUp(estate, host)) return exit(1, '', NO_DAEMON)
+  if (name === 'runbook-images-load') return simulateLoad(estate, host, image, line.argv[5] ?? '')
   if (name !== 'runbook-images-pull') return undefined
   return {
     tookMs: PULL_TAKES_MS,
     finish: now => {
-      keepImages(now, host, image)
+      addReleaseImages(now, host, image)
       return exit(0, `pulled ${image}\n`)
     },
   }
 }
 
 /** Simulates loading an archive, which is deleted afterwards. */
-function load(estate: Estate, host: string, image: string, archive: string): Exit | Pending {
+function simulateLoad(estate: Estate, host: string, image: string, archive: string): Exit | PendingCommand {
   if (!estate.hosts[host]?.files[archive])
     return exit(1, '', `sh: 1: cannot open ${archive}: No such file or directory\n`)
   return {
     tookMs: LOAD_TAKES_MS,
     finish: now => {
       Reflect.deleteProperty(now.hosts[host]?.files ?? {}, archive)
-      keepImages(now, host, image)
+      addReleaseImages(now, host, image)
       return exit(0, `Loaded image: ${image}\n`)
     },
   }
 }
 
 /** Records that a simulated host has all images of a release. */
-export function keepImages(estate: Estate, host: string, image: string): void {
-  const state = engineState(estate, host)
+export function addReleaseImages(estate: Estate, host: string, image: string): void {
+  const state = ensureEngineState(estate, host)
   const [repository = '', version = ''] = image.split(/:(?=[^/]*$)/)
   const parts = repository.endsWith('/ucp') ? ['agent', 'controller', 'etcd'] : ['api', 'registry', 'rethink']
   state.images = {

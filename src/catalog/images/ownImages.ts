@@ -2,7 +2,7 @@ import type { HostName, StepId } from '../../plan/step.ts'
 import type { Release } from './release.ts'
 
 /** Splits step ids into this product's image steps (`of`), other image steps (`beside`) and the rest. */
-export function ownImages(
+export function partitionImageSteps(
   stepIds: readonly StepId[],
   product: Release['product'],
 ): {

@@ -1,7 +1,7 @@
 import type { RulePage } from '../../plan/finding.ts'
 
 /** Help pages for image problems that only host facts reveal. */
-export const pages: readonly RulePage[] = [
+export const imageFindingPages: readonly RulePage[] = [
   {
     code: 'RB0231',
     severity: 'error',

@@ -1,35 +1,35 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { sizeText } from '../../plan/size.ts'
+import { formatBytes } from '../../plan/size.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { outdated } from '../docker/upgrade.ts'
-import { plain } from '../os/steps.ts'
+import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
+import { stepDefaults } from '../os/steps.ts'
 import type { Play } from '../product.ts'
-import { climbOf } from '../upgrades/climb.ts'
-import { listCommand } from './commands.ts'
-import { askListed } from './facts.ts'
+import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import { listImagesCommand } from './commands.ts'
+import { queryReleaseImages } from './facts.ts'
 import { loadScript, pullScript } from './scripts.ts'
-import { archiveOf } from './bundled.ts'
-import { names } from './release.ts'
-import { wantedReleases, type WantedRelease } from './wanted.ts'
+import { findBundledArchive } from './bundled.ts'
+import { productDisplayNames } from './release.ts'
+import { listNeededReleases, type NeededRelease } from './wanted.ts'
 
 const SECTION = 'Images'
 
 /** Fetches images after the engine is installed. Each host waits only for its own engine. */
-export const afterEngines: Play = ({ topology, facts, after }) => {
-  const prefetchHosts = hostsAhead(topology, facts)
+export const fetchImagesAfterEngines: Play = ({ topology, facts, after }) => {
+  const prefetchHosts = listPrefetchHosts(topology, facts)
   const needsOf = (host: HostName): readonly StepId[] => {
     const engineStepId = `docker.engine@${host}`
     return after.includes(engineStepId) ? [engineStepId] : after
   }
-  return fetchSteps(topology, facts, needsOf, host => !prefetchHosts.includes(host))
+  return buildFetchSteps(topology, facts, needsOf, host => !prefetchHosts.includes(host))
 }
 
 /** Fetches images on hosts with a running engine, before any engine is stopped for an upgrade. */
-export const beforeEngines: Play = ({ topology, facts, after }) => {
-  const prefetchHosts = hostsAhead(topology, facts)
-  const steps = fetchSteps(
+export const fetchImagesBeforeEngines: Play = ({ topology, facts, after }) => {
+  const prefetchHosts = listPrefetchHosts(topology, facts)
+  const steps = buildFetchSteps(
     topology,
     facts,
     () => after,
@@ -37,14 +37,14 @@ export const beforeEngines: Play = ({ topology, facts, after }) => {
   )
   const [first] = steps
   // Without a barrier, each engine would depend on every fetch, and the plan would grow quadratically.
-  return first === undefined || steps.length === 1 ? steps : [...steps, barrier(first, steps)]
+  return first === undefined || steps.length === 1 ? steps : [...steps, barrierStep(first, steps)]
 }
 
 /** Returns an empty step that finishes when all the given steps have finished. */
-function barrier({ host }: Step, steps: readonly Step[]): Step {
+function barrierStep({ host }: Step, steps: readonly Step[]): Step {
   const needed = new Set(steps.flatMap(step => step.needs))
   return {
-    ...plain,
+    ...stepDefaults,
     id: `images.ready@${host}`,
     kind: 'images.ready',
     title: 'all images',
@@ -60,19 +60,19 @@ function barrier({ host }: Step, steps: readonly Step[]): Step {
 }
 
 /** Returns the hosts that can fetch images before an engine upgrade; none if no upgrade is planned. */
-function hostsAhead(topology: Topology, facts: Facts): readonly HostName[] {
-  if (!climbOf(topology, facts) && outdated(topology, facts).length === 0) return []
-  return topology.docker.hosts.filter(host => answerTo(askEngine(topology, host), facts)?.running === true)
+function listPrefetchHosts(topology: Topology, facts: Facts): readonly HostName[] {
+  if (!planInterleavedUpgrade(topology, facts) && findOutdatedEngineHosts(topology, facts).length === 0) return []
+  return topology.docker.hosts.filter(host => lookUpAnswer(askEngine(topology, host), facts)?.running === true)
 }
 
 /** Returns one step per release and host. Releases missing from the bundle get no step; a finding reports them. */
-function fetchSteps(
+function buildFetchSteps(
   topology: Topology,
   facts: Facts,
   needsOf: (host: HostName) => readonly StepId[],
   includesHost: (host: HostName) => boolean,
 ): readonly Step[] {
-  const wanted = wantedReleases(topology, facts).filter(({ host }) => includesHost(host))
+  const wanted = listNeededReleases(topology, facts).filter(({ host }) => includesHost(host))
   // Group the steps by release, so that the plan can show each release as one entry.
   const releases = [...new Set(wanted.map(({ image }) => image))]
   return releases
@@ -83,34 +83,34 @@ function fetchSteps(
     })
 }
 
-function common(topology: Topology, { host, image }: WantedRelease, needs: readonly StepId[]) {
+function commonStepFields(topology: Topology, { host, image }: NeededRelease, needs: readonly StepId[]) {
   return {
-    ...plain,
+    ...stepDefaults,
     section: SECTION,
     host,
     needs,
     requires: [{ ...askEngine(topology, host), is: { running: true } }],
-    goal: [{ ...askListed(host, image), is: { complete: true } }],
+    goal: [{ ...queryReleaseImages(host, image), is: { complete: true } }],
     withinSeconds: 5,
     // A rollback keeps the images: they are harmless, and the next attempt needs them.
     undo: { run: [], goal: [], withinSeconds: 0 },
   }
 }
 
-function pullStep(topology: Topology, release: WantedRelease, needs: readonly StepId[]): Step {
+function pullStep(topology: Topology, release: NeededRelease, needs: readonly StepId[]): Step {
   const { host, image, mirror, product, version } = release
   const from = mirror === undefined ? '' : ` from ${mirror}`
   return {
-    ...common(topology, release, needs),
+    ...commonStepFields(topology, release, needs),
     id: `images.pull@${host}:${product}-${version}`,
     kind: 'images.pull',
-    title: `Pull the images of ${names[product]} ${version}${from} on ${host}`,
+    title: `Pull the images of ${productDisplayNames[product]} ${version}${from} on ${host}`,
     run: [
       {
         exec: {
           argv: [
             ...['sh', '-c', pullScript, 'runbook-images-pull', image, mirror ?? ''],
-            ...listCommand(release, topology.ucp),
+            ...listImagesCommand(release, topology.ucp),
           ],
         },
         timeoutSeconds: 3600,
@@ -123,34 +123,34 @@ function pullStep(topology: Topology, release: WantedRelease, needs: readonly St
 /** Staging folder for archives. File names include the digest, so that an interrupted transfer can resume. */
 const SPOOL = '/var/lib/runbook/archives'
 /** Minimum transfer rate in bytes per second, from which the timeout is computed. */
-const SLOWEST = 500_000
+const MIN_BYTES_PER_SECOND = 500_000
 /** A generous timeout: a busy disk was observed to take minutes for 60 MB. */
-const LOAD_SECONDS = 3600
+const LOAD_TIMEOUT_SECONDS = 3600
 
-function loadStep(topology: Topology, release: WantedRelease, needs: readonly StepId[]): Step | undefined {
-  const archive = archiveOf(topology, release)
+function loadStep(topology: Topology, release: NeededRelease, needs: readonly StepId[]): Step | undefined {
+  const archive = findBundledArchive(topology, release)
   if (!archive) return undefined
   const { host, image, product, version } = release
   const { bytes, file, sha256, unpackedBytes } = archive
   const to = `${SPOOL}/${product}-${version}-${sha256.slice(0, 16)}`
   return {
-    ...common(topology, release, needs),
+    ...commonStepFields(topology, release, needs),
     id: `images.load@${host}:${product}-${version}`,
     kind: 'images.load',
-    title: `Load the images of ${names[product]} ${version} (${sizeText(bytes)}) on ${host}`,
+    title: `Load the images of ${productDisplayNames[product]} ${version} (${formatBytes(bytes)}) on ${host}`,
     run: [
       {
         ...{ send: file, sha256, bytes, to, mode: '0600', continues: true },
-        timeoutSeconds: 60 + Math.ceil(bytes / SLOWEST),
+        timeoutSeconds: 60 + Math.ceil(bytes / MIN_BYTES_PER_SECOND),
       },
       {
         exec: {
           argv: [
             ...['sh', '-c', loadScript, 'runbook-images-load', image, to, sha256, archive.image],
-            ...listCommand(release, topology.ucp),
+            ...listImagesCommand(release, topology.ucp),
           ],
         },
-        timeoutSeconds: LOAD_SECONDS,
+        timeoutSeconds: LOAD_TIMEOUT_SECONDS,
       },
     ],
     takes: {

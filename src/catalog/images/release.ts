@@ -1,4 +1,4 @@
-export const names = { ucp: 'UCP', dtr: 'DTR' } as const
+export const productDisplayNames = { ucp: 'UCP', dtr: 'DTR' } as const
 
 /** All images of one version of a product. */
 export interface Release {

@@ -1,7 +1,7 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { HELP, lacking } from './bundled.ts'
+import { BUNDLE_HELP, findBundleProblem } from './bundled.ts'
 
 export const pages: readonly RulePage[] = [
   {
@@ -13,7 +13,7 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(pages)
+const createFinding = createFindingFactory(pages)
 
 export function rules(topology: Topology): readonly Finding[] {
   const { ucp, dtr } = topology
@@ -21,6 +21,6 @@ export function rules(topology: Topology): readonly Finding[] {
     ...(ucp ? [{ product: 'ucp', version: ucp.version } as const] : []),
     ...(dtr ? [{ product: 'dtr', version: dtr.version } as const] : []),
   ]
-  const problems = new Set(wanted.flatMap(release => lacking(topology, release) ?? []))
-  return [...problems].map(message => find('RB0230', ['bundle'], message, HELP))
+  const problems = new Set(wanted.flatMap(release => findBundleProblem(topology, release) ?? []))
+  return [...problems].map(message => createFinding('RB0230', ['bundle'], message, BUNDLE_HELP))
 }

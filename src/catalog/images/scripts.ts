@@ -1,33 +1,33 @@
 /** Shell scripts for images. A release's image list is cached on the host, so later checks start no container. */
 
 /** Sets `list` to the path of the cached image list. Arguments: IMAGE (the installer). */
-const LIST = `lists=$HOME/.runbook/images
+const FIND_IMAGE_LIST = `lists=$HOME/.runbook/images
 [ ! -O /var/lib/runbook ] || lists=/var/lib/runbook/images
 list=$lists/$(printf %s "$1" | tr / +)`
 
 /** Prints the number of listed images, then a line per present image. Exits with 3 without a list. Arguments: IMAGE. */
-export const listScript = `${LIST}
+export const listScript = `${FIND_IMAGE_LIST}
 [ -f "$list" ] || exit 3
 echo "listed=$(grep -c . "$list")"
 xargs docker image inspect --format there <"$list"`
 
 /** Runs `"$@"` and sets `names` to the image names in its output, ignoring log lines. */
-const NAMES = `said=$("$@") || exit
+const READ_IMAGE_NAMES = `said=$("$@") || exit
 names=$(printf '%s\\n' "$said" | tr -d '\\r' | grep -E '^[^ =]+/[^ =]+:[^ /=]+$') || { echo "$image lists no images" >&2; exit 1; }`
 
 /** Sets `missing` to the images in `names` that the host lacks; to all images if Docker's error names none. */
-const MISSING = `missing=
+const FIND_MISSING_IMAGES = `missing=
 said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
   missing=$(printf '%s\\n' "$said" | sed -n 's/.*[Nn]o such image: *//p' | grep .) || missing=$names`
 
-const KEEP_LIST = `mkdir -p "$lists" && printf '%s\\n' "$names" >"$list.new" && mv -f "$list.new" "$list"`
+const SAVE_IMAGE_LIST = `mkdir -p "$lists" && printf '%s\\n' "$names" >"$list.new" && mv -f "$list.new" "$list"`
 
 /**
  * Pulls all images of a release, eight at a time. Arguments: IMAGE MIRROR LIST-COMMAND…. Images from MIRROR are
  * retagged with the vendor's names; images that MIRROR lacks come from the vendor.
  */
 export const pullScript = `set -u
-${LIST}
+${FIND_IMAGE_LIST}
 image=$1 mirror=$2
 shift 2
 have() { docker image inspect "$1" >/dev/null 2>&1; }
@@ -39,8 +39,8 @@ get() {
   if pull "$mirror/\${1##*/}"; then docker tag "$mirror/\${1##*/}" "$1"; else pull "$1"; fi
 }
 have "$image" || pull "$image" || exit
-${NAMES}
-${MISSING}
+${READ_IMAGE_NAMES}
+${FIND_MISSING_IMAGES}
 lanes=
 [ -z "$missing" ] || for lane in 0 1 2 3 4 5 6 7; do
   { at=0 bad=0
@@ -51,14 +51,14 @@ done
 bad=0
 for lane in $lanes; do wait "$lane" || bad=1; done
 [ $bad = 0 ] || exit 1
-${KEEP_LIST}`
+${SAVE_IMAGE_LIST}`
 
 /**
  * Verifies, loads and deletes an image archive, then checks that no image is missing. Arguments: IMAGE ARCHIVE SHA256
  * OWN LIST-COMMAND…, where OWN is the installer's name in the archive.
  */
 export const loadScript = `set -u
-${LIST}
+${FIND_IMAGE_LIST}
 image=$1 archive=$2 sha256=$3 own=$4
 shift 4
 have() { docker image inspect "$1" >/dev/null 2>&1; }
@@ -73,7 +73,7 @@ code=$?
 rm -f -- "$archive"
 [ $code = 0 ] || exit $code
 have "$image" || docker tag "$own" "$image" || exit
-${NAMES}
-${MISSING}
+${READ_IMAGE_NAMES}
+${FIND_MISSING_IMAGES}
 [ -z "$missing" ] || { echo "the archive has no" $missing >&2; exit 1; }
-${KEEP_LIST}`
+${SAVE_IMAGE_LIST}`

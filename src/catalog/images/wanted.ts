@@ -1,39 +1,39 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { atVersion as dtrAt, prefixOf as dtrPrefix, upgradePath as dtrPath } from '../dtr/hops.ts'
-import { membersOf } from '../dtr/members.ts'
-import { askReplica, wantedOf } from '../dtr/questions.ts'
+import { withDtrVersion, dtrImageRepository, dtrUpgradePath } from '../dtr/hops.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import type { UpgradePath } from '../hops.ts'
-import { askNode } from '../ucp/facts.ts'
-import { atVersion as ucpAt, prefixOf as ucpPrefix } from '../ucp/hops.ts'
-import { wayOf } from '../ucp/plays/upgrade.ts'
-import { climbOf } from '../upgrades/climb.ts'
-import type { Part } from '../upgrades/rules.ts'
+import { askUcpNode } from '../ucp/facts.ts'
+import { ucpSpecAtVersion, getUcpImageOrganization } from '../ucp/hops.ts'
+import { planUcpUpgradePath } from '../ucp/plays/upgrade.ts'
+import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import type { UpgradeComponent } from '../upgrades/rules.ts'
 import type { Release } from './release.ts'
 
-export interface WantedRelease extends Release {
+export interface NeededRelease extends Release {
   readonly host: HostName
 }
 
 /** Lists, per host, the releases that the plan will install. Skips running versions and unreachable hosts. */
-export function wantedReleases(topology: Topology, facts: Facts): readonly WantedRelease[] {
-  const moves = climbOf(topology, facts)?.moves
-  const hops = (part: Part, path: UpgradePath | undefined): readonly string[] =>
+export function listNeededReleases(topology: Topology, facts: Facts): readonly NeededRelease[] {
+  const moves = planInterleavedUpgrade(topology, facts)?.moves
+  const hops = (part: UpgradeComponent, path: UpgradePath | undefined): readonly string[] =>
     moves?.filter(move => move.part === part).map(move => move.to) ??
     (path?.kind === 'hops' ? path.versions : [])
-  return [...ucpReleases(topology, facts, hops), ...dtrReleases(topology, facts, hops)]
+  return [...listNeededUcpReleases(topology, facts, hops), ...listNeededDtrReleases(topology, facts, hops)]
 }
 
-type Hops = (part: Part, path: UpgradePath | undefined) => readonly string[]
+type ListUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefined) => readonly string[]
 
-function ucpReleases(topology: Topology, facts: Facts, hops: Hops): readonly WantedRelease[] {
+function listNeededUcpReleases(topology: Topology, facts: Facts, hops: ListUpgradeVersions): readonly NeededRelease[] {
   const { ucp } = topology
   if (!ucp) return []
-  const upcoming = hops('ucp', wayOf(ucp, facts))
+  const upcoming = hops('ucp', planUcpUpgradePath(ucp, facts))
   return [...ucp.managers, ...ucp.workers].flatMap(host => {
-    const node = answerTo(askNode(host), facts)
+    const node = lookUpAnswer(askUcpNode(host), facts)
     if (node === undefined) return []
     // A new node joins after the upgrade, so it needs only the final version.
     const versions =
@@ -42,14 +42,14 @@ function ucpReleases(topology: Topology, facts: Facts, hops: Hops): readonly Wan
   })
 }
 
-function dtrReleases(topology: Topology, facts: Facts, hops: Hops): readonly WantedRelease[] {
-  const wanted = wantedOf(topology)
+function listNeededDtrReleases(topology: Topology, facts: Facts, hops: ListUpgradeVersions): readonly NeededRelease[] {
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
   const { dtr } = wanted
-  const { version: running, newest } = membersOf(wanted, facts)
-  const upcoming = hops('dtr', running === undefined ? undefined : dtrPath(running, dtr.version, newest))
+  const { version: running, newest } = observeMembership(wanted, facts)
+  const upcoming = hops('dtr', running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest))
   return dtr.replicas.flatMap(({ host, id }) => {
-    const parts = answerTo(askReplica({ host }), facts)
+    const parts = lookUpAnswer(askReplica({ host }), facts)
     if (parts === undefined) return []
     const replica = parts?.[id]
     const isInstalled = replica !== undefined && replica.containers > 0
@@ -64,16 +64,16 @@ function dtrReleases(topology: Topology, facts: Facts, hops: Hops): readonly Wan
 }
 
 function ucpRelease({ ucp }: Topology, version: string): Release {
-  const at = ucp && ucpAt(ucp, version)
-  return release('ucp', version, at?.repository ?? ucpPrefix(version), ucpPrefix(version))
+  const at = ucp && ucpSpecAtVersion(ucp, version)
+  return describeRelease('ucp', version, at?.repository ?? getUcpImageOrganization(version), getUcpImageOrganization(version))
 }
 
 function dtrRelease({ dtr }: Topology, version: string): Release {
-  const at = dtr && dtrAt(dtr, version)
-  return release('dtr', version, at?.repository ?? dtrPrefix(version), dtrPrefix(version))
+  const at = dtr && withDtrVersion(dtr, version)
+  return describeRelease('dtr', version, at?.repository ?? dtrImageRepository(version), dtrImageRepository(version))
 }
 
-function release(
+function describeRelease(
   product: Release['product'],
   version: string,
   repository: string,

@@ -1,8 +1,8 @@
 import type { Remark } from '../../playbook/draft.ts'
 import type { HostSpec, Playbook } from '../../playbook/schema.gen.ts'
-import type { Said } from './outcome.ts'
+import type { ImportReportEntry } from './outcome.ts'
 
-export interface Surroundings {
+export interface LaunchpadImportOptions {
   readonly env: (name: string) => string | undefined
   readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
   readonly head: readonly string[]
@@ -27,7 +27,7 @@ interface Certificates {
 }
 
 /** Settings collected from a Launchpad file, from which the playbook is built at the end. */
-export interface Assembly {
+export interface LaunchpadState {
   name?: string
   readonly hosts: Map<number, ImportedHost>
   engine?: string
@@ -59,18 +59,18 @@ export interface Assembly {
     readonly flags: string[]
   }
   readonly remarks: Remark[]
-  readonly said: Said[]
-  readonly around: Surroundings
+  readonly said: ImportReportEntry[]
+  readonly around: LaunchpadImportOptions
 }
 
 /** Launchpad files contain no host names, so placeholders are generated. The user must replace them (see RB0803). */
-const prefixes: { readonly [role: string]: string } = { manager: 'm', worker: 'w', msr: 'd', dtr: 'd' }
+const hostNamePrefixes: { readonly [role: string]: string } = { manager: 'm', worker: 'w', msr: 'd', dtr: 'd' }
 
 /** Builds the playbook and adds TODO remarks for everything that the user has to check. */
-export function assemble(assembly: Assembly): Playbook {
+export function assemblePlaybook(assembly: LaunchpadState): Playbook {
   const { ucp, dtr, remarks, around: options } = assembly
   const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
-  const { hosts, named } = namesOf(assembly)
+  const { hosts, named } = assignHostNames(assembly)
   const hostsWithRole = (role: string): string[] =>
     named.filter(entry => entry.role === role).map(entry => entry.name)
   const replicas = [...hostsWithRole('msr'), ...hostsWithRole('dtr')]
@@ -121,7 +121,7 @@ export function assemble(assembly: Assembly): Playbook {
       ...(ucp.sans.length > 0 && { sans: [...new Set(ucp.sans)] }),
       ...(Number(ucp.controllerPort) > 0 && { controllerPort: Number(ucp.controllerPort) }),
       ...(ucp.podCidr !== undefined && { podCidr: ucp.podCidr }),
-      ...certificatesOf(ucp.certificates),
+      ...keepCompleteCertificates(ucp.certificates),
       ...(ucp.config !== undefined && Object.keys(ucp.config).length > 0 && { config: ucp.config }),
       ...(ucp.flags.length > 0 && { extraFlags: ucp.flags }),
     },
@@ -130,14 +130,14 @@ export function assemble(assembly: Assembly): Playbook {
       dtr: {
         version: dtrVersion,
         ...customRepository('dtr', dtr.repository, dtrVersion),
-        externalUrl: urlOf(dtr.externalUrl),
+        externalUrl: normalizeExternalUrl(dtr.externalUrl),
         replicas: replicas.map((host, i) => ({
           host,
           ...(dtr.isSequential === true && { id: String(i + 1).padStart(12, '0') }),
           ...(dtr.httpPort !== undefined && { httpPort: dtr.httpPort }),
           ...(dtr.httpsPort !== undefined && { httpsPort: dtr.httpsPort }),
         })),
-        ...certificatesOf(dtr.certificates),
+        ...keepCompleteCertificates(dtr.certificates),
         ...(dtr.flags.length > 0 && { extraFlags: dtr.flags }),
       },
       storage:
@@ -150,7 +150,7 @@ export function assemble(assembly: Assembly): Playbook {
   }
 }
 
-function certificatesOf(given: Certificates | undefined): {
+function keepCompleteCertificates(given: Certificates | undefined): {
   certificates?: { ca: string; cert: string; key: string }
 } {
   const { ca, cert, key } = given ?? {}
@@ -159,13 +159,13 @@ function certificatesOf(given: Certificates | undefined): {
     : { certificates: { ca, cert, key } }
 }
 
-function urlOf(given: string | undefined): string {
+function normalizeExternalUrl(given: string | undefined): string {
   if (given === undefined || given === '') return 'https://dtr.example.com'
   return given.includes('://') ? given : `https://${given}`
 }
 
 /** Names the hosts by role in file order (m1, w1, d1, …) and adds an entry for each bastion. */
-function namesOf({ hosts }: Assembly): {
+function assignHostNames({ hosts }: LaunchpadState): {
   readonly hosts: { readonly [name: string]: HostSpec }
   readonly named: readonly { readonly name: string; readonly role: string }[]
 } {
@@ -174,7 +174,7 @@ function namesOf({ hosts }: Assembly): {
   const bastions = new Map<string, string>()
   const counts = new Map<string, number>()
   for (const [, host] of [...hosts].sort(([a], [b]) => a - b)) {
-    const prefix = prefixes[host.role ?? '']
+    const prefix = hostNamePrefixes[host.role ?? '']
     if (prefix === undefined || host.isWindows === true) continue
     const count = (counts.get(prefix) ?? 0) + 1
     counts.set(prefix, count)
@@ -187,20 +187,20 @@ function namesOf({ hosts }: Assembly): {
       if (jump === undefined) {
         jump = `bastion${bastions.size + 1}`
         bastions.set(key, jump)
-        specs[jump] = specOf({
+        specs[jump] = toHostSpec({
           ...bastion,
           ...(bastion.keyPath !== undefined && { identityFile: bastion.keyPath }),
         })
       }
     }
-    specs[name] = { ...specOf(host), ...(jump !== undefined && { jump }) }
+    specs[name] = { ...toHostSpec(host), ...(jump !== undefined && { jump }) }
     host.name = name
     named.push({ name, role: host.role ?? '' })
   }
   return { hosts: specs, named }
 }
 
-function specOf({
+function toHostSpec({
   address,
   user,
   port,

@@ -1,20 +1,20 @@
 import type { DrillFile } from '../../playbook/drill.gen.ts'
-import { type Leaf, leavesOf } from './leaves.ts'
-import { carried, changed, left, type Outcome, type Said } from './outcome.ts'
-import { holdsSecret, withoutSecrets } from './secrets.ts'
+import { type Leaf, flattenYaml } from './leaves.ts'
+import { reportCopied, reportChanged, reportDropped, type Outcome, type ImportReportEntry } from './outcome.ts'
+import { containsSecret, redactSecrets } from './secrets.ts'
 
 /** The converted drill with a line-by-line report, or a parse error. */
 export type ImportedExperiment =
-  | { readonly drill: DrillFile; readonly said: readonly Said[] }
+  | { readonly drill: DrillFile; readonly said: readonly ImportReportEntry[] }
   | { readonly line: number; readonly message: string }
 
 type Phase = DrillFile['phases'][number]
 
 /** Sections that are treated as one value and never printed, because providers may contain passwords. */
-const wholes =
+const OPAQUE_SECTIONS =
   /^(secrets|configuration|controls|extensions|contributions|runtime|((steady-state-hypothesis\.probes|method|rollbacks)\.\*\.(provider|tolerance|controls|configuration|secrets)))$/
 
-const elsewhere: { readonly [key: string]: string } = {
+const skipReasons: { readonly [key: string]: string } = {
   secrets: 'none is needed: what people do here they do with their own access',
   configuration: 'it is for the providers, which are not called',
   controls: 'the journal and its canaries are always on',
@@ -33,12 +33,12 @@ export function importExperiment(
   text: string,
   paths: { readonly cluster: string; readonly file: string },
 ): ImportedExperiment {
-  const leaves = leavesOf(text, pattern => wholes.test(pattern))
+  const leaves = flattenYaml(text, pattern => OPAQUE_SECTIONS.test(pattern))
   if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
   const all = leaves as readonly Leaf[]
   const getTopLevelText = (key: string): string | undefined => {
     const value = all.find(leaf => leaf.pattern === key)?.value
-    return typeof value === 'string' && value !== '' ? withoutSecrets(value) : undefined
+    return typeof value === 'string' && value !== '' ? redactSecrets(value) : undefined
   }
   const title = getTopLevelText('title')
   if (title === undefined || !all.some(leaf => leaf.path[0] === 'method'))
@@ -54,7 +54,7 @@ export function importExperiment(
       else known.push(leaf)
     }
     return [...activities.values()].map((activity, i) =>
-      phaseOf(activity, section, i, paths.file, configuration),
+      convertActivity(activity, section, i, paths.file, configuration),
     )
   }
   const name = title
@@ -71,11 +71,11 @@ export function importExperiment(
       guards: { require: ['quorums-full', 'canaries-good'] },
       phases: [...convertSection('method'), ...convertSection('rollbacks'), { verify: {} }],
     },
-    said: all.map(leaf => ({ line: leaf.line, at: leaf.path.join('.'), ...became(leaf, configuration) })),
+    said: all.map(leaf => ({ line: leaf.line, at: leaf.path.join('.'), ...describeLeafOutcome(leaf, configuration) })),
   }
 }
 
-function phaseOf(
+function convertActivity(
   activity: readonly Leaf[],
   section: string,
   index: number,
@@ -86,14 +86,14 @@ function phaseOf(
     activity.find(({ path }) => path.slice(2).join('.') === key)?.value
   const activityName = getField('name') ?? getField('ref')
   const seconds =
-    (pauseOf(getField('pauses.before'), configuration) ?? 0) +
-    (pauseOf(getField('pauses.after'), configuration) ?? 0)
+    (resolvePauseSeconds(getField('pauses.before'), configuration) ?? 0) +
+    (resolvePauseSeconds(getField('pauses.after'), configuration) ?? 0)
   return {
     manual: {
       id: `${section}-${index + 1}`,
       title:
         typeof activityName === 'string' && activityName !== ''
-          ? withoutSecrets(activityName)
+          ? redactSecrets(activityName)
           : `${section} ${index + 1}`,
       prompt: `${getField('type') === 'action' ? 'Do' : 'Look at'} what ${section}[${index}] of ${file} says, and write down what came of it.`,
       ...(seconds > 0 && { planned: `${Math.ceil(seconds)}s` }),
@@ -102,7 +102,7 @@ function phaseOf(
 }
 
 /** Accepts a number of seconds, or a reference such as `${wait}` to the experiment's configuration. */
-function pauseOf(value: unknown, configuration: unknown): number | undefined {
+function resolvePauseSeconds(value: unknown, configuration: unknown): number | undefined {
   const [, name] = typeof value === 'string' ? (/^\$\{(\w+)\}$/.exec(value) ?? []) : []
   const given =
     name === undefined
@@ -113,43 +113,43 @@ function pauseOf(value: unknown, configuration: unknown): number | undefined {
   return seconds > 0 && seconds < Infinity ? seconds : undefined
 }
 
-function became({ path, pattern, value }: Leaf, configuration: unknown): Outcome {
+function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unknown): Outcome {
   const [section] = path
   const key = pattern.split('.*.')[1]
-  if (pattern === 'version') return carried('the format')
-  const isHidden = typeof value === 'string' && holdsSecret(value)
-  if (pattern === 'title') return isHidden ? changed('title, without the secret in it') : carried('title')
+  if (pattern === 'version') return reportCopied('the format')
+  const isHidden = typeof value === 'string' && containsSecret(value)
+  if (pattern === 'title') return isHidden ? reportChanged('title, without the secret in it') : reportCopied('title')
   if (pattern === 'description')
-    return left('the title says it; write more into prompts where people need it')
-  const why = elsewhere[String(section)]
-  if (why !== undefined) return left(why)
+    return reportDropped('the title says it; write more into prompts where people need it')
+  const why = skipReasons[String(section)]
+  if (why !== undefined) return reportDropped(why)
   if (section === 'steady-state-hypothesis')
-    return changed(
+    return reportChanged(
       'guards.require before and a phase `verify` afterwards: clients are served and groups whole, as the drill measures by itself',
     )
-  if (section !== 'method' && section !== 'rollbacks') return left('unknown to runbook')
+  if (section !== 'method' && section !== 'rollbacks') return reportDropped('unknown to runbook')
   switch (key) {
     case 'type':
     case 'name':
     case 'ref':
-      if (isHidden) return changed('a phase in which a person does it, without the secret in its name')
-      return carried('a phase in which a person does it')
+      if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
+      return reportCopied('a phase in which a person does it')
     case 'provider':
-      return left(`not called: ${likeness(value)}`)
+      return reportDropped(`not called: ${suggestSimilarFault(value)}`)
     case 'pauses.before':
     case 'pauses.after':
-      return pauseOf(value, configuration) === undefined
-        ? left('no number of seconds is known: write `planned` of the phase')
-        : changed('`planned` of the phase')
+      return resolvePauseSeconds(value, configuration) === undefined
+        ? reportDropped('no number of seconds is known: write `planned` of the phase')
+        : reportChanged('`planned` of the phase')
     case 'background':
-      return left('phases come one after another; the clients of the drill go on all the time')
+      return reportDropped('phases come one after another; the clients of the drill go on all the time')
     default:
-      return left('a person does it')
+      return reportDropped('a person does it')
   }
 }
 
 /** Maps keywords in a provider's program or function name to the most similar drill fault. */
-const like: readonly (readonly [RegExp, string])[] = [
+const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
   [/stop.*(engine|dockerd?\b)|systemctl stop docker/, 'stop-engine'],
   [/haproxy|balancer/, 'stop-balancer'],
   [/container|docker (stop|kill|pause)|delete_pod|terminate_pod/, 'stop-containers'],
@@ -159,10 +159,10 @@ const like: readonly (readonly [RegExp, string])[] = [
   [/timedatectl|clock|time_travel/, 'skew-clock'],
 ]
 
-function likeness(provider: unknown): string {
+function suggestSimilarFault(provider: unknown): string {
   const values = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
   const searchText = values.replaceAll(/[",[\]{}]+/g, ' ')
-  const [, fault] = like.find(([pattern]) => pattern.test(searchText)) ?? []
+  const [, fault] = faultsByKeyword.find(([pattern]) => pattern.test(searchText)) ?? []
   return fault === undefined
     ? 'a person does it'
     : `a person does it; a phase \`fault\` with \`do: ${fault}\` does the like, with its undo armed on the host`

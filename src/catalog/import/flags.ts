@@ -1,6 +1,6 @@
 import type { Leaf } from './leaves.ts'
-import { holdsSecret, isSecretName } from './secrets.ts'
-import { shellWords } from './shellWords.ts'
+import { containsSecret, isSecretName } from './secrets.ts'
+import { splitShellWords } from './shellWords.ts'
 
 /** A command-line flag of the UCP or DTR installer. */
 export interface Flag {
@@ -12,9 +12,9 @@ export interface Flag {
 }
 
 /** Launchpad joins the list with spaces and passes it to a shell, so one entry may hold several flags or part of one. */
-export function flagsOf(list: readonly Leaf[]): readonly Flag[] {
+export function parseInstallFlags(list: readonly Leaf[]): readonly Flag[] {
   const words = list.flatMap(leaf =>
-    shellWords(
+    splitShellWords(
       typeof leaf.value === 'number' ? String(leaf.value) : typeof leaf.value === 'string' ? leaf.value : '',
     ).map(word => ({ word, leaf })),
   )
@@ -39,7 +39,7 @@ export function flagsOf(list: readonly Leaf[]): readonly Flag[] {
   return flags
 }
 
-type Plain = boolean | number | string
+type TomlScalar = boolean | number | string
 
 /** Matches a TOML table header or a key with its value. Strings and arrays may span lines. */
 const STATEMENT =
@@ -49,11 +49,11 @@ const STATEMENT =
  * Extracts boolean, number and string settings by section. Other settings are listed in `left` by name only, because
  * their values may be passwords.
  */
-export function settingsOf(text: string): {
-  readonly settings: { readonly [section: string]: { readonly [key: string]: Plain } }
+export function parseTomlSettings(text: string): {
+  readonly settings: { readonly [section: string]: { readonly [key: string]: TomlScalar } }
   readonly left: readonly string[]
 } {
-  const settings: { [section: string]: { [key: string]: Plain } } = {}
+  const settings: { [section: string]: { [key: string]: TomlScalar } } = {}
   const left: string[] = []
   let section: string | undefined = ''
   for (const [, head, key = '', value = ''] of text.replaceAll('\r\n', '\n').matchAll(STATEMENT)) {
@@ -62,9 +62,9 @@ export function settingsOf(text: string): {
       if (section === undefined) left.push('a section that is a list, or has an unusual name')
       continue
     }
-    const plain = scalarOf(value)
+    const plain = parseTomlScalar(value)
     const index = section === undefined || section === '' ? key : `${section}.${key}`
-    if (isSecretName(key) || holdsSecret(value)) left.push(`${index} (a secret is not copied)`)
+    if (isSecretName(key) || containsSecret(value)) left.push(`${index} (a secret is not copied)`)
     else if (plain === undefined || section === undefined || section === '' || !/^[a-z][a-z0-9_]*$/.test(key))
       left.push(index)
     else settings[section] = { ...settings[section], [key]: plain }
@@ -72,7 +72,7 @@ export function settingsOf(text: string): {
   return { settings, left }
 }
 
-function scalarOf(text: string): Plain | undefined {
+function parseTomlScalar(text: string): TomlScalar | undefined {
   const [, word, double, single] = /^(?:([\w+-]+)|"([^"\\]*)"|'([^'"\\]*)')[ \t]*(?:#.*)?$/.exec(text) ?? []
   if (word === 'true' || word === 'false') return word === 'true'
   if (word !== undefined) return /^[+-]?\d+(_\d+)*$/.test(word) ? Number(word.replaceAll('_', '')) : undefined

@@ -1,6 +1,6 @@
-import { linesOf, positionOf } from '../../playbook/lines.ts'
-import type { Placed } from '../../playbook/placed.ts'
-import { parseForeign } from '../../playbook/yaml.ts'
+import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
+import type { LocatedNode } from '../../playbook/placed.ts'
+import { parseForeignYaml } from '../../playbook/yaml.ts'
 
 /** One value of an imported YAML file, with its path and line. */
 export interface Leaf {
@@ -13,26 +13,26 @@ export interface Leaf {
   readonly value: unknown
 }
 
-export interface Broken {
+export interface ParseError {
   readonly line: number
   readonly message: string
 }
 
 /** Returns true for sections that must be kept as one value. */
-export type IsWhole = (pattern: string) => boolean
+export type IsOpaqueSection = (pattern: string) => boolean
 
 /** Lists every value of a YAML document with its line, in file order. */
-export function leavesOf(text: string, isOpaque: IsWhole): readonly Leaf[] | Broken {
-  const parsed = parseForeign(text)
+export function flattenYaml(text: string, isOpaque: IsOpaqueSection): readonly Leaf[] | ParseError {
+  const parsed = parseForeignYaml(text)
   if ('message' in parsed) return parsed
-  const lines = linesOf(text)
-  const lineAt = (offset: number): number => positionOf(lines, offset).line
+  const lines = findLineStarts(text)
+  const lineAt = (offset: number): number => offsetToPosition(lines, offset).line
   const leaves: Leaf[] = []
-  const visit = (node: Placed, path: Leaf['path'], keyLine: number, parentAliasLine?: number): void => {
+  const visit = (node: LocatedNode, path: Leaf['path'], keyLine: number, parentAliasLine?: number): void => {
     const aliasLine = parentAliasLine ?? (node.by && lineAt(node.by.start))
     const pattern = path.map(part => (typeof part === 'number' ? '*' : part)).join('.')
     if (isOpaque(pattern) || (node.members === undefined && node.items === undefined)) {
-      leaves.push({ path, pattern, line: aliasLine ?? keyLine, value: asWritten(node, text) })
+      leaves.push({ path, pattern, line: aliasLine ?? keyLine, value: preserveNumberText(node, text) })
       return
     }
     for (const [key, member] of node.members ?? [])
@@ -45,7 +45,7 @@ export function leavesOf(text: string, isOpaque: IsWhole): readonly Leaf[] | Bro
 }
 
 /** Keeps `version: 20.10` as '20.10' instead of the number 20.1, as the original tools do. */
-function asWritten({ value, range }: Placed, text: string): unknown {
+function preserveNumberText({ value, range }: LocatedNode, text: string): unknown {
   if (typeof value !== 'number') return value
   const written = text.slice(range.start, range.end)
   return written === String(value) ? value : written

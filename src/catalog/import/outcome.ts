@@ -1,5 +1,5 @@
 /** Describes how one line of the imported file was converted. */
-export interface Said {
+export interface ImportReportEntry {
   /** Undefined for the main file being imported. */
   readonly file?: string
   readonly line: number
@@ -11,8 +11,8 @@ export interface Said {
 }
 
 /** A report entry without its source position. */
-export type Outcome = Pick<Said, 'became' | 'text'>
+export type Outcome = Pick<ImportReportEntry, 'became' | 'text'>
 
-export const carried = (text: string): Outcome => ({ became: 'carried', text })
-export const changed = (text: string): Outcome => ({ became: 'changed', text })
-export const left = (text: string): Outcome => ({ became: 'left', text })
+export const reportCopied = (text: string): Outcome => ({ became: 'carried', text })
+export const reportChanged = (text: string): Outcome => ({ became: 'changed', text })
+export const reportDropped = (text: string): Outcome => ({ became: 'left', text })

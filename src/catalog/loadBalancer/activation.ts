@@ -6,7 +6,7 @@ import { nginxPaths } from './nginxConfig.ts'
  * Shell functions for SELinux, which restricts the ports of HAProxy and NGINX in a way that a configuration test does not detect. Sources:
  * rhcs.te and apache.te in github.com/fedora-selinux/selinux-policy. Not tested on an enforcing host.
  */
-const MAY_USE_PORTS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ]; }
+const SELINUX_FUNCTIONS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ]; }
 allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
 
 /**
@@ -46,7 +46,7 @@ export const haproxyActivate = `set -u
 unit=haproxy cfg=${haproxyPaths.config} new=${haproxyPaths.candidate}
 ${RUNTIME}
 ${SAVE_STATE}
-${MAY_USE_PORTS}
+${SELINUX_FUNCTIONS}
 prepare() {
   resolved=
   for name in $(sed -n 's/^ *server [^ ]* \\([^ :]*[A-Za-z][^ :]*\\):[0-9].*/\\1/p' "$1" | sort -u); do
@@ -65,7 +65,7 @@ save_state "$cfg"`
 
 export const nginxActivate = `set -u
 unit=nginx cfg=${nginxPaths.config} new=${nginxPaths.candidate}
-${MAY_USE_PORTS}
+${SELINUX_FUNCTIONS}
 prepare() {
   ! grep -q '^ *# resolve ' "$1" || { ${nginxPaths.resolveNames} "$1" && systemctl daemon-reload; } || return 1
   enforced || return 0

@@ -1,18 +1,18 @@
-import { answerTo, ask, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import { haproxy } from './haproxy.ts'
+import { haproxyFact } from './haproxy.ts'
 import type { ExternalSpec, ManagedSpec, Pool } from './pools.ts'
 import type { LoadedConfig, RuntimeApi, ServerState } from './program.ts'
 import { type ProgramName, programNames, programs } from './programs.ts'
 
-export const external: Fact<{ readonly [host: HostName]: true }> = {
+export const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   name: 'loadBalancer.external',
   about:
     "Members of args {product} according to the playbook's own `list` command, args {argv}: {host: true}.",
   scope: 'cluster',
   probe: args => {
     const { argv, product } = args as { readonly argv: readonly string[]; readonly product: string }
-    return { argv: named('list', product, '', argv) }
+    return { argv: labelExternalCommand('list', product, '', argv) }
   },
   parse: exit => {
     if (exit.code !== 0) return undefined
@@ -24,15 +24,15 @@ export const external: Fact<{ readonly [host: HostName]: true }> = {
   },
 }
 
-export const facts: readonly Fact[] = [...programNames.map(name => programs[name].fact), external]
+export const balancerFacts: readonly Fact[] = [...programNames.map(name => programs[name].fact), externalMembersFact]
 
 export function askHaproxy(host: HostName) {
-  return ask(haproxy, host)
+  return factQuery(haproxyFact, host)
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */
 export function askBalancer(kind: ProgramName, host: HostName): Question<LoadedConfig> {
-  return ask(programs[kind].fact, host)
+  return factQuery(programs[kind].fact, host)
 }
 
 export function askOtherPrograms({ kind }: ManagedSpec, host: HostName): readonly Question<LoadedConfig>[] {
@@ -45,11 +45,11 @@ export function findReplacedProgram(
   facts: Facts,
   host: HostName,
 ): ProgramName | undefined {
-  return programNames.find(name => name !== kind && answerTo(askBalancer(name, host), facts))
+  return programNames.find(name => name !== kind && lookUpAnswer(askBalancer(name, host), facts))
 }
 
 /** Builds a check that all servers of the pools, or just those on `onlyHost`, are in the given state. */
-export function serversAre(
+export function serversInStateCheck(
   runtime: RuntimeApi,
   balancer: HostName,
   pools: readonly Pool[],
@@ -66,11 +66,11 @@ export function serversAre(
       ),
     ]),
   )
-  return { ...ask(runtime.fact, balancer), is: { servers } }
+  return { ...factQuery(runtime.fact, balancer), is: { servers } }
 }
 
 /** Wraps a command from the playbook with a label that identifies it in plans and simulations. The command runs unchanged. */
-export function named(
+export function labelExternalCommand(
   verb: 'add' | 'remove' | 'list',
   product: string,
   member: string,
@@ -80,7 +80,7 @@ export function named(
 }
 
 /** Replaces {product}, {host}, {address} and {port} in a command from the playbook. */
-export function filled(
+export function fillPlaceholders(
   argv: readonly string[],
   values: { readonly [name: string]: string | number },
 ): readonly string[] {
@@ -91,11 +91,11 @@ export function filled(
   )
 }
 
-export function askMembers({ host, list }: ExternalSpec, product: string) {
-  return ask(external, host, { argv: filled(list, { product }), product })
+export function askExternalMembers({ host, list }: ExternalSpec, product: string) {
+  return factQuery(externalMembersFact, host, { argv: fillPlaceholders(list, { product }), product })
 }
 
 /** Builds a check that the external balancer lists `member` for the product. */
-export function listed(spec: ExternalSpec, product: string, member: HostName): Check {
-  return { ...askMembers(spec, product), is: { [member]: true } }
+export function memberListedCheck(spec: ExternalSpec, product: string, member: HostName): Check {
+  return { ...askExternalMembers(spec, product), is: { [member]: true } }
 }

@@ -1,33 +1,33 @@
 import { createHash } from 'node:crypto'
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { askMachine, file, pkg, service } from '../os/facts.ts'
-import { findings as addressFindings, pages as addressPages } from './address/findings.ts'
+import { applyAcceptances } from '../accept.ts'
+import { askMachine, fileFact, packageFact, serviceFact } from '../os/facts.ts'
+import { addressFindings, addressFindingPages } from './address/findings.ts'
 import { askBalancer, askHaproxy } from './facts.ts'
-import { refusedLine, tooOldIn } from './haproxyReleases.ts'
-import { type ManagedSpec, MOVED, pools } from './pools.ts'
+import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
+import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
-import { rendered } from './rendered.ts'
-import type { Servers } from './program.ts'
+import { renderBalancerConfig } from './rendered.ts'
+import type { ServerStates } from './program.ts'
 import type { ProgramName } from './programs.ts'
 
 type Finder = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
 
 /** Checks that apply to only one balancer program. */
 const PROGRAM_FINDERS: Readonly<Record<ProgramName, readonly Finder[]>> = {
-  haproxy: [tooOld, (_, spec, facts) => findCrashLoops(spec, facts), out],
+  haproxy: [findOutdatedHaproxy, (_, spec, facts) => findCrashLoops(spec, facts), findPoolConflicts],
   nginx: [],
 }
 
 /** Checks the state of the balancer hosts before any step runs. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function balancerFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
-  return settle(topology, pages, [
-    ...written(topology, spec, facts),
+  return applyAcceptances(topology, balancerFindingPages, [
+    ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...addressFindings(topology, facts),
     ...PROGRAM_FINDERS[spec.kind].flatMap(find => find(topology, spec, facts)),
@@ -35,13 +35,13 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
 }
 
 /** Warns of hand-written or hand-edited configurations, since apply replaces the whole file. */
-function written(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
-  const { service: unit, config, description, text } = rendered(topology, spec)
+function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
   const sha256 = createHash('sha256').update(text).digest('hex')
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const fileState = answerTo(ask(file, host, { path: config }), facts)
-    const loaded = answerTo(askBalancer(spec.kind, host), facts)
-    const isForeign = loaded === null && answerTo(ask(service, host, { name: unit }), facts)?.active === true
+    const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
+    const loaded = lookUpAnswer(askBalancer(spec.kind, host), facts)
+    const isForeign = loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
     const isEdited = loaded?.description === description && fileState?.sha256 !== sha256
     if (!fileState || !(isForeign || isEdited)) return []
     return [
@@ -60,14 +60,14 @@ function written(topology: Topology, spec: ManagedSpec, facts: Facts): readonly 
 }
 
 /** Reports a HAProxy that is too old up front, since the configuration test is one of the last steps of a run. */
-function tooOld(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
-  const { text } = rendered(topology, spec)
+function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  const { text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const installed = answerTo(ask(pkg, host, { name: 'haproxy' }), facts)
-    const machine = answerTo(askMachine(host), facts)
+    const installed = lookUpAnswer(factQuery(packageFact, host, { name: 'haproxy' }), facts)
+    const machine = lookUpAnswer(askMachine(host), facts)
     const release =
-      installed === null ? machine && tooOldIn(machine.distribution, machine.release) : installed?.version
-    if (!release || refusedLine(text, release) === undefined) return []
+      installed === null ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release) : installed?.version
+    if (!release || findRejectedLine(text, release) === undefined) return []
     return [
       {
         code: 'RB0816',
@@ -83,7 +83,7 @@ function tooOld(topology: Topology, spec: ManagedSpec, facts: Facts): readonly F
 
 function findCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const restarts = answerTo(askHaproxy(host), facts)?.restarts
+    const restarts = lookUpAnswer(askHaproxy(host), facts)?.restarts
     if (restarts === undefined) return []
     const message = `HAProxy on ${host} keeps crashing: systemd has restarted it ${restarts} times`
     const help = `see why with 'journalctl -u haproxy' on ${host}`
@@ -91,13 +91,13 @@ function findCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
   })
 }
 
-function out(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap(host => {
-    const servers = answerTo(askHaproxy(host), facts)?.servers
+    const servers = lookUpAnswer(askHaproxy(host), facts)?.servers
     if (!servers) return []
-    const migratedHosts = topology.loadBalancer?.dtr?.servedBy ? [] : Object.keys(servers[MOVED] ?? {}).sort()
+    const migratedHosts = topology.loadBalancer?.dtr?.servedBy ? [] : Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
     if (migratedHosts.length > 0)
-      return settle(topology, pages, [
+      return applyAcceptances(topology, balancerFindingPages, [
         {
           code: 'RB1061',
           severity: 'error',
@@ -107,9 +107,9 @@ function out(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Find
           help: "write 'servedBy' under 'loadBalancer.dtr', as `runbook migrate` said; or go back with `runbook migrate FILE --to NEW --back`",
         },
       ])
-    const unlistedReplicas = topology.dtr ? [] : replicasIn(servers)
+    const unlistedReplicas = topology.dtr ? [] : listServingReplicas(servers)
     if (unlistedReplicas.length > 0)
-      return settle(topology, pages, [
+      return applyAcceptances(topology, balancerFindingPages, [
         {
           code: 'RB0876',
           severity: 'error',
@@ -119,7 +119,7 @@ function out(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Find
           help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
         },
       ])
-    const drained = pools(topology).flatMap(pool =>
+    const drained = listPools(topology).flatMap(pool =>
       pool.servers
         .map(server => [`${pool.name}/${server.host}`, servers[pool.name]?.[server.host]] as const)
         .filter(([, state]) => state === 'drain' || state === 'maint'),
@@ -139,15 +139,15 @@ function out(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Find
 }
 
 /** Returns the DTR replica hosts that the balancer reports as up. */
-function replicasIn(servers: Servers): readonly string[] {
+function listServingReplicas(servers: ServerStates): readonly string[] {
   const up = Object.entries(servers)
     .filter(([pool]) => pool.startsWith('dtr_'))
     .flatMap(([, pool]) => Object.entries(pool).filter(([, state]) => state === 'up'))
   return [...new Set(up.map(([name]) => name))].sort()
 }
 
-export const pages: readonly RulePage[] = [
-  ...addressPages,
+export const balancerFindingPages: readonly RulePage[] = [
+  ...addressFindingPages,
   takenPortPage,
   {
     code: 'RB0642',

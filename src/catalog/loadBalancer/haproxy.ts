@@ -1,19 +1,19 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { exit } from '../os/model.ts'
 import { haproxyActivate } from './activation.ts'
-import { haproxyConfig, haproxyPaths, haproxyStatusFrontend } from './haproxyConfig.ts'
-import { refusedLine } from './haproxyReleases.ts'
-import { haproxySteer, haproxySteerEnd, haproxyWatch } from './haproxySteering.ts'
+import { renderHaproxyConfig, haproxyPaths, renderStatusFrontend } from './haproxyConfig.ts'
+import { findRejectedLine } from './haproxyReleases.ts'
+import { startSteeringScript, stopSteeringScript, steeringLoopScript } from './haproxySteering.ts'
 import type { BalancerProgram, ExecOp, RuntimeState, ServerState } from './program.ts'
-import { haproxyIdle, haproxySet, haproxyState } from './scripts.ts'
+import { haproxyWaitIdleScript, haproxySetStateScript, haproxyStateScript } from './scripts.ts'
 
-export const haproxy: Fact<RuntimeState> = {
+export const haproxyFact: Fact<RuntimeState> = {
   name: 'loadBalancer.haproxy',
   subject: (_, host) => `HAProxy on ${host}`,
   about:
     'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', haproxyState, 'runbook-haproxy-state'] }),
+  probe: () => ({ argv: ['sh', '-c', haproxyStateScript, 'runbook-haproxy-state'] }),
   reason: (running, host) =>
     running?.restarts === undefined
       ? undefined
@@ -24,12 +24,12 @@ export const haproxy: Fact<RuntimeState> = {
     if (exit.code === 3) return null
     // A dead process has left its socket file behind.
     if (exit.code === 1 && /Connection refused/.test(exit.stderr)) return null
-    return exit.code === 0 ? readHaproxy(exit.stdout) : undefined
+    return exit.code === 0 ? parseHaproxyState(exit.stdout) : undefined
   },
 }
 
 /** Parses the output of `show info;show stat`. Returns undefined if either part is missing. */
-export function readHaproxy(text: string): RuntimeState | undefined {
+export function parseHaproxyState(text: string): RuntimeState | undefined {
   const description = /^description: ?(.*)$/im.exec(text)?.[1]?.trim() ?? ''
   const lines = text.split('\n')
   const headerIndex = lines.findIndex(line => line.startsWith('# pxname,'))
@@ -43,7 +43,7 @@ export function readHaproxy(text: string): RuntimeState | undefined {
     const cells = line.split(',')
     const [pool, server] = cells
     if (!pool || !server || cells.length <= status) return undefined
-    servers[pool] = { ...servers[pool], [server]: stateOf(cells[status] ?? '') }
+    servers[pool] = { ...servers[pool], [server]: parseServerStatus(cells[status] ?? '') }
     const [, address, port] = /^\[?(.+?)\]?:(\d+)$/.exec(cells[columns.indexOf('addr')] ?? '') ?? []
     if (address !== undefined)
       endpoints[pool] = { ...endpoints[pool], [server]: { address, port: Number(port) } }
@@ -52,7 +52,7 @@ export function readHaproxy(text: string): RuntimeState | undefined {
 }
 
 /** Maps a status such as 'UP 1/3', 'MAINT (via x/y)' or 'no check' to a server state. */
-function stateOf(status: string): ServerState {
+function parseServerStatus(status: string): ServerState {
   const word = status.split(' ')[0]?.toLowerCase() ?? ''
   return word === 'up' || word === 'down' || word === 'drain' || word === 'maint'
     ? word
@@ -66,20 +66,20 @@ export const haproxyProgram: BalancerProgram = {
   packages: { debian: ['haproxy', 'socat'], redHat: ['haproxy', 'socat'], forSharedAddress: ['keepalived'] },
   paths: haproxyPaths,
   renderConfig: ({ cluster, pools, hasSharedAddress }) =>
-    haproxyConfig(cluster, pools, hasSharedAddress ? haproxyStatusFrontend(pools) : ''),
+    renderHaproxyConfig(cluster, pools, hasSharedAddress ? renderStatusFrontend(pools) : ''),
   testCommand: ['haproxy', '-c', '-f'],
   activateScript: haproxyActivate,
-  fact: haproxy,
+  fact: haproxyFact,
   runtime: {
-    fact: haproxy,
-    setState: (state, servers) => scriptOp(haproxySet, 'set', [state, ...servers], 30),
+    fact: haproxyFact,
+    setState: (state, servers) => scriptOp(haproxySetStateScript, 'set', [state, ...servers], 30),
     waitUntilIdle: (servers, seconds) =>
-      scriptOp(haproxyIdle, 'idle', [String(seconds), ...servers], seconds + 30),
+      scriptOp(haproxyWaitIdleScript, 'idle', [String(seconds), ...servers], seconds + 30),
     startSteering(servers, first, seconds) {
-      const op = scriptOp(haproxySteer, 'steer', [String(seconds), first, ...servers], 60)
-      return { ...op, exec: { ...op.exec, stdin: haproxyWatch } }
+      const op = scriptOp(startSteeringScript, 'steer', [String(seconds), first, ...servers], 60)
+      return { ...op, exec: { ...op.exec, stdin: steeringLoopScript } }
     },
-    stopSteering: servers => scriptOp(haproxySteerEnd, 'steer-end', servers, 60),
+    stopSteering: servers => scriptOp(stopSteeringScript, 'steer-end', servers, 60),
   },
   alwaysUsesStatusPort: false,
   serverCheckScript: 'answers "/$1"',
@@ -92,7 +92,7 @@ function scriptOp(script: string, name: string, args: readonly string[], timeout
 
 /** Detects only directives that this release rejects, and addresses without a port. */
 function simulateConfigTest(text: string, path: string, release: string): Exit {
-  const rejected = refusedLine(text, release)
+  const rejected = findRejectedLine(text, release)
   if (rejected)
     return exit(1, '', `[ALERT] (1) : config : parsing [${path}:${rejected.number}] : ${rejected.why}\n`)
   const badLine = text.split('\n').find(line => /^\s*(server|bind)\s/.test(line) && !/:\d+/.test(line))

@@ -1,6 +1,6 @@
 import { digest } from '../../plan/canonical.ts'
 import { nginxPaths } from './nginxConfig.ts'
-import { endpoint, type Health, isMain, type Pool } from './pools.ts'
+import { formatEndpoint, type HealthCheck, isMainPool, type Pool } from './pools.ts'
 
 /** HAProxy's file paths. /var/lib/haproxy exists in both Debian's and Red Hat's package and survives a reboot. */
 export const haproxyPaths = {
@@ -19,33 +19,33 @@ export const haproxyPaths = {
  * - A DNS name starts with its last known address, since waiting for a dead DNS server can exceed systemd's start timeout.
  * @param statusFrontend an extra section for the end of the file
  */
-export function haproxyConfig(
+export function renderHaproxyConfig(
   cluster: string,
   pools: readonly Pool[],
   statusFrontend = '',
 ): { readonly text: string; readonly description: string } {
-  const body = `${why(pools)}\n${pools.map(frontAndBack).join('\n')}${statusFrontend}`
-  const description = `runbook ${digest({ version: 1, cluster, body, head: head('') }).slice(0, 16)}`
+  const body = `${renderChecksComment(pools)}\n${pools.map(renderPoolSections).join('\n')}${statusFrontend}`
+  const description = `runbook ${digest({ version: 1, cluster, body, head: renderGlobalSections('') }).slice(0, 16)}`
   return {
-    text: `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${head(description)}\n${body}`,
+    text: `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderGlobalSections(description)}\n${body}`,
     description,
   }
 }
 
-const PING: Health = { path: '/_ping', answers: [200], isPlain: false }
+const PING: HealthCheck = { path: '/_ping', answers: [200], isPlain: false }
 
 /** Renders the comment in haproxy.cfg that explains the health checks. */
-function why(pools: readonly Pool[]): string {
-  const checks = pools.map(({ check = PING }) => `GET ${check.path} has to answer ${codes(check)}`)
-  const sentences = checks.length === 0 ? [`GET ${PING.path} has to answer ${codes(PING)}`] : checks
+function renderChecksComment(pools: readonly Pool[]): string {
+  const checks = pools.map(({ check = PING }) => `GET ${check.path} has to answer ${formatStatusCodes(check)}`)
+  const sentences = checks.length === 0 ? [`GET ${PING.path} has to answer ${formatStatusCodes(PING)}`] : checks
   return `# Checks: ${[...new Set(sentences)].join(', ')}. Sent by tcp-check, since releases of HAProxy disagree on "option httpchk" with a Host header.`
 }
 
-function codes({ answers }: Health): string {
+function formatStatusCodes({ answers }: HealthCheck): string {
   return answers.join(' or ')
 }
 
-function head(description: string): string {
+function renderGlobalSections(description: string): string {
   return `global
     description ${description}
     log /dev/log local0
@@ -72,7 +72,7 @@ defaults
 `
 }
 
-function frontAndBack({
+function renderPoolSections({
   name,
   bind,
   port,
@@ -84,19 +84,19 @@ function frontAndBack({
   const lines = servers.map(server => {
     const check = server.checkPort === server.port ? 'check' : `check port ${server.checkPort}`
     const isPlain = server.scheme === undefined ? health.isPlain : server.scheme === 'http'
-    return `    server ${server.host} ${endpoint(server.address, server.port)} ${check}${isPlain ? '' : ' check-ssl verify none'}`
+    return `    server ${server.host} ${formatEndpoint(server.address, server.port)} ${check}${isPlain ? '' : ' check-ssl verify none'}`
   })
   // HAProxy 3.3 and later refuse a frontend that has the same name as a backend.
   return `frontend ${name}_in
-    bind ${endpoint(bind, port)}
+    bind ${formatEndpoint(bind, port)}
     default_backend ${name}
 
 backend ${name}
     ${isSticky ? 'balance source\n    hash-type consistent' : 'balance leastconn'}
     option tcp-check
     tcp-check send GET\\ ${health.path}\\ HTTP/1.1\\r\\nHost:\\ ${clientName}\\r\\nConnection:\\ close\\r\\n\\r\\n
-    tcp-check comment "GET ${health.path} answers ${codes(health)}"
-    tcp-check expect rstring ^HTTP/1..\\ ${health.answers.length === 1 ? codes(health) : `(${health.answers.join('|')})`}
+    tcp-check comment "GET ${health.path} answers ${formatStatusCodes(health)}"
+    tcp-check expect rstring ^HTTP/1..\\ ${health.answers.length === 1 ? formatStatusCodes(health) : `(${health.answers.join('|')})`}
     default-server inter 1s fastinter 250ms fall 2 rise 2
 ${lines.join('\n')}
 `
@@ -106,9 +106,9 @@ ${lines.join('\n')}
  * Renders the loopback frontend that keepalived polls: `/` returns 200 while HAProxy is alive, `/PRODUCT` while a server of that product is
  * up.
  */
-export function haproxyStatusFrontend(pools: readonly Pool[]): string {
+export function renderStatusFrontend(pools: readonly Pool[]): string {
   const members = pools
-    .filter(isMain)
+    .filter(isMainPool)
     .map(
       ({ name, product }) =>
         `    http-request deny deny_status 200 if { path /${product} } { nbsrv(${name}) gt 0 }\n`,

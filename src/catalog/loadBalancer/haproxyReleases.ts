@@ -1,7 +1,7 @@
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 
 /** A directive of haproxy.cfg that only some releases accept. */
-interface Line {
+interface VersionedDirective {
   readonly line: RegExp
   /** The first release that accepts the directive. */
   readonly from?: string
@@ -15,7 +15,7 @@ interface Line {
  * Directives that runbook writes, or used to write, and that not every HAProxy release accepts. Sources: HAProxy's CHANGELOG,
  * doc/configuration.txt, and `haproxy -c` of Debian's packages.
  */
-const LINES: readonly Line[] = [
+const VERSIONED_DIRECTIVES: readonly VersionedDirective[] = [
   {
     line: /^\s*(load-server-state-from-file|server-state-file)\s/,
     from: '1.6',
@@ -40,16 +40,16 @@ const LINES: readonly Line[] = [
 ]
 
 /** Returns the first line (counted from 1) that this HAProxy release rejects, with the error message. */
-export function refusedLine(
+export function findRejectedLine(
   text: string,
   release: string,
 ): { readonly number: number; readonly why: string } | undefined {
   for (const [i, line] of text.split('\n').entries()) {
-    const rejected = LINES.find(
+    const rejected = VERSIONED_DIRECTIVES.find(
       directive =>
         directive.line.test(line) &&
-        ((directive.from !== undefined && !atLeast(release, directive.from)) ||
-          (directive.until !== undefined && atLeast(release, directive.until))),
+        ((directive.from !== undefined && !isVersionAtLeast(release, directive.from)) ||
+          (directive.until !== undefined && isVersionAtLeast(release, directive.until))),
     )
     if (rejected) return { number: i + 1, why: rejected.refusal }
   }
@@ -67,6 +67,6 @@ const TOO_OLD: readonly {
 ]
 
 /** Returns the version of the HAProxy that a distribution ships, if that version is too old. */
-export function tooOldIn(distribution: string, release: string): string | undefined {
+export function findOutdatedPackagedHaproxy(distribution: string, release: string): string | undefined {
   return TOO_OLD.find(entry => entry.of.includes(distribution) && entry.release.test(release))?.haproxy
 }

@@ -1,8 +1,8 @@
 import { haproxyPaths } from './haproxyConfig.ts'
-import { haproxySet } from './scripts.ts'
+import { haproxySetStateScript } from './scripts.ts'
 
 /** Number of consecutive healthy polls after which a restarted server gets clients again: two seconds. */
-const WELL_LOOKS = 8
+const HEALTHY_POLLS = 8
 
 /** Name of the transient systemd unit that runs the steering script. */
 const UNIT = 'runbook-steer'
@@ -15,7 +15,7 @@ const UNIT = 'runbook-steer'
  * - If no such server is available, every healthy server does.
  * The script re-enables all servers and ends when all have restarted, after SECONDS, or when it is stopped.
  */
-export const haproxyWatch = `set -u
+export const steeringLoopScript = `set -u
 seconds=$1 first=$2; shift 2
 ask() { echo "$1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}; }
 put() { # ready|drain HOST PAIRS…
@@ -49,7 +49,7 @@ while [ "$(date +%s)" -lt "$end" ]; do
         host = name[i]
         out = out " " host ":" failed[host] ":" looks[host]
         if (looks[host] > 0) well = well " " host
-        if (failed[host] && looks[host] >= ${WELL_LOOKS}) { renewed = renewed " " host; done++ }
+        if (failed[host] && looks[host] >= ${HEALTHY_POLLS}) { renewed = renewed " " host; done++ }
       }
       serve = renewed != "" ? renewed : looks[first] > 0 ? " " first : well
       print (done == n ? "end" : "go") "|" out "|" serve
@@ -72,14 +72,14 @@ done
 back "$@"`
 
 /** Runs the script on standard input as a background systemd unit, replacing an earlier one. Arguments are passed on to that script. */
-export const haproxySteer = `set -u
+export const startSteeringScript = `set -u
 [ -S ${haproxyPaths.socket} ] || { echo 'no HAProxy of ours runs here' >&2; exit 1; }
 systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
 cat > /run/${UNIT}.sh || exit
 systemd-run --quiet --unit=${UNIT} sh /run/${UNIT}.sh "$@"`
 
 /** Stops the steering unit and re-enables the servers. Arguments: BACKEND/SERVER… */
-export const haproxySteerEnd = `systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
+export const stopSteeringScript = `systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
 rm -f /run/${UNIT}.sh
 set -- ready "$@"
-${haproxySet}`
+${haproxySetStateScript}`

@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const balancerStepKinds: readonly KindPage[] = [
   {
     kind: 'loadBalancer.install',
     title: 'Install the balancer on a host',

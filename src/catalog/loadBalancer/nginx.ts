@@ -1,12 +1,12 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { exit } from '../os/model.ts'
 import { nginxActivate } from './activation.ts'
-import { isName, nginxConfig, nginxPaths } from './nginxConfig.ts'
+import { isDnsName, renderNginxConfig, nginxPaths } from './nginxConfig.ts'
 import { nameFiles } from './nginxNames.ts'
-import { MOVED } from './pools.ts'
+import { MIGRATED_POOL } from './pools.ts'
 import type { BalancerProgram, LoadedConfig } from './program.ts'
 
-const nginx: Fact<LoadedConfig> = {
+const nginxFact: Fact<LoadedConfig> = {
   name: 'loadBalancer.nginx',
   subject: (_, host) => `NGINX on ${host}`,
   about: 'Which configuration the running NGINX has loaded: {description}. null: nothing of ours answers.',
@@ -22,7 +22,7 @@ const nginx: Fact<LoadedConfig> = {
 }
 
 /** Connects to the first server of the pool, and to all others in parallel if that fails, since NGINX has no active health checks. */
-const CONNECT_TO_UPSTREAM = `case $1 in dtr) pools='dtr_https ${MOVED}' ;; ucp) pools=ucp_https ;; *) pools=$1 ;; esac
+const CONNECT_TO_UPSTREAM = `case $1 in dtr) pools='dtr_https ${MIGRATED_POOL}' ;; ucp) pools=ucp_https ;; *) pools=$1 ;; esac
 set -- $(for pool in $pools; do
   sed -n "/^ *upstream $pool {/,/}/p" ${nginxPaths.config}
   ! grep -q "# resolve $pool " ${nginxPaths.config} || cat "${nginxPaths.names}/$pool.conf"
@@ -40,12 +40,12 @@ export const nginxProgram: BalancerProgram = {
   },
   paths: nginxPaths,
   renderConfig: ({ cluster, pools, down }) => ({
-    ...nginxConfig(cluster, pools, down),
-    files: pools.some(pool => pool.servers.some(server => isName(server.address))) ? nameFiles : [],
+    ...renderNginxConfig(cluster, pools, down),
+    files: pools.some(pool => pool.servers.some(server => isDnsName(server.address))) ? nameFiles : [],
   }),
   testCommand: ['nginx', '-t', '-c'],
   activateScript: nginxActivate,
-  fact: nginx,
+  fact: nginxFact,
   runtime: null,
   alwaysUsesStatusPort: true,
   serverCheckScript: CONNECT_TO_UPSTREAM,

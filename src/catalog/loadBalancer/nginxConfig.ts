@@ -1,6 +1,6 @@
 import { digest } from '../../plan/canonical.ts'
 import type { HostName } from '../../plan/step.ts'
-import { endpoint, type Pool } from './pools.ts'
+import { formatEndpoint, type Pool } from './pools.ts'
 
 /** NGINX's file paths, and the loopback port that reports which configuration is loaded. */
 export const nginxPaths = {
@@ -13,18 +13,18 @@ export const nginxPaths = {
 } as const
 
 /** Renders a complete nginx.conf. Hosts in `down` get no new connections. A loopback server reports the digest of the loaded configuration. */
-export function nginxConfig(
+export function renderNginxConfig(
   cluster: string,
   pools: readonly Pool[],
   down: readonly HostName[] = [],
 ): { readonly text: string; readonly description: string } {
-  const body = pools.map(pool => upstream(pool, down)).join('\n')
-  const description = `runbook ${digest({ version: 1, cluster, body, head: head('') }).slice(0, 16)}`
-  const text = `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${head(description)}\nstream {\n${body}}\n`
+  const body = pools.map(pool => renderUpstream(pool, down)).join('\n')
+  const description = `runbook ${digest({ version: 1, cluster, body, head: renderPreamble('') }).slice(0, 16)}`
+  const text = `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderPreamble(description)}\nstream {\n${body}}\n`
   return { text, description }
 }
 
-function head(description: string): string {
+function renderPreamble(description: string): string {
   return `worker_processes auto;
 pid /run/nginx.pid;
 include /etc/nginx/modules-enabled/*.conf;
@@ -46,29 +46,29 @@ http {
 `
 }
 
-export function isName(address: string): boolean {
+export function isDnsName(address: string): boolean {
   return !address.includes(':') && /[a-z]/i.test(address)
 }
 
-function upstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
+function renderUpstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
   // NGINX never marks a lone server as failed. A server given by DNS name has a placeholder beside it, so that needs an explicit max_fails=0.
-  const maxFails = servers.length === 1 && servers.every(server => isName(server.address)) ? 0 : 2
+  const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`
   const lines = servers.map(server =>
-    isName(server.address)
+    isDnsName(server.address)
       ? `# resolve ${name} ${server.address} ${server.port} ${options(server.host)}`
-      : `server ${endpoint(server.address, server.port)} ${options(server.host)};`,
+      : `server ${formatEndpoint(server.address, server.port)} ${options(server.host)};`,
   )
   // The include pattern may match no file yet. The placeholder server lets the configuration pass its test before names are resolved.
-  if (servers.some(server => isName(server.address)))
+  if (servers.some(server => isDnsName(server.address)))
     lines.push(`include ${nginxPaths.names}/${name}[.]conf;`, 'server 127.0.0.1:1 down;')
   return `    upstream ${name} {
         ${isSticky ? 'hash $remote_addr consistent' : 'least_conn'};
         ${lines.join('\n        ')}
     }
     server {
-        listen ${endpoint(bind, port)}${bind === '::' ? ' ipv6only=off' : ''};
+        listen ${formatEndpoint(bind, port)}${bind === '::' ? ' ipv6only=off' : ''};
         proxy_pass ${name};
         proxy_connect_timeout 5s;
         proxy_timeout 1h;

@@ -1,6 +1,6 @@
 import type { HostName } from '../../plan/step.ts'
 import type { Frontend, LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
-import { flagValue } from '../extraFlags.ts'
+import { findFlagValue } from '../extraFlags.ts'
 import { registryPools } from '../registry/front.ts'
 
 /** A balancer that runbook installs and configures. */
@@ -30,13 +30,13 @@ export interface Pool {
   readonly clientName: string
   readonly servers: readonly Server[]
   /** The health check. Default: `/_ping` must answer 200 over TLS. */
-  readonly check?: Health
+  readonly check?: HealthCheck
   /** True if all connections from one client address go to the same server. */
   readonly isSticky?: boolean
 }
 
 /** An HTTP health check: the path to request and the accepted status codes. */
-export interface Health {
+export interface HealthCheck {
   readonly path: string
   readonly answers: readonly number[]
   /** True if the server uses plain HTTP instead of TLS. */
@@ -44,53 +44,53 @@ export interface Health {
 }
 
 /** True for the pool that serves a product's main port. External balancers get only these pools. */
-export function isMain({ name }: Pool): boolean {
+export function isMainPool({ name }: Pool): boolean {
   return name === 'registry' || name.endsWith('_https')
 }
 
 /** Returns all pools in a stable order: UCP, Kubernetes, DTR over HTTPS and HTTP, the open registry. TLS is passed through, never terminated. */
-export function pools(topology: Topology): readonly Pool[] {
+export function listPools(topology: Topology): readonly Pool[] {
   const { loadBalancer, ucp, dtr } = topology
   if (!loadBalancer) return []
   const result: Pool[] = []
   if (loadBalancer.ucp && ucp) {
     const { controllerPort } = ucp
-    const servers = (port: number) => ucp.managers.map(host => server(topology, host, port, controllerPort))
-    result.push(pool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)))
-    const kubePort = Number(flagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
-    result.push(pool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
+    const servers = (port: number) => ucp.managers.map(host => buildServer(topology, host, port, controllerPort))
+    result.push(buildPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)))
+    const kubePort = Number(findFlagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
+    result.push(buildPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
   }
   const front = loadBalancer.dtr
-  if (front?.servedBy) result.push(moved(front, front.servedBy))
+  if (front?.servedBy) result.push(buildMigratedPool(front, front.servedBy))
   else if (front && dtr) {
-    const https = dtr.replicas.map(entry => server(topology, entry.host, entry.httpsPort, entry.httpsPort))
-    const http = dtr.replicas.map(entry => server(topology, entry.host, entry.httpPort, entry.httpsPort))
-    result.push(pool('dtr_https', 'dtr', front, front.port, https))
+    const https = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort))
+    const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
+    result.push(buildPool('dtr_https', 'dtr', front, front.port, https))
     // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.
     const isPort80Taken = result.some(
       entry => entry.port === 80 && (entry.bind === front.bind || entry.bind === '*' || front.bind === '*'),
     )
-    if (!isPort80Taken) result.push(pool('dtr_http', 'dtr', front, 80, http))
+    if (!isPort80Taken) result.push(buildPool('dtr_http', 'dtr', front, 80, http))
   }
   return [...result, ...registryPools(topology)]
 }
 
 /** Pool that sends DTR's clients to the open registry after a migration. The name lacks the prefix `dtr`, so draining a DTR replica skips it. */
-export const MOVED = 'moved_https'
+export const MIGRATED_POOL = 'moved_https'
 
-function moved(front: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
+function buildMigratedPool(front: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
   const servers = Object.entries(members).map(([host, addressAndPort]): Server => {
     const { hostname, port } = new URL(`tcp://${addressAndPort}`)
     return { host, address: hostname.replace(/^\[|\]$/g, ''), port: Number(port), checkPort: Number(port) }
   })
   const check = { path: '/v2/', answers: [200, 401], isPlain: false }
-  return { ...pool(MOVED, 'dtr', front, front.port, servers), check }
+  return { ...buildPool(MIGRATED_POOL, 'dtr', front, front.port, servers), check }
 }
 
 /** Default port of the Kubernetes API server. Client bundles use this port, so the balancer listens on it too. */
 const KUBE_PORT = 6443
 
-function pool(
+function buildPool(
   name: string,
   product: Pool['product'],
   front: Frontend,
@@ -100,11 +100,11 @@ function pool(
   return { name, product, bind: front.bind, port, clientName: front.name, servers }
 }
 
-function server(topology: Topology, host: HostName, port: number, checkPort: number): Server {
+function buildServer(topology: Topology, host: HostName, port: number, checkPort: number): Server {
   return { host, address: topology.hosts[host]?.address ?? host, port, checkPort }
 }
 
 /** Formats `address:port`, with brackets around an IPv6 address. */
-export function endpoint(address: string, port: number): string {
+export function formatEndpoint(address: string, port: number): string {
   return `${address.includes(':') && !address.startsWith('[') ? `[${address}]` : address}:${port}`
 }

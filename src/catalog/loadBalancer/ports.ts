@@ -1,12 +1,12 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askListener, describeListener } from '../os/listener.ts'
 import { askBalancer, findReplacedProgram } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
-import { type ManagedSpec, pools } from './pools.ts'
-import { rendered } from './rendered.ts'
+import { type ManagedSpec, listPools } from './pools.ts'
+import { renderBalancerConfig } from './rendered.ts'
 import { programs } from './programs.ts'
 
 export const takenPortPage: RulePage = {
@@ -20,7 +20,7 @@ export const takenPortPage: RulePage = {
 
 /** Lists the ports that the balancer binds, each with the playbook key that configures it. */
 function listPorts(topology: Topology, spec: ManagedSpec) {
-  const fronts = pools(topology).map(({ bind, port, product }) => ({
+  const fronts = listPools(topology).map(({ bind, port, product }) => ({
     port,
     path: ['loadBalancer', product],
     bindsAll: ['*', '::', '0.0.0.0'].includes(bind),
@@ -30,23 +30,23 @@ function listPorts(topology: Topology, spec: ManagedSpec) {
   return programs[spec.kind].alwaysUsesStatusPort || spec.address ? [...fronts, status] : fronts
 }
 
-export function askPorts(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
+export function askPortListeners(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
   const ports = listPorts(topology, spec)
   return spec.hosts.flatMap(host => ports.map(({ port }) => askListener(host, port)))
 }
 
 export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
-  const { description } = rendered(topology, spec)
+  const { description } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap(host => {
-    const running = answerTo(askBalancer(spec.kind, host), facts)
+    const running = lookUpAnswer(askBalancer(spec.kind, host), facts)
     if (running?.description === description) return []
     const managedPrograms: readonly (string | undefined)[] = [
       running ? spec.kind : undefined,
       findReplacedProgram(spec, facts, host),
     ]
-    const isMember = pools(topology).some(({ servers }) => servers.some(server => server.host === host))
+    const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listPorts(topology, spec).flatMap(({ port, path, bindsAll, isSettable }): readonly Finding[] => {
-      const listener = answerTo(askListener(host, port), facts)
+      const listener = lookUpAnswer(askListener(host, port), facts)
       if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
       const stop =
         listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`

@@ -9,7 +9,7 @@ export type ServerState = 'up' | 'down' | 'drain' | 'maint' | 'none'
 export type LoadedConfig = { readonly description: string }
 
 /** Server states by pool and host. */
-export type Servers = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
+export type ServerStates = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
 
 /** Address and port of each server, by pool and host. Servers whose name has never resolved are missing. */
 type Endpoints = {
@@ -18,7 +18,7 @@ type Endpoints = {
 
 /** The state of a running balancer that has a runtime API. */
 export type RuntimeState = LoadedConfig & {
-  readonly servers: Servers
+  readonly servers: ServerStates
   readonly endpoints?: Endpoints
   /** Number of restarts, present only during a crash loop. The description and servers are then empty. */
   readonly restarts?: number

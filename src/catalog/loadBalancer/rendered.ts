@@ -3,13 +3,13 @@ import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStickyClients } from '../storage/lookupCache.ts'
 import { askBalancer } from './facts.ts'
-import { type ManagedSpec, type Pool, pools } from './pools.ts'
-import { serviceRuns } from '../os/steps.ts'
+import { type ManagedSpec, type Pool, listPools } from './pools.ts'
+import { serviceRunningCheck } from '../os/steps.ts'
 import type { ConfigText } from './program.ts'
 import { type ProgramName, programs } from './programs.ts'
 
 /** A balancer's configuration file, with the paths and the command needed to install it. */
-export interface Rendered extends ConfigText {
+export interface RenderedConfig extends ConfigText {
   readonly service: ProgramName
   readonly config: string
   readonly candidate: string
@@ -22,12 +22,12 @@ export interface Rendered extends ConfigText {
  * @param down hosts to mark as down, for programs that cannot drain servers at run time
  * @param allPools replaces the playbook's pools during a rolling change
  */
-export function rendered(
+export function renderBalancerConfig(
   topology: Topology,
   spec: ManagedSpec,
   down: readonly HostName[] = [],
-  allPools: readonly Pool[] = pools(topology),
-): Rendered {
+  allPools: readonly Pool[] = listPools(topology),
+): RenderedConfig {
   const sticky = needsStickyClients(topology)
   const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
   const program = programs[spec.kind]
@@ -43,11 +43,11 @@ export function rendered(
 }
 
 /** Returns checks that the file is in place, the service is running and enabled, and the process has loaded this configuration. */
-export function activeChecks(host: HostName, spec: ManagedSpec, rendering: Rendered): readonly Check[] {
+export function configLoadedChecks(host: HostName, spec: ManagedSpec, rendering: RenderedConfig): readonly Check[] {
   const sha256 = createHash('sha256').update(rendering.text).digest('hex')
   return [
     { fact: 'os.file', host, args: { path: rendering.config }, is: { kind: 'file', sha256 } },
-    serviceRuns(host, rendering.service),
+    serviceRunningCheck(host, rendering.service),
     { ...askBalancer(spec.kind, host), is: { description: rendering.description } },
   ]
 }

@@ -1,11 +1,11 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { byWords, isCutOff, takeOut } from './bracket.ts'
-import { askBalancer, askMembers, listed, serversAre } from './facts.ts'
-import { activate } from './plays/managed.ts'
-import { type ExternalSpec, type ManagedSpec, type Pool, pools } from './pools.ts'
-import { activeChecks, rendered } from './rendered.ts'
+import { externalCommandOp, isBalancerCutOff, takeOutOfBalancers } from './bracket.ts'
+import { askBalancer, askExternalMembers, memberListedCheck, serversInStateCheck } from './facts.ts'
+import { activateConfigOps } from './plays/managed.ts'
+import { type ExternalSpec, type ManagedSpec, type Pool, listPools } from './pools.ts'
+import { configLoadedChecks, renderBalancerConfig } from './rendered.ts'
 import type { RuntimeApi } from './program.ts'
 import { programs } from './programs.ts'
 
@@ -34,27 +34,27 @@ export interface BalancerOps {
   readonly leaves: readonly Check[]
 }
 
-export function balancerOps(topology: Topology, facts: Facts, restart: Restart): BalancerOps {
+export function planRestartOps(topology: Topology, facts: Facts, restart: Restart): BalancerOps {
   const spec = topology.loadBalancer
   if (spec === undefined) return NO_OPS
-  if (spec.kind === 'external') return externalOps(spec, facts, restart)
-  const running = spec.hosts.filter(on => answerTo(askBalancer(spec.kind, on), facts))
+  if (spec.kind === 'external') return planExternalRestartOps(spec, facts, restart)
+  const running = spec.hosts.filter(on => lookUpAnswer(askBalancer(spec.kind, on), facts))
   const { runtime } = programs[spec.kind]
-  if (runtime) return haproxyOps(runtime, topology, spec, facts, running, restart)
+  if (runtime) return planRuntimeRestartOps(runtime, topology, spec, facts, running, restart)
   const { host, before, after } = restart
-  const drainedConfig = render(topology, spec, { ...before, drained: [...before.drained, host] })
-  const restoredConfig = render(topology, spec, after)
+  const drainedConfig = renderWithPool(topology, spec, { ...before, drained: [...before.drained, host] })
+  const restoredConfig = renderWithPool(topology, spec, after)
   return {
-    takeOut: running.flatMap(on => activate(drainedConfig, on)),
-    putBack: running.flatMap(on => activate(restoredConfig, on)),
+    takeOut: running.flatMap(on => activateConfigOps(drainedConfig, on)),
+    putBack: running.flatMap(on => activateConfigOps(restoredConfig, on)),
     inService: [],
-    leaves: running.flatMap(on => activeChecks(on, spec, restoredConfig)),
+    leaves: running.flatMap(on => configLoadedChecks(on, spec, restoredConfig)),
   }
 }
 
 export const NO_OPS: BalancerOps = { takeOut: [], putBack: [], inService: [], leaves: [] }
 
-function haproxyOps(
+function planRuntimeRestartOps(
   runtime: RuntimeApi,
   topology: Topology,
   spec: ManagedSpec,
@@ -64,11 +64,11 @@ function haproxyOps(
 ): BalancerOps {
   const { host, before, after } = restart
   const { pool } = after
-  const config = render(topology, spec, after)
+  const config = renderWithPool(topology, spec, after)
   const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
   // Reload only if the restart needs it. Other configuration changes are left to the balancer's own step.
   const outdated = running.filter(on => {
-    const state = answerTo(ask(runtime.fact, on), facts)
+    const state = lookUpAnswer(factQuery(runtime.fact, on), facts)
     return (
       isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
     )
@@ -78,51 +78,51 @@ function haproxyOps(
     return hosts.length === 0 ? [] : running.map(on => ({ ...runtime.setState(state, servers), on }))
   }
   const isUp = running
-    .filter(on => !isCutOff(runtime, spec.hosts, facts, on, pool.name))
-    .map(on => serversAre(runtime, on, [pool], 'up', host))
+    .filter(on => !isBalancerCutOff(runtime, spec.hosts, facts, on, pool.name))
+    .map(on => serversInStateCheck(runtime, on, [pool], 'up', host))
   return {
-    takeOut: takeOut(topology, facts, host, [pool.product]),
+    takeOut: takeOutOfBalancers(topology, facts, host, [pool.product]),
     putBack: [
-      ...outdated.flatMap(on => activate(config, on)),
+      ...outdated.flatMap(on => activateConfigOps(config, on)),
       ...setState('ready', [host]),
       ...(isUp.length === 0 ? [] : [{ await: isUp, withinSeconds: 120 }]),
-      ...setState('drain', newlyDrained(restart)),
+      ...setState('drain', listNewlyDrained(restart)),
     ],
     inService: isUp,
-    leaves: outdated.flatMap(on => activeChecks(on, spec, config)),
+    leaves: outdated.flatMap(on => configLoadedChecks(on, spec, config)),
   }
 }
 
-function externalOps(spec: ExternalSpec, facts: Facts, restart: Restart): BalancerOps {
+function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Restart): BalancerOps {
   const { host, before, after } = restart
   const { product } = after.pool
-  const members = answerTo(askMembers(spec, product), facts) ?? {}
+  const members = lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}
   // An empty balancer is filled later by its own steps, once all members work.
   if (Object.keys(members).length === 0) return NO_OPS
   const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>
     servers
       .filter(server => hosts.includes(server.host) && (verb === 'add' || members[server.host]))
       .map(server =>
-        byWords(spec, verb, { product, address: server.address, port: server.port }, server.host),
+        externalCommandOp(spec, verb, { product, address: server.address, port: server.port }, server.host),
       )
-  const isListed = listed(spec, product, host)
+  const isListed = memberListedCheck(spec, product, host)
   return {
     takeOut: command('remove', before.pool, [host]),
     putBack: [
       ...command('add', after.pool, [host]),
       { await: [isListed], withinSeconds: 60 },
-      ...command('remove', after.pool, newlyDrained(restart)),
+      ...command('remove', after.pool, listNewlyDrained(restart)),
     ],
     inService: [isListed],
     leaves: [],
   }
 }
 
-function newlyDrained({ before, after }: Restart): readonly HostName[] {
+function listNewlyDrained({ before, after }: Restart): readonly HostName[] {
   return after.drained.filter(host => !before.drained.includes(host))
 }
 
-function render(topology: Topology, spec: ManagedSpec, { pool, drained }: PoolState) {
-  const allPools = pools(topology).map(planned => (planned.name === pool.name ? pool : planned))
-  return rendered(topology, spec, drained, allPools)
+function renderWithPool(topology: Topology, spec: ManagedSpec, { pool, drained }: PoolState) {
+  const allPools = listPools(topology).map(planned => (planned.name === pool.name ? pool : planned))
+  return renderBalancerConfig(topology, spec, drained, allPools)
 }

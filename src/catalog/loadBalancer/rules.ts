@@ -1,10 +1,10 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { interlockPorts, portsOf } from '../ports.ts'
-import { rulePages as addressPages, rules as addressRules } from './address/rules.ts'
-import { urlPages, urlRules } from './urlRules.ts'
+import { applyAcceptances } from '../accept.ts'
+import { interlockPorts, listUcpPorts } from '../ports.ts'
+import { addressRulePages, addressRules } from './address/rules.ts'
+import { externalUrlPages, checkExternalUrl } from './urlRules.ts'
 import type { ManagedSpec } from './pools.ts'
 import { programs } from './programs.ts'
 
@@ -87,28 +87,28 @@ const ownPages: readonly RulePage[] = [
   },
 ]
 
-export const pages: readonly RulePage[] = [...ownPages, ...urlPages, ...addressPages]
+export const balancerRulePages: readonly RulePage[] = [...ownPages, ...externalUrlPages, ...addressRulePages]
 
-const find = finder(ownPages)
+const find = createFindingFactory(ownPages)
 
 /** Checks the balancer's settings in the playbook, without contacting hosts. */
-export function rules(topology: Topology): readonly Finding[] {
+export function balancerRules(topology: Topology): readonly Finding[] {
   const { loadBalancer: balancer } = topology
-  return settle(topology, pages, [
-    ...absent(topology),
-    ...urlRules(topology),
+  return applyAcceptances(topology, balancerRulePages, [
+    ...checkBalancerMissing(topology),
+    ...checkExternalUrl(topology),
     ...addressRules(topology),
     ...(balancer === undefined
       ? []
       : [
-          ...shared(balancer),
-          ...useless(topology, balancer),
-          ...(balancer.kind === 'external' ? words(balancer) : places(topology, balancer)),
+          ...checkSharedPorts(balancer),
+          ...checkUnusedFrontends(topology, balancer),
+          ...(balancer.kind === 'external' ? checkCommandPlaceholders(balancer) : checkBalancerHosts(topology, balancer)),
         ]),
   ])
 }
 
-function absent({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {
+function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {
   const replicas = dtr?.replicas.length ?? 0
   const members = registry?.hosts.length ?? 0
   const managers = ucp?.managers.length ?? 0
@@ -146,15 +146,15 @@ function absent({ ucp, dtr, registry, loadBalancer }: Topology): readonly Findin
   ]
 }
 
-const names = { ucp: 'UCP', dtr: 'DTR', registry: 'the registry' } as const
-const pairs = [
+const PRODUCT_LABELS = { ucp: 'UCP', dtr: 'DTR', registry: 'the registry' } as const
+const PRODUCT_PAIRS = [
   ['ucp', 'dtr'],
   ['ucp', 'registry'],
   ['dtr', 'registry'],
 ] as const
 
-function shared(balancer: LoadBalancerSpec): readonly Finding[] {
-  return pairs.flatMap(([first, second]) => {
+function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
+  return PRODUCT_PAIRS.flatMap(([first, second]) => {
     const [a, b] = [balancer[first], balancer[second]]
     if (a === undefined || b === undefined || a.port !== b.port) return []
     const isSameAddress =
@@ -166,14 +166,14 @@ function shared(balancer: LoadBalancerSpec): readonly Finding[] {
       find(
         'RB0601',
         ['loadBalancer', second],
-        `${names[first]} and ${names[second]} would share port ${b.port} on one address`,
+        `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`,
         "give one of them another 'port', or each its own 'bind' address",
       ),
     ]
   })
 }
 
-function useless({ ucp, dtr, registry }: Topology, balancer: LoadBalancerSpec): readonly Finding[] {
+function checkUnusedFrontends({ ucp, dtr, registry }: Topology, balancer: LoadBalancerSpec): readonly Finding[] {
   const products = { ucp, dtr, registry }
   return (['ucp', 'dtr', 'registry'] as const)
     .filter(product => balancer[product] !== undefined && products[product] === undefined)
@@ -188,7 +188,7 @@ function useless({ ucp, dtr, registry }: Topology, balancer: LoadBalancerSpec): 
     )
 }
 
-function words(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Finding[] {
+function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Finding[] {
   const { add, remove, list, ucp, dtr, registry } = balancer
   const servesSeveral = [ucp, dtr, registry].filter(frontend => frontend !== undefined).length > 1
   return Object.entries({ add, remove, list }).flatMap(([verb, argv]) => {
@@ -216,12 +216,12 @@ function words(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Find
   })
 }
 
-function places(topology: Topology, balancer: ManagedSpec): readonly Finding[] {
+function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly Finding[] {
   const findings: Finding[] = balancer.hosts.flatMap((host, i) => {
     const path = ['loadBalancer', 'hosts', i]
     for (const product of ['ucp', 'dtr', 'registry'] as const) {
       const port = balancer[product]?.port
-      const use = port === undefined ? undefined : useOf(topology, host, port)
+      const use = port === undefined ? undefined : findPortUser(topology, host, port)
       if (use !== undefined)
         return [
           find(
@@ -268,18 +268,18 @@ function places(topology: Topology, balancer: ManagedSpec): readonly Finding[] {
   return findings
 }
 
-function useOf(topology: Topology, host: string, port: number): string | undefined {
+function findPortUser(topology: Topology, host: string, port: number): string | undefined {
   const { ucp, dtr, registry, docker } = topology
   if (registry?.port === port && registry.hosts.includes(host)) return 'registry'
   if (!docker.hosts.includes(host)) return undefined
   if (ucp?.managers.includes(host)) {
-    const use = port === ucp.controllerPort ? 'UCP controller' : portsOf(ucp.version, 'manager')[port]
+    const use = port === ucp.controllerPort ? 'UCP controller' : listUcpPorts(ucp.version, 'manager')[port]
     if (use !== undefined) return use
   }
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
   if (replica !== undefined && (port === replica.httpPort || port === replica.httpsPort)) return 'DTR replica'
   return (
-    portsOf(ucp?.version ?? '3', 'worker')[port] ??
+    listUcpPorts(ucp?.version ?? '3', 'worker')[port] ??
     (ucp !== undefined && interlockPorts.includes(port) ? 'Interlock, once layer 7 routing is on' : undefined)
   )
 }

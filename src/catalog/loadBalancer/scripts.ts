@@ -5,14 +5,14 @@ import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
  * Prints HAProxy's version, description and servers. Exit 3: runbook's runtime socket is missing. A crashing unit looks active between
  * crashes, so the script also prints the restart count if it is three or more and the last restart was within ten seconds.
  */
-export const haproxyState = `systemctl show -p NRestarts -p ActiveEnterTimestampMonotonic haproxy 2>/dev/null | awk -F= '
+export const haproxyStateScript = `systemctl show -p NRestarts -p ActiveEnterTimestampMonotonic haproxy 2>/dev/null | awk -F= '
   { unit[$1] = $2 }
   END { getline uptime <"/proc/uptime"; if (unit["NRestarts"] >= 3 && uptime - unit["ActiveEnterTimestampMonotonic"] / 1e6 < 10) print "Restarts: " unit["NRestarts"] }'
 [ -S ${haproxyPaths.socket} ] || exit 3
 echo "show info;show stat -1 4 -1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}`
 
 /** Stops SERVICE to free its ports, then runs COMMAND. Starts SERVICE again if COMMAND fails. Arguments: SERVICE COMMAND… */
-export const makeWay = `old=$1; shift
+export const replaceServiceScript = `old=$1; shift
 systemctl stop "$old" || exit
 if "$@"; then exec systemctl disable "$old"; fi
 systemctl start "$old"
@@ -23,7 +23,7 @@ exit 1`
  * Sets the state of servers and saves it, so that it survives a restart. Arguments: ready, drain or maint, then BACKEND/SERVER…
  * socat exits 0 even if HAProxy refuses a command, so any output counts as an error. After an error the servers are retried one by one.
  */
-export const haproxySet = `set -u
+export const haproxySetStateScript = `set -u
 state=$1; shift
 ${RUNTIME}
 ${SAVE_STATE}
@@ -42,7 +42,7 @@ save_state ${haproxyPaths.config}`
  * Waits until the drained servers have no open sessions (column 5 of `show stat`). On timeout it only warns. Arguments: SECONDS
  * BACKEND/SERVER…
  */
-export const haproxyIdle = `set -u
+export const haproxyWaitIdleScript = `set -u
 left=$1; shift
 while :; do
   stat=$(echo "show stat -1 4 -1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}) || exit
@@ -60,7 +60,7 @@ done`
  * Waits until no connection leads to the former servers. After SECONDS, kills the balancer's old processes, which a reload leaves running.
  * Kills nothing if the new process cannot be identified. Arguments: SERVICE SECONDS ADDRESS:PORT…
  */
-export const endOld = `set -u
+export const closeOldConnectionsScript = `set -u
 service=$1 left=$2; shift 2
 command -v ss >/dev/null || { echo 'runbook: there is no ss (package iproute2) to see connections with' >&2; exit 3; }
 busy() { for at in "$@"; do ss -tn state established dst "$at" | tail -n +2; done | wc -l; }
@@ -90,7 +90,7 @@ while n=$(busy "$@"); [ "$n" -gt 0 ]; do
 done`
 
 /** Fails unless every registry answers this host over TLS. Arguments: ADDRESS:PORT… */
-export const reaches = `set -u
+export const reachRegistriesScript = `set -u
 bad=0
 for at in "$@"; do
   code=$(curl -sS -k --max-time 10 -o /dev/null -w '%{http_code}' "https://$at/v2/" 2>&1)

@@ -12,17 +12,17 @@ export interface TwinBalancer {
   loadedMs: number
 }
 
-export function peekBalancer(estate: Estate, host: string): TwinBalancer | undefined {
+export function getSimulatedBalancer(estate: Estate, host: string): TwinBalancer | undefined {
   return estate.hosts[host]?.state['loadBalancer'] as unknown as TwinBalancer | undefined
 }
 
-export function keepBalancer(estate: Estate, host: string, balancer: TwinBalancer): void {
+export function setSimulatedBalancer(estate: Estate, host: string, balancer: TwinBalancer): void {
   const simulatedHost = estate.hosts[host]
   if (simulatedHost) simulatedHost.state['loadBalancer'] = balancer as unknown as MutableJson
 }
 
 /** True while a failure drill blocks this balancer from reaching its servers. */
-export function checksAreBroken(estate: Estate, host: string): boolean {
+export function hasBrokenHealthChecks(estate: Estate, host: string): boolean {
   const faults = (estate.hosts[host]?.state['drill'] ?? {}) as { readonly [id: string]: MutableJson }
   return Object.values(faults).some(
     fault =>

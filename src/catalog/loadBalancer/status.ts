@@ -1,22 +1,22 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 import type { StatusRow } from '../product.ts'
-import { shares } from './address/plan.ts'
-import { status as addressStatus } from './address/status.ts'
-import { askBalancer, askMembers } from './facts.ts'
-import { isMain, pools } from './pools.ts'
+import { hasSharedAddress } from './address/plan.ts'
+import { sharedAddressStatus } from './address/status.ts'
+import { askBalancer, askExternalMembers } from './facts.ts'
+import { isMainPool, listPools } from './pools.ts'
 import { programs } from './programs.ts'
 
 /** Returns one status row per pool and balancer. */
-export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function balancerStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const spec = topology.loadBalancer
   if (!spec) return []
-  const allPools = pools(topology)
+  const allPools = listPools(topology)
   if (spec.kind === 'external') {
-    return allPools.filter(isMain).map(pool => {
+    return allPools.filter(isMainPool).map(pool => {
       const row = { item: `load balancer: ${pool.product}`, host: spec.host }
-      const seen = answerTo(askMembers(spec, pool.product), facts)
+      const seen = lookUpAnswer(askExternalMembers(spec, pool.product), facts)
       if (!seen) return { ...row, state: 'unknown', detail: 'its list command could not be asked' }
       const missing = pool.servers.filter(server => !seen[server.host]).map(server => server.host)
       return missing.length === 0
@@ -24,15 +24,15 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
         : { ...row, state: 'degraded', detail: `missing: ${missing.join(', ')}` }
     })
   }
-  const address = shares(spec) ? [addressStatus(spec, facts)] : []
+  const address = hasSharedAddress(spec) ? [sharedAddressStatus(spec, facts)] : []
   const rows = spec.hosts.flatMap((host): readonly StatusRow[] => {
-    const seen = answerTo(askBalancer(spec.kind, host), facts)
+    const seen = lookUpAnswer(askBalancer(spec.kind, host), facts)
     const row = { item: `load balancer: ${spec.kind}`, host }
     if (seen === undefined) return [{ ...row, state: 'unknown', detail: 'could not tell' }]
     if (seen === null) return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
     const { runtime } = programs[spec.kind]
     if (!runtime) return [{ ...row, state: 'ok', detail: seen.description }]
-    const servers = answerTo(ask(runtime.fact, host), facts)?.servers
+    const servers = lookUpAnswer(factQuery(runtime.fact, host), facts)?.servers
     return allPools.map(pool => {
       const states = pool.servers.map(server => ({
         name: server.host,

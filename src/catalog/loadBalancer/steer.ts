@@ -1,4 +1,4 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { RuntimeApi } from './program.ts'
@@ -15,12 +15,12 @@ export interface Steering {
  * @param first the replica that serves until another one has restarted; ideally the last to restart
  * @param withinSeconds timeout after which steering ends even if runbook has died
  */
-export function steer(topology: Topology, facts: Facts, first: HostName, withinSeconds: number): Steering {
+export function steerDtrTraffic(topology: Topology, facts: Facts, first: HostName, withinSeconds: number): Steering {
   const spec = topology.loadBalancer
   const runtime = spec && findRuntimeApi(spec)
   if (!runtime || spec.kind === 'external') return { begin: [], end: [] }
   const steerable = spec.hosts
-    .map(on => ({ on, servers: upServers(runtime, facts, on) }))
+    .map(on => ({ on, servers: listUpDtrServers(runtime, facts, on) }))
     .filter(({ servers }) => {
       const hosts = new Set(servers.map(server => server.split('/')[1]))
       return hosts.has(first) && hosts.size > 1
@@ -35,8 +35,8 @@ export function steer(topology: Topology, facts: Facts, first: HostName, withinS
 }
 
 /** Returns `pool/host` for DTR's servers that are up. The HTTPS pool is first, since the steering script watches the first pool. */
-function upServers(runtime: RuntimeApi, facts: Facts, on: HostName): readonly string[] {
-  const serverStates = answerTo(ask(runtime.fact, on), facts)?.servers
+function listUpDtrServers(runtime: RuntimeApi, facts: Facts, on: HostName): readonly string[] {
+  const serverStates = lookUpAnswer(factQuery(runtime.fact, on), facts)?.servers
   return ['dtr_https', 'dtr_http'].flatMap(pool =>
     Object.entries(serverStates?.[pool] ?? {})
       .filter(([, state]) => state === 'up')

@@ -1,9 +1,9 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { parseIpv4 } from '../cidr.ts'
 
-export const urlPages: readonly RulePage[] = [
+export const externalUrlPages: readonly RulePage[] = [
   {
     code: 'RB0604',
     severity: 'error',
@@ -45,10 +45,10 @@ export const urlPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(urlPages)
+const find = createFindingFactory(externalUrlPages)
 
 /** Checks that DTR's external URL matches the name and port of the balancer, or of the replica if there is no balancer. */
-export function urlRules({ dtr, loadBalancer, hosts }: Topology): readonly Finding[] {
+export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readonly Finding[] {
   if (dtr === undefined) return []
   const path = ['dtr', 'externalUrl']
   const [, name = '', portText] = /^https:\/\/([^:/]+)(?::(\d+))?$/.exec(dtr.externalUrl) ?? []

@@ -1,14 +1,14 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { askBalancer, askMembers } from '../loadBalancer/facts.ts'
-import { MOVED } from '../loadBalancer/pools.ts'
+import { askBalancer, askExternalMembers } from '../loadBalancer/facts.ts'
+import { MIGRATED_POOL } from '../loadBalancer/pools.ts'
 import { programs } from '../loadBalancer/programs.ts'
-import { rendered } from '../loadBalancer/rendered.ts'
-import { servedBy } from './registries.ts'
+import { renderBalancerConfig } from '../loadBalancer/rendered.ts'
+import { memberEndpoints } from './registries.ts'
 
 /** Returns the topology with DTR's load balancer pool pointing at `members`, or at DTR itself by default. */
-export function leadingTo(topology: Topology, members?: { readonly [name: string]: string }): Topology {
+export function withDtrBackend(topology: Topology, members?: { readonly [name: string]: string }): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return topology
   const { servedBy: _, ...front } = loadBalancer.dtr
@@ -19,7 +19,7 @@ export function leadingTo(topology: Topology, members?: { readonly [name: string
 }
 
 /** Returns where the load balancers send DTR's clients: 'both' if they disagree, undefined if unknown. */
-export function ledNow(
+export function findActiveBackend(
   topology: Topology,
   registryTopology: Topology,
   spec: RegistrySpec,
@@ -27,23 +27,23 @@ export function ledNow(
 ): 'DTR' | 'the open registry' | 'both' | undefined {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return undefined
-  const moved = leadingTo(topology, servedBy(registryTopology, spec))
+  const moved = withDtrBackend(topology, memberEndpoints(registryTopology, spec))
   const usesRegistry = new Set<boolean | undefined>()
   if (loadBalancer.kind === 'external') {
-    const members = answerTo(askMembers(loadBalancer, 'dtr'), facts)
+    const members = lookUpAnswer(askExternalMembers(loadBalancer, 'dtr'), facts)
     usesRegistry.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
   } else
     for (const on of loadBalancer.hosts) {
       const { runtime } = programs[loadBalancer.kind]
       if (runtime) {
-        const state = answerTo(ask(runtime.fact, on), facts)
-        usesRegistry.add(state === undefined ? undefined : state?.servers[MOVED] !== undefined)
+        const state = lookUpAnswer(factQuery(runtime.fact, on), facts)
+        usesRegistry.add(state === undefined ? undefined : state?.servers[MIGRATED_POOL] !== undefined)
       } else {
-        const loaded = answerTo(askBalancer(loadBalancer.kind, on), facts)
+        const loaded = lookUpAnswer(askBalancer(loadBalancer.kind, on), facts)
         usesRegistry.add(
           loaded === undefined
             ? undefined
-            : loaded?.description === rendered(moved, loadBalancer).description,
+            : loaded?.description === renderBalancerConfig(moved, loadBalancer).description,
         )
       }
     }
@@ -51,7 +51,7 @@ export function ledNow(
   return usesRegistry.size === 2 ? 'both' : usesRegistry.has(true) ? 'the open registry' : 'DTR'
 }
 
-export const pages: readonly RulePage[] = [
+export const migrationPages: readonly RulePage[] = [
   {
     code: 'RB1062',
     severity: 'error',
@@ -62,7 +62,7 @@ export const pages: readonly RulePage[] = [
 ]
 
 /** Checks that clients currently use the registry that the migration copies from. */
-export function notThere(
+export function checkActiveBackend(
   way: 'copy' | 'cutover' | 'back',
   topology: Topology,
   registryTopology: Topology,
@@ -71,7 +71,7 @@ export function notThere(
 ): readonly Finding[] {
   // Copying images works without a managed load balancer.
   if (way === 'copy' && !topology.loadBalancer?.dtr) return []
-  const active = ledNow(topology, registryTopology, spec, facts)
+  const active = findActiveBackend(topology, registryTopology, spec, facts)
   const wanted = way === 'back' ? 'the open registry' : 'DTR'
   if (active === wanted) return []
   const found = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const

@@ -1,5 +1,5 @@
 /** A DTR repository feature that the open registry lacks, and how to list its entries through the DTR API. */
-export interface Extra {
+export interface DtrOnlyFeature {
   /** The feature's name in messages, such as 'teams'. */
   readonly what: string
   /** API path below /api/v0/repositories/NAMESPACE/NAME/. */
@@ -10,39 +10,39 @@ export interface Extra {
 
 type Entry = { readonly [member: string]: unknown }
 
-export const extras: readonly Extra[] = [
+export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
   {
     what: 'teams',
     path: 'teamAccess',
     nameOf: ({ team, accessLevel }) => {
       const { name } = (team ?? {}) as Entry
-      return typeof name === 'string' ? `${name} (${text(accessLevel)})` : undefined
+      return typeof name === 'string' ? `${name} (${formatScalar(accessLevel)})` : undefined
     },
   },
   {
     what: 'signatures',
     path: 'tags',
-    nameOf: ({ name, inNotary }) => (inNotary === true ? text(name) : undefined),
+    nameOf: ({ name, inNotary }) => (inNotary === true ? formatScalar(name) : undefined),
   },
   {
     what: 'webhooks',
     path: 'webhooks',
-    nameOf: ({ type, endpoint }) => `${text(type)} to ${text(endpoint)}`,
+    nameOf: ({ type, endpoint }) => `${formatScalar(type)} to ${formatScalar(endpoint)}`,
   },
-  { what: 'pruning policies', path: 'pruningPolicies', nameOf: ({ id }) => text(id) },
+  { what: 'pruning policies', path: 'pruningPolicies', nameOf: ({ id }) => formatScalar(id) },
   {
     what: 'promotion policies',
     path: 'promotionPolicies',
-    nameOf: ({ targetRepository, id }) => `to ${text(targetRepository ?? id)}`,
+    nameOf: ({ targetRepository, id }) => `to ${formatScalar(targetRepository ?? id)}`,
   },
 ]
 
-function text(value: unknown): string {
+function formatScalar(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '?'
 }
 
 /** Lists the entry names in an API response: an array, or an object that contains an array. Otherwise undefined. */
-export function namesIn(feature: Extra, body: unknown): readonly string[] | undefined {
+export function listEntryNames(feature: DtrOnlyFeature, body: unknown): readonly string[] | undefined {
   if (body === null) return []
   if (typeof body !== 'object') return undefined
   const list: unknown = Array.isArray(body)

@@ -1,23 +1,23 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ImageCopy, ImageRegistry, Step, StepId } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { readOnly } from '../dtr/plays/readOnly.ts'
-import { askPing, donorOf, type Wanted, wantedOf } from '../dtr/questions.ts'
-import { askUsed } from '../dtr/used.ts'
-import { lead } from '../loadBalancer/lead.ts'
-import { plain } from '../os/steps.ts'
+import { readOnlyModeStep } from '../dtr/plays/readOnly.ts'
+import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
+import { askServiceImages } from '../dtr/used.ts'
+import { planCutover } from '../loadBalancer/lead.ts'
+import { stepDefaults } from '../os/steps.ts'
 import type { Context, Play } from '../product.ts'
 import { askMember } from '../registry/facts.ts'
-import { close, open } from '../registry/plays/collect.ts'
-import { fileSays } from '../steps/paths.ts'
-import { leadingTo } from './led.ts'
-import { CHECKS, dtrImages, openImages, servedBy } from './registries.ts'
+import { refusePushesStep, allowPushesSteps } from '../registry/plays/collect.ts'
+import { buildFileContentCheck } from '../steps/paths.ts'
+import { withDtrBackend } from './led.ts'
+import { TEST_IMAGE_REPOSITORY, describeDtrEndpoint, describeRegistryEndpoint, memberEndpoints } from './registries.ts'
 
 const [IMAGES, CLOSED, CUTOVER, AFTERWARDS] = ['Images', 'Read-only moment', 'Cutover', 'Afterwards'] as const
 /** Timeout of the first copy, during which clients can still push. */
-const FIRST_SECONDS = 48 * 3600
+const FIRST_COPY_TIMEOUT_SECONDS = 48 * 3600
 /** Timeout of the final copy, during which pushes are blocked. */
-const LAST_SECONDS = 3600
+const FINAL_COPY_TIMEOUT_SECONDS = 3600
 
 /** The options of a migration. The plan uses DTR's playbook, extended by the open registry's hosts. */
 export interface Migration {
@@ -35,42 +35,42 @@ export interface Migration {
  * Moves clients from DTR to the open registry, or back: copies the images, makes the source read-only, copies the
  * remaining images, switches the load balancer, and makes the source writable again.
  */
-export function migrate(migration: Migration): Play {
+export function createMigrationPlay(migration: Migration): Play {
   return context => {
-    const wanted = wantedOf(context.topology)
+    const wanted = asDtrTopology(context.topology)
     if (!wanted || migration.way === 'copy') return []
-    return migration.way === 'cutover' ? there(context, wanted, migration) : back(context, wanted, migration)
+    return migration.way === 'cutover' ? buildCutoverSteps(context, wanted, migration) : buildSwitchBackSteps(context, wanted, migration)
   }
 }
 
-function there(context: Context, wanted: Wanted, { young, spec, also, except }: Migration): readonly Step[] {
-  const donor = donorOf(wanted, context.facts)
+function buildCutoverSteps(context: Context, wanted: DtrTopology, { young, spec, also, except }: Migration): readonly Step[] {
+  const donor = chooseDonorReplica(wanted, context.facts)
   const transfer = {
-    copy: dtrImages(wanted, donor),
-    into: openImages(young, spec),
-    also: [...new Set([...also, ...usedOf(wanted, context.facts)])].sort(),
+    copy: describeDtrEndpoint(wanted, donor),
+    into: describeRegistryEndpoint(young, spec),
+    also: [...new Set([...also, ...listImagesInUse(wanted, context.facts)])].sort(),
     except,
   }
-  const first = copy(donor.host, transfer, context.after)
-  const trusted = trust(context, wanted, spec)
-  const { before, then } = lead(
+  const first = copyImagesStep(donor.host, transfer, context.after)
+  const trusted = trustRegistrySteps(context, wanted, spec)
+  const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: leadingTo(context.topology),
-      to: leadingTo(context.topology, servedBy(young, spec)),
+      from: withDtrBackend(context.topology),
+      to: withDtrBackend(context.topology, memberEndpoints(young, spec)),
       requires: spec.hosts.map(host => ({ ...askMember(spec, host), is: { serves: true, readOnly: false } })),
     },
   )
   const closed = {
-    ...readOnly(wanted, donor, true, ends([first, ...trusted, ...before])),
+    ...readOnlyModeStep(wanted, donor, true, finalStepIds([first, ...trusted, ...before])),
     ...{ title: 'Have DTR refuse pushes', section: CLOSED },
     risk: 'interrupts' as const,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
-  const last = copy(donor.host, transfer, [closed.id], true)
+  const last = copyImagesStep(donor.host, transfer, [closed.id], true)
   const switched = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
   const opened = {
-    ...readOnly(wanted, donor, false, ends([last, ...switched])),
+    ...readOnlyModeStep(wanted, donor, false, finalStepIds([last, ...switched])),
     ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: AFTERWARDS },
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
@@ -78,13 +78,13 @@ function there(context: Context, wanted: Wanted, { young, spec, also, except }: 
 }
 
 /** Installs the open registry's CA on all engines before that registry starts answering under DTR's name. */
-function trust(context: Context, { topology, dtr }: Wanted, { certificates }: RegistrySpec): readonly Step[] {
+function trustRegistrySteps(context: Context, { topology, dtr }: DtrTopology, { certificates }: RegistrySpec): readonly Step[] {
   if (certificates === undefined || certificates.ca.sha256 === dtr.certificates?.ca.sha256) return []
   const name = new URL(dtr.externalUrl).host
   const folder = `/etc/docker/certs.d/${name}`
   const place = { path: `${folder}/open-registry.crt`, mode: '0644' }
   return topology.docker.hosts.map(host => ({
-    ...plain,
+    ...stepDefaults,
     id: `registry.trust@${host}`,
     kind: 'registry.trust',
     title: `Make ${host} trust the open registry as ${name}`,
@@ -95,39 +95,39 @@ function trust(context: Context, { topology, dtr }: Wanted, { certificates }: Re
       { exec: { argv: ['install', '-d', '-m', '0755', folder] }, timeoutSeconds: 30 },
       { write: place.path, content: certificates.ca, mode: place.mode },
     ],
-    goal: [fileSays(place, certificates.ca, host)],
+    goal: [buildFileContentCheck(place, certificates.ca, host)],
     withinSeconds: 10,
     takes: { p50Seconds: 1, p90Seconds: 5 },
     undo: { run: [], goal: [], withinSeconds: 0 },
   }))
 }
 
-function back(context: Context, wanted: Wanted, { young, spec, also, except }: Migration): readonly Step[] {
-  const donor = donorOf(wanted, context.facts)
+function buildSwitchBackSteps(context: Context, wanted: DtrTopology, { young, spec, also, except }: Migration): readonly Step[] {
+  const donor = chooseDonorReplica(wanted, context.facts)
   const registryContext = { ...context, topology: young }
   const transfer = {
-    copy: openImages(young, spec),
-    into: dtrImages(wanted, donor),
-    also: [...new Set([...also, ...usedOf(wanted, context.facts)])].sort(),
-    except: [...except, CHECKS],
+    copy: describeRegistryEndpoint(young, spec),
+    into: describeDtrEndpoint(wanted, donor),
+    also: [...new Set([...also, ...listImagesInUse(wanted, context.facts)])].sort(),
+    except: [...except, TEST_IMAGE_REPOSITORY],
   }
-  const first = copy(donor.host, transfer, context.after)
-  const { before, then } = lead(
+  const first = copyImagesStep(donor.host, transfer, context.after)
+  const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: leadingTo(context.topology, servedBy(young, spec)),
-      to: leadingTo(context.topology),
+      from: withDtrBackend(context.topology, memberEndpoints(young, spec)),
+      to: withDtrBackend(context.topology),
       requires: wanted.dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } })),
     },
   )
   const closed: Step[] = []
   for (const host of spec.hosts) {
-    const needs = closed.length === 0 ? ends([first, ...before]) : ends(closed)
-    closed.push({ ...close(registryContext, spec, host, needs), section: CLOSED })
+    const needs = closed.length === 0 ? finalStepIds([first, ...before]) : finalStepIds(closed)
+    closed.push({ ...refusePushesStep(registryContext, spec, host, needs), section: CLOSED })
   }
-  const last = copy(donor.host, transfer, ends(closed), true)
+  const last = copyImagesStep(donor.host, transfer, finalStepIds(closed), true)
   const switched = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
-  const opened = open(registryContext, spec, ends([last, ...switched])).map(step => ({
+  const opened = allowPushesSteps(registryContext, spec, finalStepIds([last, ...switched])).map(step => ({
     ...step,
     section: AFTERWARDS,
   }))
@@ -135,11 +135,11 @@ function back(context: Context, wanted: Wanted, { young, spec, also, except }: M
 }
 
 /** Returns the untagged images that swarm services use; none if the services could not be read. */
-function usedOf(wanted: Wanted, facts: Facts): readonly string[] {
-  return answerTo(askUsed(wanted), facts) ?? []
+function listImagesInUse(wanted: DtrTopology, facts: Facts): readonly string[] {
+  return lookUpAnswer(askServiceImages(wanted), facts) ?? []
 }
 
-function copy(
+function copyImagesStep(
   host: string,
   transfer: { readonly copy: ImageRegistry; readonly into: ImageRegistry } & Pick<
     ImageCopy,
@@ -150,7 +150,7 @@ function copy(
 ): Step {
   const names = `${new URL(transfer.copy.url).host} to ${new URL(transfer.into.url).host}`
   return {
-    ...plain,
+    ...stepDefaults,
     id: `registry.copy@${host}:${isLast ? 'last' : 'first'}`,
     kind: 'registry.copy',
     title: isLast
@@ -163,7 +163,7 @@ function copy(
       {
         ...transfer,
         ...(isLast && { last: true as const }),
-        timeoutSeconds: isLast ? LAST_SECONDS : FIRST_SECONDS,
+        timeoutSeconds: isLast ? FINAL_COPY_TIMEOUT_SECONDS : FIRST_COPY_TIMEOUT_SECONDS,
       },
     ],
     // The step has no goal, because only the copy itself can detect missing images.
@@ -176,6 +176,6 @@ function copy(
 }
 
 /** Returns the ids of the steps on which no other given step depends. */
-function ends(steps: readonly Step[]): readonly StepId[] {
+function finalStepIds(steps: readonly Step[]): readonly StepId[] {
   return steps.filter(({ id }) => !steps.some(({ needs }) => needs.includes(id))).map(({ id }) => id)
 }

@@ -1,20 +1,20 @@
 import type { ImageRegistry } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import type { Wanted } from '../dtr/questions.ts'
-import { endpoint } from '../loadBalancer/pools.ts'
-import { testerOf } from '../registry/facts.ts'
+import type { DtrTopology } from '../dtr/questions.ts'
+import { formatEndpoint } from '../loadBalancer/pools.ts'
+import { chooseTestAccount } from '../registry/facts.ts'
 
-export const CHECKS = 'runbook/check'
+export const TEST_IMAGE_REPOSITORY = 'runbook/check'
 
 /**
  * Describes DTR for an image copy. Uses the replicas' addresses, since the public name may lead elsewhere.
  * @param donor the replica that provides the CA certificate if the playbook has none
  */
-export function dtrImages({ topology, ucp, dtr }: Wanted, donor: ReplicaSpec): ImageRegistry {
+export function describeDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: ReplicaSpec): ImageRegistry {
   const { adminUsername: username, adminPassword: password } = ucp
   return {
     url: dtr.externalUrl,
-    members: dtr.replicas.map(({ host, httpsPort }) => at(topology, host, httpsPort)),
+    members: dtr.replicas.map(({ host, httpsPort }) => hostEndpoint(topology, host, httpsPort)),
     ca: dtr.certificates?.ca ?? {
       fact: { fact: 'dtr.ca', host: donor.host, args: { port: donor.httpsPort } },
       pick: 'pem',
@@ -26,24 +26,24 @@ export function dtrImages({ topology, ucp, dtr }: Wanted, donor: ReplicaSpec): I
 }
 
 /** Describes the open registry for an image copy. Any user will do, since all users have full access. */
-export function openImages(topology: Topology, spec: RegistrySpec): ImageRegistry {
-  const login = testerOf(spec)
+export function describeRegistryEndpoint(topology: Topology, spec: RegistrySpec): ImageRegistry {
+  const login = chooseTestAccount(spec)
   return {
     url: spec.externalUrl,
-    members: spec.hosts.map(host => at(topology, host, spec.port)),
+    members: spec.hosts.map(host => hostEndpoint(topology, host, spec.port)),
     ...(spec.certificates && { ca: spec.certificates.ca }),
     ...(login && { login }),
   }
 }
 
 /** Maps each member of the open registry to its address and port, for DTR's load balancer. */
-export function servedBy(
+export function memberEndpoints(
   topology: Topology,
   { hosts, port }: RegistrySpec,
 ): { readonly [name: string]: string } {
-  return Object.fromEntries(hosts.map(host => [host, at(topology, host, port)]))
+  return Object.fromEntries(hosts.map(host => [host, hostEndpoint(topology, host, port)]))
 }
 
-function at(topology: Topology, host: string, port: number): string {
-  return endpoint(topology.hosts[host]?.address ?? host, port)
+function hostEndpoint(topology: Topology, host: string, port: number): string {
+  return formatEndpoint(topology.hosts[host]?.address ?? host, port)
 }

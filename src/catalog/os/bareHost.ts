@@ -32,7 +32,7 @@ export type BareHostOptions = Partial<OsState> & {
 }
 
 /** Creates a simulated host with only an operating system. */
-export function bareHost(hostname: string, address: string, options: BareHostOptions = {}): EstateHost {
+export function createBareHost(hostname: string, address: string, options: BareHostOptions = {}): EstateHost {
   const { engine, ...overrides } = options
   const os: OsState = {
     hostname,
@@ -79,25 +79,25 @@ export function bareHost(hostname: string, address: string, options: BareHostOpt
  * Creates fresh simulated hosts for a playbook. Docker Engine is preinstalled if the playbook does not install it.
  * @param options overrides by host name; '*' applies to all hosts
  */
-export function bareEstate(
+export function createBareEstate(
   topology: Topology,
   options: { readonly [host: string]: BareHostOptions } = {},
 ): Estate {
-  const present = topology.docker.install ? {} : { engine: fullVersion(topology.docker.version) }
+  const present = topology.docker.install ? {} : { engine: padVersion(topology.docker.version) }
   const hosts = Object.values(topology.hosts).map(({ name, address }) => {
     const engine = topology.docker.hosts.includes(name) ? present : {}
-    return [name, bareHost(name, address, { ...engine, ...options['*'], ...options[name] })] as const
+    return [name, createBareHost(name, address, { ...engine, ...options['*'], ...options[name] })] as const
   })
   return { clockMs: 0, hosts: Object.fromEntries(hosts), shared: {} }
 }
 
-function fullVersion(version: string): string {
+function padVersion(version: string): string {
   const parts = version.split('.')
   return [...parts, '0', '0'].slice(0, Math.max(3, parts.length)).join('.')
 }
 
 /** Returns the mutable operating system state of a simulated host. */
-export function osOf(estate: Estate, host: string): OsState {
+export function getOsState(estate: Estate, host: string): OsState {
   const os = estate.hosts[host]?.state['os']
   if (os === undefined) throw new Error(`${host} has no state.os; make it with bareHost`)
   return os as unknown as OsState

@@ -1,15 +1,15 @@
-import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
-import { finder } from '../../plan/finder.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
 
 /** Only cgroup v2 has the file cgroup.controllers at its root [man 7 cgroups]. */
 const PROBE = 'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo v2; else echo v1; fi'
 
-export const cgroups: Fact<{ readonly onlyV2: boolean }> = {
+export const cgroupsFact: Fact<{ readonly onlyV2: boolean }> = {
   name: 'os.cgroups',
   about: 'Whether the host has only version 2 of control groups: {onlyV2}. Used only for findings.',
   scope: 'host',
@@ -30,22 +30,22 @@ export const cgroupPage: RulePage = {
   sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
 }
 
-const find = finder([cgroupPage])
+const find = createFindingFactory([cgroupPage])
 
-function hostsWithOldEngine({ docker }: Topology): readonly HostName[] {
+function listHostsWithOldEngine({ docker }: Topology): readonly HostName[] {
   // A partial version such as '20' may mean 20.10, which supports cgroup v2.
-  return atLeast(docker.version, '20') ? [] : docker.hosts
+  return isVersionAtLeast(docker.version, '20') ? [] : docker.hosts
 }
 
 export function askCgroups(topology: Topology): readonly FactRef[] {
-  return hostsWithOldEngine(topology).map(host => ask(cgroups, host))
+  return listHostsWithOldEngine(topology).map(host => factQuery(cgroupsFact, host))
 }
 
 /** Reports hosts with only cgroup v2 and too old an engine. Hosts whose engine is running are skipped, so that a cluster can still be repaired. */
 export function cgroupFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  return hostsWithOldEngine(topology)
-    .filter(host => answerTo(ask(cgroups, host), facts)?.onlyV2 === true)
-    .filter(host => answerTo(askEngine(topology, host), facts)?.running !== true)
+  return listHostsWithOldEngine(topology)
+    .filter(host => lookUpAnswer(factQuery(cgroupsFact, host), facts)?.onlyV2 === true)
+    .filter(host => lookUpAnswer(askEngine(topology, host), facts)?.running !== true)
     .map(host => ({
       ...find(
         'RB1144',

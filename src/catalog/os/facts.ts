@@ -1,6 +1,6 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { fieldsOf, member, shown, textArg } from './text.ts'
+import { parseKeyValueLines, getProperty, formatJsonValue, textArg } from './text.ts'
 
 /** Uses only shell built-ins, since this probe runs on every host in every run. */
 const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
@@ -14,7 +14,7 @@ if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 echo end=1`
 
 /** Stable properties of a machine. Values that change on their own are in `os.clock` and `os.disk`. */
-export const machine: Fact<{
+export const machineFact: Fact<{
   readonly hostname: string
   readonly distribution: string
   readonly release: string
@@ -31,7 +31,7 @@ export const machine: Fact<{
   picks: { hostname: "sed -n 's/^hostname=//p'" },
   probe: () => ({ argv: ['sh', '-c', MACHINE, 'runbook-os-machine'] }),
   parse(exit) {
-    const fields = fieldsOf(exit.stdout)
+    const fields = parseKeyValueLines(exit.stdout)
     const cpus = Number(fields.get('cpus'))
     const memoryKb = Number(fields.get('memoryKb'))
     const hostname = fields.get('hostname')
@@ -49,7 +49,7 @@ export const machine: Fact<{
 }
 
 /** The host's time, and the controller's time when the query was sent and answered. */
-export const clock: Fact<{
+export const clockFact: Fact<{
   readonly epochSeconds: number
   readonly askedMs?: number
   readonly answeredMs?: number
@@ -67,7 +67,7 @@ export const clock: Fact<{
   },
 }
 
-export const disk: Fact<{ readonly freeMb: number }> = {
+export const diskFact: Fact<{ readonly freeMb: number }> = {
   name: 'os.disk',
   about:
     'Free space for root on the file system of args {path}: {freeMb}. Changes by itself, so it is used only for findings.',
@@ -83,14 +83,14 @@ export const disk: Fact<{ readonly freeMb: number }> = {
 
 const FILE = 'LC_ALL=C stat -c "%F|%a" "$1" && if [ -f "$1" ]; then sha256sum < "$1"; fi'
 
-export const file: Fact<{
+export const fileFact: Fact<{
   readonly kind: 'file' | 'directory' | 'other'
   readonly mode: string
   /** Empty unless the path is a regular file. */
   readonly sha256: string
 }> = {
   name: 'os.file',
-  subject: (args, host) => `${shown(member(args, 'path'))} on ${host}`,
+  subject: (args, host) => `${formatJsonValue(getProperty(args, 'path'))} on ${host}`,
   about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0644', sha256}.",
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', textArg(args, 'path')] }),
@@ -109,7 +109,7 @@ elif [ -e "$1" ] || [ -L "$1" ]; then exit 4
 else echo 'No such file or directory' >&2; exit 3; fi`
 
 /** A file's text, used only to show diffs. `os.file` decides whether the file needs changing. */
-export const fileText: Fact<{ readonly text: string }> = {
+export const fileTextFact: Fact<{ readonly text: string }> = {
   name: 'os.filetext',
   about:
     'The text of the file at args {path}, up to 64 KiB: null, or {text}. Used only to show what will change.',
@@ -129,10 +129,10 @@ export const fileText: Fact<{ readonly text: string }> = {
 const FIXED = ['static', 'indirect', 'generated', 'transient']
 
 /** The state of a systemd unit. A unit that is still 'activating' does not count as active. */
-export const service: Fact<{ readonly active: boolean; readonly enabled: boolean; readonly fixed?: string }> =
+export const serviceFact: Fact<{ readonly active: boolean; readonly enabled: boolean; readonly fixed?: string }> =
   {
     name: 'os.service',
-    subject: (args, host) => `${shown(member(args, 'name'))} on ${host}`,
+    subject: (args, host) => `${formatJsonValue(getProperty(args, 'name'))} on ${host}`,
     about:
       'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed: the state of a unit that is never enabled, such as static.',
     scope: 'host',
@@ -140,7 +140,7 @@ export const service: Fact<{ readonly active: boolean; readonly enabled: boolean
       argv: ['systemctl', 'show', '--property=LoadState,ActiveState,UnitFileState', textArg(args, 'name')],
     }),
     parse(exit) {
-      const fields = fieldsOf(exit.stdout)
+      const fields = parseKeyValueLines(exit.stdout)
       const load = fields.get('LoadState')
       const isComplete =
         fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
@@ -158,7 +158,7 @@ export const service: Fact<{ readonly active: boolean; readonly enabled: boolean
 const PACKAGE = `if command -v dpkg-query >/dev/null; then dpkg-query -W -f='\${db:Status-Abbrev}|\${Version}\\n' "$1"
 else LC_ALL=C rpm -q --qf 'ii |%{VERSION}-%{RELEASE}\\n' "$1"; fi`
 
-export const pkg: Fact<{ readonly version: string }> = {
+export const packageFact: Fact<{ readonly version: string }> = {
   name: 'os.package',
   about: 'An installed package (dpkg or rpm), args {name}: null if it is not installed, or {version}.',
   scope: 'host',
@@ -173,7 +173,7 @@ export const pkg: Fact<{ readonly version: string }> = {
 }
 
 /** Reads /proc/net/tcp, so the host needs neither ss nor netstat. */
-export const listening: Fact<{ readonly listening: boolean }> = {
+export const listeningFact: Fact<{ readonly listening: boolean }> = {
   name: 'os.listening',
   about: 'Whether something listens on the TCP port args {port}: {listening}.',
   scope: 'cluster',
@@ -188,8 +188,8 @@ export const listening: Fact<{ readonly listening: boolean }> = {
   },
 }
 
-export const facts: readonly Fact[] = [machine, clock, disk, file, fileText, service, pkg, listening]
+export const osFacts: readonly Fact[] = [machineFact, clockFact, diskFact, fileFact, fileTextFact, serviceFact, packageFact, listeningFact]
 
 export function askMachine(host: HostName) {
-  return ask(machine, host)
+  return factQuery(machineFact, host)
 }

@@ -1,23 +1,23 @@
 import type { Product } from '../product.ts'
-import { cgroups } from './cgroups.ts'
-import { facts } from './facts.ts'
-import { listener, listenerModel } from './listener.ts'
-import { asks, findings, pages } from './preflight.ts'
-import { model } from './model.ts'
+import { cgroupsFact } from './cgroups.ts'
+import { osFacts } from './facts.ts'
+import { listenerFact, listenerModel } from './listener.ts'
+import { osQuestions, osFindings, osFindingPages } from './preflight.ts'
+import { osModel } from './model.ts'
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
 export const os: Product = {
   name: 'os',
   wanted: () => true,
-  facts: [...facts, listener, cgroups],
-  asks,
+  facts: [...osFacts, listenerFact, cgroupsFact],
+  asks: osQuestions,
   plays: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],
   status: () => [],
   rules: () => [],
-  findings,
-  pages,
+  findings: osFindings,
+  pages: osFindingPages,
   kinds: [],
-  model: (...call) => listenerModel(...call) ?? model(...call),
+  model: (...call) => listenerModel(...call) ?? osModel(...call),
 }

@@ -1,8 +1,8 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { Estate, Model } from '../../twin/estate.ts'
+import type { Estate, CommandModel } from '../../twin/estate.ts'
 import { exit } from './model.ts'
-import { fieldsOf, member, shown, textArg } from './text.ts'
+import { parseKeyValueLines, getProperty, formatJsonValue, textArg } from './text.ts'
 
 /** The process that listens on a port. Its arguments are left out, since they may contain passwords. */
 export type Listener = {
@@ -25,9 +25,9 @@ read -r program <"/proc/$pid/comm" || exit 1
 echo "program=$program"
 echo "unit=$(sed -n 's|.*/\\([^/]*\\)\\.service$|\\1|p' "/proc/$pid/cgroup" | tail -n 1)"`
 
-export const listener: Fact<Listener> = {
+export const listenerFact: Fact<Listener> = {
   name: 'os.listener',
-  subject: (args, host) => `port ${shown(member(args, 'port'))} on ${host}`,
+  subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))} on ${host}`,
   about:
     'The process that listens on the TCP port args {port}: null if the port is free, or {program, unit}. unit: its systemd service, if it has one. Used only for findings.',
   scope: 'host',
@@ -35,14 +35,14 @@ export const listener: Fact<Listener> = {
   probe: args => ({ argv: ['sh', '-c', listenerScript, 'runbook-os-listener', textArg(args, 'port')] }),
   parse({ code, stdout }) {
     if (code === 3) return null
-    const fields = fieldsOf(stdout)
+    const fields = parseKeyValueLines(stdout)
     const [program, unit] = [fields.get('program'), fields.get('unit')]
     return code === 0 && program !== undefined && unit !== undefined ? { program, unit } : undefined
   },
 }
 
 export function askListener(host: HostName, port: number): Question<Listener> {
-  return ask(listener, host, { port })
+  return factQuery(listenerFact, host, { port })
 }
 
 export function describeListener({ program, unit }: Listener): string {
@@ -58,7 +58,7 @@ export function occupyPort(estate: Estate, host: HostName, port: number, occupan
 }
 
 /** Simulates the port query. Only listeners added by `occupyPort` are reported. */
-export const listenerModel: Model = ({ argv }, host, estate) => {
+export const listenerModel: CommandModel = ({ argv }, host, estate) => {
   if (argv[3] !== 'runbook-os-listener') return undefined
   const found = (estate.hosts[host]?.state['listeners'] as Listeners | undefined)?.[argv[4] ?? '']
   return found ? exit(0, `program=${found.program}\nunit=${found.unit}\n`) : exit(3)

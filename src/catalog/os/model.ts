@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Model } from '../../twin/estate.ts'
-import { engineStops } from '../docker/estate.ts'
-import { osOf, type OsState } from './bareHost.ts'
+import type { Estate, CommandModel } from '../../twin/estate.ts'
+import { simulateEngineStop } from '../docker/estate.ts'
+import { getOsState, type OsState } from './bareHost.ts'
 
 /** Builds the result of a simulated command. */
 export function exit(code: number, stdout = '', stderr = ''): Exit {
@@ -10,16 +10,16 @@ export function exit(code: number, stdout = '', stderr = ''): Exit {
 }
 
 /** Simulated clocks start on 2024-01-01. */
-const BEGAN_MS = 1_704_067_200_000
+const SIMULATION_START_MS = 1_704_067_200_000
 
 /** Simulates operating system commands: fact probes, package managers, systemctl and directory creation. */
-export const model: Model = (line, host, estate) => {
+export const osModel: CommandModel = (line, host, estate) => {
   const [program, ...args] = line.argv
-  const os = osOf(estate, host)
+  const os = getOsState(estate, host)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-os-machine') return exit(0, machineText(os))
+  if (scriptName === 'runbook-os-machine') return exit(0, formatMachineOutput(os))
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
-  if (scriptName === 'runbook-os-file') return fileText(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-os-file') return simulateStat(estate, host, args[3] ?? '')
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = estate.hosts[host]
     if (simulatedHost)
@@ -40,7 +40,7 @@ export const model: Model = (line, host, estate) => {
       : exit(0, `ii |${version}\n`)
   }
   if (program === 'date' && args[0] === '+%s')
-    return exit(0, `${Math.floor((BEGAN_MS + estate.clockMs + os.skewMs) / 1000)}\n`)
+    return exit(0, `${Math.floor((SIMULATION_START_MS + estate.clockMs + os.skewMs) / 1000)}\n`)
   if (program === 'df') {
     const total = 209_715_200
     const free = os.freeDiskMb * 1024
@@ -50,11 +50,11 @@ export const model: Model = (line, host, estate) => {
     )
   }
   const onStop = (unit: string): void => {
-    if (unit === 'docker' && os.services[unit]?.active === true) engineStops(estate, host)
+    if (unit === 'docker' && os.services[unit]?.active === true) simulateEngineStop(estate, host)
   }
-  if (program === 'systemctl') return systemctl(estate, host, args, onStop)
-  if (program === 'yum') return packages(os, program, args, onStop)
-  if (program === 'sh' && args[2] === 'runbook-apt') return packages(os, 'apt-get', args.slice(3), onStop)
+  if (program === 'systemctl') return simulateSystemctl(estate, host, args, onStop)
+  if (program === 'yum') return simulatePackageManager(os, program, args, onStop)
+  if (program === 'sh' && args[2] === 'runbook-apt') return simulatePackageManager(os, 'apt-get', args.slice(3), onStop)
   if (program === 'rpm' && args[0] === '--import') {
     const path = args[1] ?? ''
     const exists = estate.hosts[host]?.files[path] !== undefined
@@ -63,13 +63,13 @@ export const model: Model = (line, host, estate) => {
   if (program === 'install' && args[0] === '-d') {
     const folder = args.at(-1) ?? ''
     const files = estate.hosts[host]?.files ?? {}
-    files[`${folder.replace(/\/$/, '')}/`] = { content: '', mode: modeOf(args).slice(-4) }
+    files[`${folder.replace(/\/$/, '')}/`] = { content: '', mode: parseModeOption(args).slice(-4) }
     return exit(0)
   }
   return undefined
 }
 
-function machineText(os: OsState): string {
+function formatMachineOutput(os: OsState): string {
   return [
     `hostname=${os.hostname}`,
     `distribution=${os.distribution}`,
@@ -82,7 +82,7 @@ function machineText(os: OsState): string {
   ].join('\n')
 }
 
-function fileText(estate: Estate, host: string, path: string): Exit {
+function simulateStat(estate: Estate, host: string, path: string): Exit {
   const files = estate.hosts[host]?.files ?? {}
   const file = files[path]
   if (file) {
@@ -104,8 +104,8 @@ const UNIT_FOLDERS = [
 ]
 
 /** Returns the state of a unit that comes from a package or a unit file, or undefined if there is no such unit. */
-function unitOf(estate: Estate, host: string, name: string): OsState['services'][string] | undefined {
-  const known = osOf(estate, host).services[name]
+function findUnit(estate: Estate, host: string, name: string): OsState['services'][string] | undefined {
+  const known = getOsState(estate, host).services[name]
   if (known !== undefined && !known.written) return known
   const file = /\.[a-z]+$/.test(name) ? name : `${name}.service`
   const files = estate.hosts[host]?.files ?? {}
@@ -120,13 +120,13 @@ function unitOf(estate: Estate, host: string, name: string): OsState['services']
   return { active, enabled, written: true, ...(!/^\[Install\]/m.test(text) && { fixed: 'static' }) }
 }
 
-function systemctl(
+function simulateSystemctl(
   estate: Estate,
   host: string,
   args: readonly string[],
   onStop: (unit: string) => void,
 ): Exit | undefined {
-  const os = osOf(estate, host)
+  const os = getOsState(estate, host)
   const names = args
     .slice(1)
     .filter(word => !word.startsWith('-'))
@@ -134,7 +134,7 @@ function systemctl(
   const verb = args[0] ?? ''
   if (verb === 'is-system-running') return exit(0, 'running\n')
   if (verb === 'show') {
-    const unit = unitOf(estate, host, names[0] ?? '')
+    const unit = findUnit(estate, host, names[0] ?? '')
     if (!unit) return exit(0, 'LoadState=not-found\nActiveState=inactive\nUnitFileState=\n')
     return exit(
       0,
@@ -142,7 +142,7 @@ function systemctl(
     )
   }
   for (const name of names) {
-    const unit = unitOf(estate, host, name)
+    const unit = findUnit(estate, host, name)
     // Leave unknown units unsimulated, since a real machine might have them.
     if (!unit && !Object.values(os.archive).some(offered => offered.unit === name)) return undefined
     if (!unit) return exit(5, '', `Failed to ${verb} ${name}.service: Unit ${name}.service not found.\n`)
@@ -169,7 +169,7 @@ function systemctl(
   return exit(0)
 }
 
-function packages(
+function simulatePackageManager(
   os: OsState,
   program: string,
   args: readonly string[],
@@ -198,7 +198,7 @@ function packages(
   )
 }
 
-function modeOf(args: readonly string[]): string {
+function parseModeOption(args: readonly string[]): string {
   const index = args.findIndex(word => word === '-m' || word === '--mode')
   return index < 0 ? '0755' : (args[index + 1] ?? '0755')
 }

@@ -1,46 +1,46 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
+import { applyAcceptances } from '../accept.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { askCgroups, cgroupFindings, cgroupPage } from './cgroups.ts'
-import { askMachine, clock, disk } from './facts.ts'
+import { askMachine, clockFact, diskFact } from './facts.ts'
 
-const MOST_SECONDS_APART = 1
-const DATA = '/var'
+const MAX_CLOCK_SKEW_SECONDS = 1
+const ENGINE_DATA_PATH = '/var'
 
 /** Lists the facts read before planning: each host's machine, its clock in a swarm, and its free disk space if it runs Docker Engine. */
-export function asks(topology: Topology): readonly FactRef[] {
+export function osQuestions(topology: Topology): readonly FactRef[] {
   const hosts = usedHosts(topology)
   const perHost = hosts.flatMap(host => [
     askMachine(host),
-    ...(hosts.length > 1 && swarmIn(topology) !== undefined ? [ask(clock, host)] : []),
-    ...(topology.docker.hosts.includes(host) ? [ask(disk, host, { path: DATA })] : []),
+    ...(hosts.length > 1 && getClusterSpec(topology) !== undefined ? [factQuery(clockFact, host)] : []),
+    ...(topology.docker.hosts.includes(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
   ])
   return [...perHost, ...askCgroups(topology)]
 }
 
 /** Returns the free megabytes on the file system with Docker's data, or undefined if unknown. */
 export function freeDataMb(facts: Facts, host: HostName): number | undefined {
-  return answerTo(ask(disk, host, { path: DATA }), facts)?.freeMb
+  return lookUpAnswer(factQuery(diskFact, host, { path: ENGINE_DATA_PATH }), facts)?.freeMb
 }
 
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function osFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
-  return settle(topology, pages, [
-    ...tools(topology, facts),
-    ...roots(topology, facts),
+  return applyAcceptances(topology, osFindingPages, [
+    ...findMissingCurl(topology, facts),
+    ...findNonRootLogins(topology, facts),
     ...cgroupFindings(topology, facts),
     // Hostnames and clocks matter only in a swarm.
-    ...(swarmIn(topology) === undefined ? [] : [...names(hosts, topology, facts), ...clocks(hosts, facts)]),
+    ...(getClusterSpec(topology) === undefined ? [] : [...findHostnameProblems(hosts, topology, facts), ...clockSkewFindings(hosts, facts)]),
   ])
 }
 
-function tools(topology: Topology, facts: Facts): readonly Finding[] {
+function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
-    .filter(host => answerTo(askMachine(host), facts)?.curl === false)
+    .filter(host => lookUpAnswer(askMachine(host), facts)?.curl === false)
     .map(host => ({
       code: 'RB0801',
       severity: 'error',
@@ -51,9 +51,9 @@ function tools(topology: Topology, facts: Facts): readonly Finding[] {
     }))
 }
 
-function roots(topology: Topology, facts: Facts): readonly Finding[] {
+function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
-    .filter(host => answerTo(askMachine(host), facts)?.root === false)
+    .filter(host => lookUpAnswer(askMachine(host), facts)?.root === false)
     .map(host => ({
       code: 'RB0805',
       severity: 'warning',
@@ -64,11 +64,11 @@ function roots(topology: Topology, facts: Facts): readonly Finding[] {
     }))
 }
 
-function names(hosts: readonly HostName[], topology: Topology, facts: Facts): readonly Finding[] {
+function findHostnameProblems(hosts: readonly HostName[], topology: Topology, facts: Facts): readonly Finding[] {
   const problems: Finding[] = []
   const owners = new Map<string, HostName>()
   for (const host of hosts) {
-    const hostname = answerTo(askMachine(host), facts)?.hostname
+    const hostname = lookUpAnswer(askMachine(host), facts)?.hostname
     if (hostname === undefined) continue
     const other = owners.get(hostname)
     if (other !== undefined) {
@@ -97,14 +97,14 @@ function names(hosts: readonly HostName[], topology: Topology, facts: Facts): re
 }
 
 /** Range of seconds by which a host's clock is ahead of the controller's. The range is as wide as the query's round trip. */
-interface Ahead {
+interface ClockOffset {
   readonly host: HostName
   readonly least: number
   readonly most: number
 }
 
-function aheadOf(host: HostName, facts: Facts): readonly Ahead[] {
-  const reading = answerTo(ask(clock, host), facts)
+function readClockOffset(host: HostName, facts: Facts): readonly ClockOffset[] {
+  const reading = lookUpAnswer(factQuery(clockFact, host), facts)
   if (!reading) return []
   // Snapshots from earlier versions lack the query times.
   const { epochSeconds, askedMs = 0, answeredMs = 0 } = reading
@@ -112,13 +112,13 @@ function aheadOf(host: HostName, facts: Facts): readonly Ahead[] {
 }
 
 /** Returns the hosts whose clock differs from the median by more than `maxSeconds`, allowing for round trips. A negative result means behind. */
-export function clocksOff(
+export function findSkewedClocks(
   hosts: readonly HostName[],
   facts: Facts,
   maxSeconds: number,
 ): readonly { readonly host: HostName; readonly seconds: number }[] {
-  const midpoint = ({ least, most }: Ahead): number => (least + most) / 2
-  const offsets = hosts.flatMap(host => aheadOf(host, facts)).sort((a, b) => midpoint(a) - midpoint(b))
+  const midpoint = ({ least, most }: ClockOffset): number => (least + most) / 2
+  const offsets = hosts.flatMap(host => readClockOffset(host, facts)).sort((a, b) => midpoint(a) - midpoint(b))
   const median = offsets[Math.floor(offsets.length / 2)]
   if (!median) return []
   return offsets
@@ -126,22 +126,22 @@ export function clocksOff(
     .map(offset => ({ host: offset.host, seconds: Math.round(midpoint(offset) - midpoint(median)) }))
 }
 
-export function showOff(seconds: number): string {
+export function formatClockSkew(seconds: number): string {
   return `${Math.abs(seconds)} s ${seconds > 0 ? 'ahead of' : 'behind'} the others`
 }
 
-function clocks(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
-  return clocksOff(hosts, facts, MOST_SECONDS_APART).map(({ host, seconds }) => ({
+function clockSkewFindings(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
+  return findSkewedClocks(hosts, facts, MAX_CLOCK_SKEW_SECONDS).map(({ host, seconds }) => ({
     code: 'RB0804',
     severity: 'warning',
-    message: `the clock of ${host} is about ${showOff(seconds)}`,
+    message: `the clock of ${host} is about ${formatClockSkew(seconds)}`,
     path: ['hosts', host],
     host,
     help: `see that NTP runs on ${host} (timedatectl status, chronyc tracking)`,
   }))
 }
 
-export const pages: readonly RulePage[] = [
+export const osFindingPages: readonly RulePage[] = [
   {
     code: 'RB0801',
     title: 'curl is missing on a host',

@@ -3,26 +3,26 @@ import type { Check, Command, HostName, Step, StepId, Value } from '../../plan/s
 import { aptScript } from './apt.ts'
 
 /** The host, section and dependencies of a step. */
-export interface Place {
+export interface StepPlacement {
   readonly host: HostName
   readonly section: string
   readonly needs: readonly StepId[]
 }
 
-export const plain = {
+export const stepDefaults = {
   requires: [],
   during: [],
   risk: 'none',
   inDoubt: 'repeat',
 } as const satisfies Partial<Step>
 
-export function fileIs(host: HostName, path: string, sha256: string, mode: string): Check {
+export function fileDigestCheck(host: HostName, path: string, sha256: string, mode: string): Check {
   return { fact: 'os.file', host, args: { path }, is: { kind: 'file', mode, sha256 } }
 }
 
 /** Builds a step that writes a file from a string or a pinned local file. Not for secrets, whose digest is unknown when planning. */
-export function file(
-  place: Place,
+export function writeFileStep(
+  place: StepPlacement,
   options: {
     readonly path: string
     readonly mode: string
@@ -35,12 +35,12 @@ export function file(
     typeof content === 'string' ? createHash('sha256').update(content).digest('hex') : content.sha256
   const value: Value = content
   return {
-    ...plain,
+    ...stepDefaults,
     ...place,
     id: `os.file@${place.host}:${path}`,
     kind: 'os.file',
     title: options.title,
-    goal: [fileIs(place.host, path, sha256, mode)],
+    goal: [fileDigestCheck(place.host, path, sha256, mode)],
     run: [{ write: path, content: value, mode }],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 3 },
@@ -48,13 +48,13 @@ export function file(
 }
 
 /** Builds a check that a systemd unit is running and enabled at boot. */
-export function serviceRuns(host: HostName, name: string): Check {
+export function serviceRunningCheck(host: HostName, name: string): Check {
   return { fact: 'os.service', host, args: { name }, is: { active: true, enabled: true } }
 }
 
 /** Builds a step that starts and enables a systemd unit. `also` adds further checks to the step's goal. */
-export function service(
-  place: Place,
+export function startServiceStep(
+  place: StepPlacement,
   options: {
     readonly name: string
     readonly title: string
@@ -64,21 +64,21 @@ export function service(
 ): Step {
   const { host } = place
   return {
-    ...plain,
+    ...stepDefaults,
     ...place,
     id: `os.service@${host}:${options.name}`,
     kind: 'os.service',
     title: options.title,
     requires: options.requires ?? [],
-    goal: [serviceRuns(host, options.name), ...(options.also ?? [])],
-    run: startAlsoAtBoot(options.name, 120),
+    goal: [serviceRunningCheck(host, options.name), ...(options.also ?? [])],
+    run: enableAndStartOps(options.name, 120),
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 15 },
   }
 }
 
 /** Uses two commands, since before systemd 233 (Ubuntu 16.04) `enable --now` does not start an already enabled unit [systemd/systemd#302]. */
-export function startAlsoAtBoot(unit: string, timeoutSeconds: number): readonly Step['run'][number][] {
+export function enableAndStartOps(unit: string, timeoutSeconds: number): readonly Step['run'][number][] {
   return [
     { exec: { argv: ['systemctl', 'enable', unit] }, timeoutSeconds: 120 },
     { exec: { argv: ['systemctl', 'start', unit] }, timeoutSeconds },
@@ -90,7 +90,7 @@ export function startAlsoAtBoot(unit: string, timeoutSeconds: number): readonly 
  * @param replaces lets apt remove conflicting packages. Off by default, since apt would otherwise remove the containerd of an existing
  *   Kubernetes to install Docker Engine's
  */
-export function installPackages(
+export function installPackagesOps(
   manager: 'apt' | 'yum',
   packages: readonly string[],
   replaces = false,

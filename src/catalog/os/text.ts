@@ -2,7 +2,7 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 
 /** Parses `key=value` lines and ignores other lines. If a key repeats, the last value wins. */
-export function fieldsOf(text: string): ReadonlyMap<string, string> {
+export function parseKeyValueLines(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>()
   for (const line of text.split('\n')) {
     const separator = line.indexOf('=')
@@ -12,7 +12,7 @@ export function fieldsOf(text: string): ReadonlyMap<string, string> {
 }
 
 /** The default masking function, for output without secrets. */
-export const asItIs = (text: string): string => text
+export const noMasking = (text: string): string => text
 
 /** Returns a required argument of a fact query as a string. A missing argument is a programming error and throws. */
 export function textArg(args: Json | undefined, name: string): string {
@@ -23,13 +23,13 @@ export function textArg(args: Json | undefined, name: string): string {
 
 /** Returns the secret reference in a fact query's `password` argument. Throws for a literal password, which must never appear in a query. */
 export function secretArg(args: Json | undefined): { readonly secret: string } {
-  const secret = member(member(args, 'password'), 'secret')
+  const secret = getProperty(getProperty(args, 'password'), 'secret')
   if (typeof secret !== 'string') throw new Error("a question needs the argument 'password' as {secret}")
   return { secret }
 }
 
 /** Parses curl's response from a `/ca` endpoint. Returns null if the connection failed, and undefined if the response is no PEM certificate. */
-export function authorityOf(exit: Exit): { readonly pem: string } | null | undefined {
+export function parseCaResponse(exit: Exit): { readonly pem: string } | null | undefined {
   if (exit.code === 7) return null
   const pem = exit.stdout.trim()
   return exit.code === 0 && /^-----BEGIN CERTIFICATE-----[\s\S]+-----END CERTIFICATE-----$/.test(pem)
@@ -46,15 +46,15 @@ export function isObject(value: Json | undefined): value is { readonly [key: str
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-export function member(value: Json | undefined, name: string): Json | undefined {
+export function getProperty(value: Json | undefined, name: string): Json | undefined {
   return isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined
 }
 
-export function objectOf(value: Json | undefined): { readonly [key: string]: Json } {
+export function objectOrEmpty(value: Json | undefined): { readonly [key: string]: Json } {
   return isObject(value) ? value : {}
 }
 
-export function textOf(value: Json | undefined): string {
+export function stringOrEmpty(value: Json | undefined): string {
   return typeof value === 'string' ? value : ''
 }
 
@@ -67,7 +67,7 @@ export function parseJson(text: string): Json | undefined {
 }
 
 /** True if the command failed because the program is not installed. */
-export function isMissing(exit: Exit, program: string): boolean {
+export function isProgramMissing(exit: Exit, program: string): boolean {
   if (exit.code === 127) return true
   return (
     exit.code !== 0 && new RegExp(`(^|[\\s:'"/])${program}['"]?: (command )?not found`, 'm').test(exit.stderr)
@@ -75,10 +75,10 @@ export function isMissing(exit: Exit, program: string): boolean {
 }
 
 /** True if a docker command failed because the host is not a swarm manager or has no Docker. */
-export function isNoManager(exit: Exit): boolean {
-  return isMissing(exit, 'docker') || /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
+export function isNotSwarmManager(exit: Exit): boolean {
+  return isProgramMissing(exit, 'docker') || /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
 }
 
-export function shown(value: Json | undefined): string {
+export function formatJsonValue(value: Json | undefined): string {
   return value === undefined ? '' : typeof value === 'string' ? value : JSON.stringify(value)
 }

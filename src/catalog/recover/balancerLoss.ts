@@ -1,15 +1,15 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askHaproxy } from '../loadBalancer/facts.ts'
-import { pools } from '../loadBalancer/pools.ts'
-import { status } from '../loadBalancer/status.ts'
+import { listPools } from '../loadBalancer/pools.ts'
+import { balancerStatus } from '../loadBalancer/status.ts'
 import { isChangeUnfinished } from '../registry/rollout.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { under } from './under.ts'
-import { notThis } from './verdicts.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { recipeMismatch } from './verdicts.ts'
 
 /** Recovers a lost load balancer while its back ends still work. */
 export const balancerLoss: Recipe = {
@@ -24,13 +24,13 @@ export const balancerLoss: Recipe = {
   ],
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
-    if (!topology.loadBalancer) return [notThis('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
-    const remainingTopology = remaining(topology, lost)
-    const rows = status(remainingTopology, facts)
+    if (!topology.loadBalancer) return [recipeMismatch('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
+    const remainingTopology = withoutLostHosts(topology, lost)
+    const rows = balancerStatus(remainingTopology, facts)
     // A back end that fails its health check is not a fault of the load balancer.
-    if (rows.some(row => row.state === 'absent') || isShort(remainingTopology, facts)) return []
+    if (rows.some(row => row.state === 'absent') || hasMissingBackends(remainingTopology, facts)) return []
     return [
-      notThis(
+      recipeMismatch(
         'lb-loss',
         rows.length > 0 && rows.every(row => row.state !== 'unknown')
           ? 'every load balancer is running and excludes only back ends that fail their health checks'
@@ -40,8 +40,8 @@ export const balancerLoss: Recipe = {
     ]
   },
   products: lost =>
-    under(
-      asApplyDoes(
+    buildRecoveryProducts(
+      reuseApplySteps(
         {
           os: [],
           loadBalancer: ['install', 'configure', 'address', 'add'].map(kind => `loadBalancer.${kind}`),
@@ -54,18 +54,18 @@ export const balancerLoss: Recipe = {
 }
 
 /** True if a back end is missing or drained, unless an unfinished registry change drained it on purpose. */
-function isShort(topology: Topology, facts: Facts): boolean {
+function hasMissingBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
   if (isChangeUnfinished(topology, facts)) return false
-  if (spec?.kind === 'external') return status(topology, facts).some(row => row.state === 'degraded')
+  if (spec?.kind === 'external') return balancerStatus(topology, facts).some(row => row.state === 'degraded')
   if (spec?.kind !== 'haproxy') return false
   return spec.hosts.some(host => {
-    const haproxyState = answerTo(askHaproxy(host), facts)
+    const haproxyState = lookUpAnswer(askHaproxy(host), facts)
     const isOut = (pool: string, server: HostName): boolean =>
       !['up', 'down'].includes(haproxyState?.servers[pool]?.[server] ?? '')
     return (
       !!haproxyState &&
-      pools(topology).some(({ name, servers }) => servers.some(server => isOut(name, server.host)))
+      listPools(topology).some(({ name, servers }) => servers.some(server => isOut(name, server.host)))
     )
   })
 }

@@ -6,14 +6,14 @@ import { majorityLoss } from './majorityLoss.ts'
 import { managerLoss, swarmManagerLoss } from './managerLoss.ts'
 import { powerCut } from './powerCut.ts'
 import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
-import { isInstalled, memberLoss, openStorageLoss, withoutNewMembers } from './openRegistry.ts'
-import type { Recipe, Scene } from './recipe.ts'
+import { isOpenRegistryInstalled, memberLoss, openStorageLoss, withoutNewMembers } from './openRegistry.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
 import { nodeLoss, replicaLoss } from './registryMembers.ts'
 import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openTotalLoss, registryTotalLoss, swarmTotalLoss } from './totalLoss.ts'
-import { managers, registry, withoutNewcomers } from './verdicts.ts'
+import { managersHealthState, assessRegistry, withoutUnjoinedMembers } from './verdicts.ts'
 
 /** All recovery recipes, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
@@ -40,12 +40,12 @@ export const recipes: readonly Recipe[] = [
   openTotalLoss,
 ]
 
-export function recipeNamed(name: string): Recipe | undefined {
+export function findRecipeByName(name: string): Recipe | undefined {
   return recipes.find(recipe => recipe.name === name)
 }
 
 /** Returns the recipes that concern the products in this playbook. */
-export function recipesFor({ swarm, ucp, registry }: Topology): readonly Recipe[] {
+export function recipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
   const excludedPrefix = swarm ? 'ucp-' : 'swarm-'
   return recipes.filter(({ name }) => {
     if (name.startsWith('registry-')) return registry !== undefined
@@ -55,12 +55,12 @@ export function recipesFor({ swarm, ucp, registry }: Topology): readonly Recipe[
 }
 
 /** Returns the recipes that match the hosts' state, except those included in another matching recipe. */
-export function fitting(context: Scene): readonly Recipe[] {
+export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
-    managers(context) === 'absent' && (registry(context)?.diagnosis.verdict ?? 'none') === 'none'
-  if (hasNoCluster && !isInstalled(context)) return []
-  const known = { ...context, topology: withoutNewMembers(withoutNewcomers(context), context.facts) }
-  const matching = recipesFor(context.topology).filter(
+    managersHealthState(context) === 'absent' && (assessRegistry(context)?.diagnosis.verdict ?? 'none') === 'none'
+  if (hasNoCluster && !isOpenRegistryInstalled(context)) return []
+  const known = { ...context, topology: withoutNewMembers(withoutUnjoinedMembers(context), context.facts) }
+  const matching = recipesForTopology(context.topology).filter(
     recipe => recipe.restores !== true && recipe.applies(known).every(({ severity }) => severity !== 'error'),
   )
   return matching.filter(recipe => !matching.some(other => other.includes?.includes(recipe.name)))

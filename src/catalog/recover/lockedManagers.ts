@@ -1,36 +1,36 @@
 import type { HostName, Step, Value } from '../../plan/step.ts'
-import { haltedAs } from '../docker/preflight.ts'
-import { keyFor, unlocked } from '../docker/unlock.ts'
-import { plain } from '../os/steps.ts'
-import { member } from '../os/text.ts'
+import { getSwarmOutage } from '../docker/preflight.ts'
+import { findUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
+import { stepDefaults } from '../os/steps.ts'
+import { getProperty } from '../os/text.ts'
 import type { Play } from '../product.ts'
-import { type sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import { asApplyDoes } from './named.ts'
-import type { Recipe, Scene } from './recipe.ts'
-import { under } from './under.ts'
-import { notThis, otherSection } from './verdicts.ts'
+import { type getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import { reuseApplySteps } from './named.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { recipeMismatch, checkSwarmSection } from './verdicts.ts'
 
-const ASKED: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
+const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
 /** Returns the locked managers, except those missing from the node list: they may belong to another swarm (RB0840). */
-function locked({ topology, facts, lost }: Scene): readonly HostName[] {
-  const spec = swarmIn(topology)
+function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  const spec = getClusterSpec(topology)
   if (!spec) return []
-  const listed = nodesSeen(spec, facts).map(node => member(node, 'hostname'))
+  const listed = listSwarmNodes(spec, facts).map(node => getProperty(node, 'hostname'))
   return spec.managers.filter(
     host =>
       !lost.includes(host) &&
-      haltedAs(facts, host) === 'locked' &&
+      getSwarmOutage(facts, host) === 'locked' &&
       (listed.length === 0 || listed.includes(host)),
   )
 }
 
 /** Unlocks all managers in parallel, because the first one would otherwise wait for a quorum. */
-function unlockAll(lost: readonly HostName[]): Play {
+function planUnlockManagers(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) =>
-    locked({ topology, facts, lost }).map((host): Step => ({
-      ...plain,
+    findLockedManagers({ topology, facts, lost }).map((host): Step => ({
+      ...stepDefaults,
       id: `docker.unlock@${host}`,
       kind: 'docker.unlock',
       title: `Unlock the swarm on ${host}`,
@@ -39,7 +39,7 @@ function unlockAll(lost: readonly HostName[]): Play {
       needs: after,
       goal: [{ fact: 'docker.swarm', host, is: { state: 'active', manager: true } }],
       run: [
-        { exec: unlocked({ argv: ['true'] }, keyFor(topology, facts, host) ?? ASKED), timeoutSeconds: 150 },
+        { exec: withSwarmUnlock({ argv: ['true'] }, findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT), timeoutSeconds: 150 },
       ],
       withinSeconds: 60,
       takes: { p50Seconds: 5, p90Seconds: 30 },
@@ -47,7 +47,7 @@ function unlockAll(lost: readonly HostName[]): Play {
 }
 
 /** Builds the recipe for managers that autolock has locked after a Docker restart. */
-function lockedIn(section: ReturnType<typeof sectionOf>): Recipe {
+function lockedManagersRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
   const name = `${section}-locked` as const
   const recipe: Recipe = {
     name,
@@ -60,15 +60,15 @@ function lockedIn(section: ReturnType<typeof sectionOf>): Recipe {
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: context => {
-      const mismatch = otherSection(context, section, name)
-      return mismatch.length > 0 || locked(context).length > 0
+      const mismatch = checkSwarmSection(context, section, name)
+      return mismatch.length > 0 || findLockedManagers(context).length > 0
         ? mismatch
-        : [notThis(name, 'no manager says that it is locked', [section, 'managers'])]
+        : [recipeMismatch(name, 'no manager says that it is locked', [section, 'managers'])]
     },
     products: lost =>
-      under(
-        asApplyDoes({ docker: [], [section]: [] }, lost).map(part =>
-          part.of === 'docker' ? { ...part, play: unlockAll(lost) } : part,
+      buildRecoveryProducts(
+        reuseApplySteps({ docker: [], [section]: [] }, lost).map(part =>
+          part.of === 'docker' ? { ...part, play: planUnlockManagers(lost) } : part,
         ),
         recipe.applies,
         lost,
@@ -77,5 +77,5 @@ function lockedIn(section: ReturnType<typeof sectionOf>): Recipe {
   return recipe
 }
 
-export const lockedManagers = lockedIn('ucp')
-export const lockedSwarm = lockedIn('swarm')
+export const lockedManagers = lockedManagersRecipe('ucp')
+export const lockedSwarm = lockedManagersRecipe('swarm')

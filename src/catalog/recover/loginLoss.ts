@@ -1,24 +1,24 @@
 import type { HostName } from '../../plan/step.ts'
-import { makings } from '../dtr/plays/converge.ts'
-import { moveLogins } from '../dtr/plays/login.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { registryPart } from './majorityLoss.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
+import { createDtrContext } from '../dtr/plays/converge.ts'
+import { moveLoginsStep } from '../dtr/plays/login.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { registryRepairPart } from './majorityLoss.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { type Part, under } from './under.ts'
-import { engineIsDown, managers, names, notThis, registry } from './verdicts.ts'
+import { type RecipePart, buildRecoveryProducts } from './under.ts'
+import { isEngineDown, managersHealthState, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
 
 /** Moves DTR's logins to a healthy manager if they fail; plans nothing otherwise. */
-export function loginPart(lost: readonly HostName[]): Part {
-  const { asks } = registryPart(lost)
+export function loginRecoveryPart(lost: readonly HostName[]): RecipePart {
+  const { asks } = registryRepairPart(lost)
   return {
     of: 'dtr',
     ...(asks && { asks }),
     play: ({ topology, facts, after }) => {
-      const wanted = wantedOf(remaining(topology, lost))
-      const context = wanted && makings(wanted, facts)
-      return context?.intent.census.database === 'no-login' ? [moveLogins(context, after)] : []
+      const wanted = asDtrTopology(withoutLostHosts(topology, lost))
+      const context = wanted && createDtrContext(wanted, facts)
+      return context?.intent.census.database === 'no-login' ? [moveLoginsStep(context, after)] : []
     },
   }
 }
@@ -38,20 +38,20 @@ export const loginLoss: Recipe = {
   source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',
   beyondApply: true,
   applies: context => {
-    const membership = registry(context)?.census
+    const membership = assessRegistry(context)?.census
     if (membership?.database !== 'no-login')
-      return [notThis(name, 'no replica has a working database and failing logins', ['dtr'])]
-    if (!['healthy', 'degraded'].includes(managers(context)))
-      return [notThis(name, 'the managers have no leader and must be recovered first', ['ucp', 'managers'])]
+      return [recipeMismatch(name, 'no replica has a working database and failing logins', ['dtr'])]
+    if (!['healthy', 'degraded'].includes(managersHealthState(context)))
+      return [recipeMismatch(name, 'the managers have no leader and must be recovered first', ['ucp', 'managers'])]
     const { failingManagers } = membership
-    const startable = failingManagers.filter(host => engineIsDown(context, host) === true)
+    const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
     return startable.length > 0 && startable.length === failingManagers.length
-      ? [notThis(name, `the engine of ${names(startable)} is off, and apply starts it`, ['ucp', 'managers'])]
+      ? [recipeMismatch(name, `the engine of ${formatHostList(startable)} is off, and apply starts it`, ['ucp', 'managers'])]
       : []
   },
   products: lost =>
-    under(
-      [...asApplyDoes({ os: [], docker: [], ucp: [] }, lost), { ...registryPart(lost), ...loginPart(lost) }],
+    buildRecoveryProducts(
+      [...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost), { ...registryRepairPart(lost), ...loginRecoveryPart(lost) }],
       loginLoss.applies,
       lost,
     ),

@@ -1,85 +1,85 @@
 import { usedHosts } from '../usedHosts.ts'
-import { answerTo } from '../../plan/fact.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import { dtr } from '../dtr/index.ts'
-import { asks as registryAsks, findings as registryFindings } from '../dtr/findings.ts'
-import { askData, askWorks } from '../dtr/lossFacts.ts'
-import { clear } from '../dtr/plays/clear.ts'
-import { makings } from '../dtr/plays/converge.ts'
-import { join } from '../dtr/plays/join.ts'
-import { repair } from '../dtr/plays/repair.ts'
-import { whole } from '../dtr/plays/verify.ts'
-import { askCluster, askHelper, askPing as askReplicaPing, stateOf, wantedOf } from '../dtr/questions.ts'
+import { dtrQueries, dtrFindings } from '../dtr/findings.ts'
+import { askLastWrite, askDatabaseWorks } from '../dtr/lossFacts.ts'
+import { removeHelperStep } from '../dtr/plays/clear.ts'
+import { createDtrContext } from '../dtr/plays/converge.ts'
+import { joinReplicaStep } from '../dtr/plays/join.ts'
+import { emergencyRepairStep } from '../dtr/plays/repair.ts'
+import { verifyClusterStep } from '../dtr/plays/verify.ts'
+import { askCluster, askHelper, askPing as askReplicaPing, replicaRunState, asDtrTopology } from '../dtr/questions.ts'
 import type { Play } from '../product.ts'
-import { askPing } from '../ucp/facts.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
-import { find } from './pages.ts'
-import type { Recipe, Scene } from './recipe.ts'
-import { isTie, survivors } from './survivor.ts'
-import { type Part, under } from './under.ts'
-import { engineIsDown, managers, names, notThis, registry } from './verdicts.ts'
+import { askUcpPing } from '../ucp/facts.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
+import { recoveryFinding } from './pages.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { isTie, rankSurvivors } from './survivor.ts'
+import { type RecipePart, buildRecoveryProducts } from './under.ts'
+import { isEngineDown, managersHealthState, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
 /** Plans an emergency repair from the best survivor, then rejoins the remaining replicas one at a time. */
-export function repairRegistry(lost: readonly HostName[]): Play {
+export function planRegistryRepair(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const wanted = wantedOf(remaining(topology, lost))
+    const wanted = asDtrTopology(withoutLostHosts(topology, lost))
     if (!wanted) return []
     // A plan without facts is used to discover the required secrets, so it must contain every step.
-    const survivor = facts.size === 0 ? wanted.dtr.replicas[0] : survivors(wanted, facts)[0]?.replica
+    const survivor = facts.size === 0 ? wanted.dtr.replicas[0] : rankSurvivors(wanted, facts)[0]?.replica
     if (!survivor) return []
-    const context = makings(wanted, facts, survivor)
+    const context = createDtrContext(wanted, facts, survivor)
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
     for (const host of usedHosts(wanted.topology).sort())
-      if (answerTo(askHelper({ host }), facts)?.left) steps.push(clear(context, { host }, needs()))
-    steps.push(repair(context, needs()))
-    for (const replica of context.others) steps.push(join(context, replica, needs(), false, true))
-    return [...steps, whole(context, needs())]
+      if (lookUpAnswer(askHelper({ host }), facts)?.left) steps.push(removeHelperStep(context, { host }, needs()))
+    steps.push(emergencyRepairStep(context, needs()))
+    for (const replica of context.others) steps.push(joinReplicaStep(context, replica, needs(), false, true))
+    return [...steps, verifyClusterStep(context, needs())]
   }
 }
 
 /** Returns DTR's role in a recovery: the repair steps and the facts and checks that they need. */
-export function registryPart(lost: readonly HostName[]): Part {
+export function registryRepairPart(lost: readonly HostName[]): RecipePart {
   return {
     of: 'dtr',
-    play: repairRegistry(lost),
+    play: planRegistryRepair(lost),
     asks: topology => {
-      const wanted = wantedOf(remaining(topology, lost))
+      const wanted = asDtrTopology(withoutLostHosts(topology, lost))
       if (!wanted) return []
       const { replicas } = wanted.dtr
       return [
-        ...registryAsks(wanted.topology),
-        ...replicas.flatMap(replica => [askData(replica), askWorks(wanted, replica)]),
-        ...wanted.ucp.managers.map(host => askPing(wanted.ucp, host)),
+        ...dtrQueries(wanted.topology),
+        ...replicas.flatMap(replica => [askLastWrite(replica), askDatabaseWorks(wanted, replica)]),
+        ...wanted.ucp.managers.map(host => askUcpPing(wanted.ucp, host)),
       ]
     },
     quorums: (topology, facts) => {
-      const remainingTopology = remaining(topology, lost)
-      return wantedOf(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
+      const remainingTopology = withoutLostHosts(topology, lost)
+      return asDtrTopology(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
     },
     findings: (topology, facts) =>
-      registryFindings(remaining(topology, lost), facts).filter(({ code }) =>
+      dtrFindings(withoutLostHosts(topology, lost), facts).filter(({ code }) =>
         ['RB0817', 'RB0852', 'RB0854', 'RB0892', 'RB0897'].includes(code),
       ),
   }
 }
 
 /** Returns the hosts of stopped replicas if starting them would restore the quorum; otherwise an empty list. */
-function couldBeStarted(context: Scene): readonly HostName[] {
-  const wanted = wantedOf(remaining(context.topology, context.lost))
+function hostsThatRestoreQuorum(context: RecoveryContext): readonly HostName[] {
+  const wanted = asDtrTopology(withoutLostHosts(context.topology, context.lost))
   const { topology, facts } = context
   if (!wanted) return []
   const replicaCount = topology.dtr?.replicas.length ?? 0
-  const running = wanted.dtr.replicas.filter(replica => stateOf(replica, facts) === 'running')
+  const running = wanted.dtr.replicas.filter(replica => replicaRunState(replica, facts) === 'running')
   const startable = wanted.dtr.replicas.filter(
-    replica => stateOf(replica, facts) === 'stopped' || engineIsDown(context, replica.host) === true,
+    replica => replicaRunState(replica, facts) === 'stopped' || isEngineDown(context, replica.host) === true,
   )
   return startable.length > 0 && running.length + startable.length >= Math.floor(replicaCount / 2) + 1
     ? startable.map(({ host }) => host)
@@ -87,38 +87,38 @@ function couldBeStarted(context: Scene): readonly HostName[] {
 }
 
 /** Returns the errors that forbid an emergency repair, and the warnings about its risks. */
-export function unfitForRepair(context: Scene, recipe: Recipe['name']): readonly Finding[] {
+export function checkRepairPreconditions(context: RecoveryContext, recipe: Recipe['name']): readonly Finding[] {
   const { topology, facts, lost } = context
-  const wanted = wantedOf(remaining(topology, lost))
-  const assessment = registry(context)
+  const wanted = asDtrTopology(withoutLostHosts(topology, lost))
+  const assessment = assessRegistry(context)
   if (!wanted || !assessment)
     return topology.dtr
-      ? [find('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
-      : [notThis(recipe, 'the playbook has no registry', ['dtr'])]
-  const responses = wanted.dtr.replicas.map(replica => answerTo(askCluster(wanted, replica), facts))
+      ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
+      : [recipeMismatch(recipe, 'the playbook has no registry', ['dtr'])]
+  const responses = wanted.dtr.replicas.map(replica => lookUpAnswer(askCluster(wanted, replica), facts))
   const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
   const { verdict } = assessment.diagnosis
-  const candidates = survivors(wanted, facts)
+  const candidates = rankSurvivors(wanted, facts)
   if (refused !== undefined)
-    return [notThis(recipe, `the registry answers ${refused} to its administrator`, path)]
+    return [recipeMismatch(recipe, `the registry answers ${refused} to its administrator`, path)]
   if (verdict === 'none' && candidates.length === 0)
-    return [notThis(recipe, 'no host that answers carries a part of a registry', path)]
+    return [recipeMismatch(recipe, 'no host that answers carries a part of a registry', path)]
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
-    return [notThis(recipe, `the registry has its majority and is ${verdict}`, path)]
+    return [recipeMismatch(recipe, `the registry has its majority and is ${verdict}`, path)]
   const connected = wanted.dtr.replicas.filter(
-    replica => answerTo(askReplicaPing(replica), facts)?.database === true,
+    replica => lookUpAnswer(askReplicaPing(replica), facts)?.database === true,
   )
   if (verdict === 'no-login')
     return [
-      notThis(
+      recipeMismatch(
         recipe,
-        `the database has its majority (seen from ${names(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`,
+        `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`,
         path,
       ),
     ]
   if (connected.length > 0 || responses.some(response => response?.writable))
     return [
-      notThis(
+      recipeMismatch(
         recipe,
         'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas',
         path,
@@ -126,42 +126,42 @@ export function unfitForRepair(context: Scene, recipe: Recipe['name']): readonly
     ]
   if (candidates.length === 0)
     return [
-      find(
+      recoveryFinding(
         'RB0864',
         path,
         'no host that answers holds the database of a replica',
         'bring one back with its disk; else dtr-total-loss restores a backup',
       ),
     ]
-  const startable = couldBeStarted(context)
+  const startable = hostsThatRestoreQuorum(context)
   const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   return [
     ...(startable.length > 0
       ? [
-          find(
+          recoveryFinding(
             'RB0863',
             path,
-            `replicas on ${names(startable)} could be started, and with them the registry would have its majority`,
+            `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its majority`,
             'run `runbook apply FILE` to start them; pass permanently lost hosts with --without',
           ),
         ]
       : []),
     ...(isTie(candidates)
       ? [
-          find(
+          recoveryFinding(
             'RB0867',
             path,
-            `${names(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`,
+            `${formatHostList(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`,
             'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST',
           ),
         ]
       : []),
     ...(gone.length > 0
       ? [
-          find(
+          recoveryFinding(
             'RB0865',
             path,
-            `${names(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`,
+            `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`,
             'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time',
           ),
         ]
@@ -185,20 +185,20 @@ export const majorityLoss: Recipe = {
   source:
     'docker/docs ee/dtr/admin/disaster-recovery/repair-a-cluster.md, reference/dtr/2.7/cli/emergency-repair.md; which data is newest when no member can report: inferred',
   applies: context => {
-    const state = managers(context)
+    const state = managersHealthState(context)
     if (state === 'lost' || state === 'absent')
       return [
-        notThis(
+        recipeMismatch(
           'dtr-majority-loss',
           `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`,
           ['ucp', 'managers'],
         ),
       ]
-    return unfitForRepair(context, 'dtr-majority-loss')
+    return checkRepairPreconditions(context, 'dtr-majority-loss')
   },
   products: lost =>
-    under(
-      [...asApplyDoes({ os: [], docker: [], ucp: [] }, lost), registryPart(lost)],
+    buildRecoveryProducts(
+      [...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost), registryRepairPart(lost)],
       majorityLoss.applies,
       lost,
     ),

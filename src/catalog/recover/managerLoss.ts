@@ -1,15 +1,15 @@
-import { swarmSays } from '../docker/preflight.ts'
-import { haltedNodes } from '../swarm/nodeFindings.ts'
-import type { sectionOf } from '../swarm/swarmIn.ts'
-import { loginPart } from './loginLoss.ts'
-import { asApplyDoes, hostKinds } from './named.ts'
+import { getSwarmField } from '../docker/preflight.ts'
+import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
+import type { getClusterSectionName } from '../swarm/swarmIn.ts'
+import { loginRecoveryPart } from './loginLoss.ts'
+import { reuseApplySteps, hostSetupKinds } from './named.ts'
 import type { Recipe } from './recipe.ts'
-import { under } from './under.ts'
-import { struckManagers } from './siteRejoin.ts'
-import { lostManagers, managers, names, notThis, otherSection } from './verdicts.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { findRemovedManagers } from './siteRejoin.ts'
+import { findLostManagers, managersHealthState, formatHostList, recipeMismatch, checkSwarmSection } from './verdicts.ts'
 
 /** Builds the recipe for a lost manager while the other managers still have a quorum. */
-function lostIn(section: ReturnType<typeof sectionOf>): Recipe {
+function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
   const name = `${section}-manager-loss` as const
   const path = [section, 'managers']
   const isUcp = section === 'ucp'
@@ -25,41 +25,41 @@ function lostIn(section: ReturnType<typeof sectionOf>): Recipe {
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
     applies: context => {
-      const mismatch = otherSection(context, section, name)
+      const mismatch = checkSwarmSection(context, section, name)
       if (mismatch.length > 0) return mismatch
-      const state = managers(context)
+      const state = managersHealthState(context)
       if (state === 'lost')
-        return [notThis(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
+        return [recipeMismatch(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
       if (state === 'absent' || state === 'unknown')
         return [
-          notThis(name, state === 'absent' ? 'there is no swarm' : 'no manager reports its state', path),
+          recipeMismatch(name, state === 'absent' ? 'there is no swarm' : 'no manager reports its state', path),
         ]
-      const removed = struckManagers(context).filter(
-        host => swarmSays(context.facts, host, 'state') !== 'inactive',
+      const removed = findRemovedManagers(context).filter(
+        host => getSwarmField(context.facts, host, 'state') !== 'inactive',
       )
       if (removed.length > 0)
         return [
-          notThis(
+          recipeMismatch(
             name,
-            `${names(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`,
+            `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`,
             path,
           ),
         ]
-      if (lostManagers(context).length > 0) return []
-      const halted = haltedNodes(context.topology, context.facts)
-      return halted.length > 0 ? halted : [notThis(name, 'every manager is there and reachable', path)]
+      if (findLostManagers(context).length > 0) return []
+      const halted = checkSwarmOutages(context.topology, context.facts)
+      return halted.length > 0 ? halted : [recipeMismatch(name, 'every manager is there and reachable', path)]
     },
     products: lost =>
-      under(
+      buildRecoveryProducts(
         [
-          ...asApplyDoes(
+          ...reuseApplySteps(
             {
-              ...hostKinds,
+              ...hostSetupKinds,
               [section]: ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`),
             },
             lost,
           ),
-          ...(isUcp ? [loginPart(lost)] : []),
+          ...(isUcp ? [loginRecoveryPart(lost)] : []),
         ],
         recipe.applies,
         lost,
@@ -68,5 +68,5 @@ function lostIn(section: ReturnType<typeof sectionOf>): Recipe {
   return recipe
 }
 
-export const managerLoss = lostIn('ucp')
-export const swarmManagerLoss = lostIn('swarm')
+export const managerLoss = managerLossRecipe('ucp')
+export const swarmManagerLoss = managerLossRecipe('swarm')

@@ -1,15 +1,15 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
-import { splitKey } from '../../plan/moved.ts'
+import { parseFactKey } from '../../plan/moved.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../index.ts'
-import type { Part } from './under.ts'
-import { asItRuns, remaining, restricted } from './narrow.ts'
+import type { RecipePart } from './under.ts'
+import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 
 /** Finding codes that a recovery ignores: upgrades, settings and members missing from the playbook. */
-const LEFT_ALONE = [
+const IGNORED_FINDING_CODES = [
   ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
   // A locked, failed or reconnecting node must not block a registry repair.
@@ -23,12 +23,12 @@ const LEFT_ALONE = [
 ]
 
 /** Marks lost hosts as down in the node lists. Swarm still reports a dead node as ready for about 15 seconds. */
-function givenUp(facts: Facts, lost: readonly HostName[]): Facts {
+function markLostNodesDown(facts: Facts, lost: readonly HostName[]): Facts {
   if (lost.length === 0) return facts
   return new Map(
     [...facts].map(([key, value]) => {
-      const { question, host } = splitKey(key)
-      const nodes = question === 'docker.nodes' && answerTo(askNodes(host), facts)
+      const { question, host } = parseFactKey(key)
+      const nodes = question === 'docker.nodes' && lookUpAnswer(askNodes(host), facts)
       if (!nodes) return [key, value]
       return [key, nodes.map(node => (lost.includes(node.hostname) ? { ...node, state: 'down' } : node))]
     }),
@@ -36,15 +36,15 @@ function givenUp(facts: Facts, lost: readonly HostName[]): Facts {
 }
 
 /** Reuses the steps of `runbook apply`, limited to the given step kinds and to the hosts that are not lost. */
-export function asApplyDoes(
+export function reuseApplySteps(
   kinds: { readonly [product: string]: readonly string[] },
   lost: readonly HostName[],
   narrow: (topology: Topology, facts: Facts) => Topology = topology => topology,
-): readonly Part[] {
-  const withoutLost = (topology: Topology): Topology => remaining(topology, lost)
+): readonly RecipePart[] {
+  const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lost)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
-    narrow(asItRuns(withoutLost(topology), facts), facts)
-  return products.flatMap((product): readonly Part[] => {
+    narrow(withRunningUcpVersion(withoutLost(topology), facts), facts)
+  return products.flatMap((product): readonly RecipePart[] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
@@ -56,16 +56,16 @@ export function asApplyDoes(
         asks: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
         play: context => {
           const topology = effectiveTopology(context.topology, context.facts)
-          const facts = givenUp(context.facts, lost)
-          return isWanted(topology) ? restricted(play({ ...context, topology, facts }), allowedKinds) : []
+          const facts = markLostNodesDown(context.facts, lost)
+          return isWanted(topology) ? filterStepsByKind(play({ ...context, topology, facts }), allowedKinds) : []
         },
         quorums: (topology, facts) =>
           isWanted(withoutLost(topology)) ? product.quorums(effectiveTopology(topology, facts), facts) : [],
         findings: (topology, facts): readonly Finding[] =>
           isWanted(withoutLost(topology))
             ? product
-                .findings(effectiveTopology(topology, facts), givenUp(facts, lost))
-                .filter(({ code }) => !LEFT_ALONE.includes(code))
+                .findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lost))
+                .filter(({ code }) => !IGNORED_FINDING_CODES.includes(code))
             : [],
       },
     ]
@@ -73,13 +73,13 @@ export function asApplyDoes(
 }
 
 /** Step kinds that prepare a bare host for joining the cluster. */
-export const hostKinds = {
+export const hostSetupKinds = {
   os: [],
   docker: ['docker.install', 'docker.start'],
   images: ['images.pull', 'images.load'],
 } as const
 /** Step kinds that restore the registry's membership. */
-export const registryKinds = [
+export const registryMembershipKinds = [
   'dtr.clear',
   'dtr.start',
   'dtr.login',

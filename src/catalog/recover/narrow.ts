@@ -1,17 +1,17 @@
 import { type Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { founder } from '../ucp/cluster.ts'
-import { atVersion } from '../ucp/hops.ts'
-import { versionOn } from '../ucp/facts.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { pickPrimaryManager } from '../ucp/cluster.ts'
+import { ucpSpecAtVersion } from '../ucp/hops.ts'
+import { getUcpVersion } from '../ucp/facts.ts'
 
 /** Removes the lost hosts from the topology and lists their nodes and replicas as absent. */
-export function remaining(topology: Topology, lost: readonly HostName[]): Topology {
+export function withoutLostHosts(topology: Topology, lost: readonly HostName[]): Topology {
   if (lost.length === 0) return topology
   const isRemaining = (host: HostName): boolean => !lost.includes(host)
   const { ucp, swarm, dtr, registry, loadBalancer, absent } = topology
-  const { managers = [], workers = [] } = swarmIn(topology) ?? {}
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const nodes = [...managers, ...workers]
   const replicas = dtr?.replicas.filter(({ host }) => isRemaining(host)) ?? []
   const members = registry?.hosts.filter(isRemaining) ?? []
@@ -54,19 +54,19 @@ function withoutProducts(topology: Topology): Topology {
 }
 
 /** Sets the topology's UCP version to the running version, because a recovery never upgrades. */
-export function asItRuns(topology: Topology, facts: Facts): Topology {
+export function withRunningUcpVersion(topology: Topology, facts: Facts): Topology {
   const { ucp } = topology
   if (!ucp) return topology
-  const version = versionOn(founder(ucp, facts), facts)
-  return typeof version === 'string' ? { ...topology, ucp: atVersion(ucp, version) } : topology
+  const version = getUcpVersion(pickPrimaryManager(ucp, facts), facts)
+  return typeof version === 'string' ? { ...topology, ucp: ucpSpecAtVersion(ucp, version) } : topology
 }
 
-export function restricted(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
-  return chosen(steps, ({ kind }) => kinds.includes(kind))
+export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
+  return filterSteps(steps, ({ kind }) => kinds.includes(kind))
 }
 
 /** Filters steps. A step that depended on a dropped step inherits that step's dependencies. */
-export function chosen(steps: readonly Step[], shouldKeep: (step: Step) => boolean): readonly Step[] {
+export function filterSteps(steps: readonly Step[], shouldKeep: (step: Step) => boolean): readonly Step[] {
   const dropped = new Map<StepId, readonly StepId[]>()
   return steps.flatMap(step => {
     const needs = unique(step.needs.flatMap(need => dropped.get(need) ?? [need]))

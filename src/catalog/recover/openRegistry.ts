@@ -1,23 +1,23 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { objectOf } from '../os/text.ts'
+import { objectOrEmpty } from '../os/text.ts'
 import { askMember } from '../registry/facts.ts'
 import { isIncompatible, rolloutOrder } from '../registry/rollout.ts'
-import { marksRef } from '../storage/facts.ts'
-import { status as storageStatus } from '../storage/status.ts'
-import { directTarget, replicaHosts } from '../storage/target.ts'
-import { asApplyDoes, hostKinds } from './named.ts'
-import { chosen, remaining } from './narrow.ts'
-import type { Recipe, RecipeName, Scene } from './recipe.ts'
-import { type Part, under } from './under.ts'
-import { names, notThis } from './verdicts.ts'
+import { askMarkers } from '../storage/facts.ts'
+import { storageStatus } from '../storage/status.ts'
+import { findDirectStorage, replicaHosts } from '../storage/target.ts'
+import { reuseApplySteps, hostSetupKinds } from './named.ts'
+import { filterSteps, withoutLostHosts } from './narrow.ts'
+import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
+import { type RecipePart, buildRecoveryProducts } from './under.ts'
+import { formatHostList, recipeMismatch } from './verdicts.ts'
 
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'
 
 /** Hosts of the open-source registry, grouped by state. The members are independent, so there is no quorum. */
-interface Members {
+interface HostsByState {
   /** Hosts on which the registry is not installed. */
   readonly bare: readonly HostName[]
   /** Hosts on which the registry is installed but does not respond. */
@@ -29,12 +29,12 @@ interface Members {
 }
 
 /** Groups the registry's hosts by state. Returns undefined if the playbook has no registry host left. */
-function membersOf({ topology, facts, lost }: Scene): Members | undefined {
-  const remainingTopology = remaining(topology, lost)
+function groupHostsByState({ topology, facts, lost }: RecoveryContext): HostsByState | undefined {
+  const remainingTopology = withoutLostHosts(topology, lost)
   const { registry } = remainingTopology
   if (!registry) return undefined
   const refused = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
-  const answers = registry.hosts.map(host => ({ host, is: answerTo(askMember(registry, host), facts) }))
+  const answers = registry.hosts.map(host => ({ host, is: lookUpAnswer(askMember(registry, host), facts) }))
   const moving = rolloutOrder(remainingTopology, registry, facts).flatMap(({ host, oldEndpoint }) =>
     oldEndpoint ? [host] : [],
   )
@@ -52,35 +52,35 @@ function membersOf({ topology, facts, lost }: Scene): Members | undefined {
 }
 
 /** True unless the registry is known to be missing from every host. */
-export function isInstalled(context: Scene): boolean {
-  const members = membersOf(context)
+export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
+  const members = groupHostsByState(context)
   return members !== undefined && members.bare.length < members.all.length
 }
 
 /** Returns the queries for the storage's marker files, which distinguish a lost member from a new one. */
-function asksMarks(topology: Topology) {
-  const target = directTarget(topology.storage)
-  return target ? replicaHosts(topology).map(host => marksRef(topology, target, host)) : []
+function storageMarkerQueries(topology: Topology) {
+  const target = findDirectStorage(topology.storage)
+  return target ? replicaHosts(topology).map(host => askMarkers(topology, target, host)) : []
 }
 
 /** Removes new members from the topology: hosts without the registry and without a marker in the storage. */
 export function withoutNewMembers(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const marks = asksMarks(topology).flatMap(query => {
-    const answers = answerTo(query, facts)
-    return answers && 'marks' in answers ? Object.keys(objectOf(answers.marks)) : []
+  const marks = storageMarkerQueries(topology).flatMap(query => {
+    const answers = lookUpAnswer(query, facts)
+    return answers && 'marks' in answers ? Object.keys(objectOrEmpty(answers.marks)) : []
   })
   const isNew = (host: HostName): boolean => {
-    const member = answerTo(askMember(registry, host), facts)
+    const member = lookUpAnswer(askMember(registry, host), facts)
     // A host that was pruned keeps its package, and has lost its marker.
     return (member === null || (member?.code === 0 && marks.length > 0)) && !marks.includes(host)
   }
   return { ...topology, registry: { ...registry, hosts: registry.hosts.filter(host => !isNew(host)) } }
 }
 
-function withoutRegistry({ topology }: Scene, recipe: RecipeName) {
-  return notThis(
+function noRegistryFinding({ topology }: RecoveryContext, recipe: RecipeName) {
+  return recipeMismatch(
     recipe,
     topology.registry ? 'all hosts of the registry were declared lost' : "the playbook has no 'registry'",
     path,
@@ -88,33 +88,33 @@ function withoutRegistry({ topology }: Scene, recipe: RecipeName) {
 }
 
 /** Reuses the given step kinds of `runbook apply`, limited to the members that need a repair. */
-function forUnwell(
+function repairUnhealthyMembers(
   kinds: { readonly storage: readonly string[]; readonly registry: readonly string[] },
   lost: readonly HostName[],
-): readonly Part[] {
+): readonly RecipePart[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
-  const all = asApplyDoes({ ...hostKinds, ...kinds, loadBalancer: [] }, lost)
+  const all = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost)
   return all.map(part => ({
     ...part,
     asks: topology => [
       ...(part.asks?.(topology) ?? []),
-      ...(part.of === 'storage' ? asksMarks(remaining(topology, lost)) : []),
+      ...(part.of === 'storage' ? storageMarkerQueries(withoutLostHosts(topology, lost)) : []),
     ],
     play: context => {
       const { topology, facts } = context
-      const members = membersOf({ topology, facts, lost })
+      const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
       // A plan without facts must contain every step.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
       const unwell = [...members.bare, ...members.silent, ...members.cutOff]
-      const needed = [...unwell, ...sidelinedMembers(remaining(topology, lost), facts)]
-      return chosen(steps, ({ host }) => needed.includes(host))
+      const needed = [...unwell, ...findDrainedOrIncompatible(withoutLostHosts(topology, lost), facts)]
+      return filterSteps(steps, ({ host }) => needed.includes(host))
     },
   }))
 }
 
 /** Returns members that are drained, or whose secret, scheme or storage would conflict with a repaired member. */
-function sidelinedMembers(topology: Topology, facts: Facts): readonly HostName[] {
+function findDrainedOrIncompatible(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
   return rolloutOrder(topology, registry, facts)
@@ -137,25 +137,25 @@ export const memberLoss: Recipe = {
   source: SOURCE,
   applies: context => {
     const { name } = memberLoss
-    const members = membersOf(context)
-    if (!members) return [withoutRegistry(context, name)]
+    const members = groupHostsByState(context)
+    if (!members) return [noRegistryFinding(context, name)]
     const { bare, silent, cutOff, untold, all } = members
     if (cutOff.length > 0)
-      return [notThis(name, `${names(cutOff)} cannot use the storage: that is registry-storage-loss`, path)]
+      return [recipeMismatch(name, `${formatHostList(cutOff)} cannot use the storage: that is registry-storage-loss`, path)]
     if (bare.length === all.length)
-      return [notThis(name, 'the registry is on no host: runbook apply installs it', path)]
+      return [recipeMismatch(name, 'the registry is on no host: runbook apply installs it', path)]
     if (bare.length + silent.length > 0) return []
     return [
-      notThis(
+      recipeMismatch(
         name,
-        untold.length > 0 ? `${names(untold)} cannot tell` : `${names(all)} serve, which is enough`,
+        untold.length > 0 ? `${formatHostList(untold)} cannot tell` : `${formatHostList(all)} serve, which is enough`,
         path,
       ),
     ]
   },
   products: lost =>
-    under(
-      forUnwell(
+    buildRecoveryProducts(
+      repairUnhealthyMembers(
         {
           storage: ['storage.client'],
           registry: ['registry.mount', 'registry.install', 'registry.member'],
@@ -182,17 +182,17 @@ export const openStorageLoss: Recipe = {
   beyondApply: true,
   applies: context => {
     const { name } = openStorageLoss
-    const members = membersOf(context)
-    if (!members) return [withoutRegistry(context, name)]
+    const members = groupHostsByState(context)
+    if (!members) return [noRegistryFinding(context, name)]
     if (context.topology.storage.kind === 'local')
-      return [notThis(name, 'the images are on the disk of the only member', ['storage'])]
+      return [recipeMismatch(name, 'the images are on the disk of the only member', ['storage'])]
     return members.cutOff.length > 0
       ? []
-      : [notThis(name, `${names(members.all)} report no storage failure`, ['storage'])]
+      : [recipeMismatch(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])]
   },
   products: lost =>
-    under(
-      forUnwell(
+    buildRecoveryProducts(
+      repairUnhealthyMembers(
         {
           storage: ['storage.client', 'storage.mark', 'storage.prove'],
           registry: ['registry.mount', 'registry.member'],

@@ -1,4 +1,4 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { RulePage } from '../../plan/finding.ts'
 
 /** Help pages that `runbook explain` shows for recovery findings. */
@@ -56,4 +56,4 @@ export const recoverPages: readonly RulePage[] = [
 ]
 
 /** Creates a recovery finding with the severity from its explain page. */
-export const find = finder(recoverPages)
+export const recoveryFinding = createFindingFactory(recoverPages)

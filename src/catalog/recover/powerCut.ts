@@ -1,48 +1,48 @@
 import { factKey } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askAsleep, findSleepers } from '../docker/asleep.ts'
-import { present } from '../docker/converge.ts'
-import { swarmSays } from '../docker/preflight.ts'
+import { askStoppedEngine, findStoppedSwarmHosts } from '../docker/asleep.ts'
+import { ensureEnginesRunning } from '../docker/converge.ts'
+import { getSwarmField } from '../docker/preflight.ts'
 import { askSwarm } from '../docker/swarmFacts.ts'
-import { asks as registryAsks } from '../dtr/findings.ts'
-import { startContainers } from '../dtr/plays/start.ts'
-import { askCluster, askPing, wantedOf } from '../dtr/questions.ts'
-import { plain } from '../os/steps.ts'
+import { dtrQueries } from '../dtr/findings.ts'
+import { startContainersStep } from '../dtr/plays/start.ts'
+import { askCluster, askPing, asDtrTopology } from '../dtr/questions.ts'
+import { stepDefaults } from '../os/steps.ts'
 import type { Play } from '../product.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { isHealthy } from '../ucp/cluster.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
-import type { Recipe, Scene } from './recipe.ts'
-import { findNeededSleepers, findReplicas } from './sleeping.ts'
-import { under } from './under.ts'
-import { engineIsDown, notThis, registry } from './verdicts.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { ucpHealthyCheck } from '../ucp/cluster.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { findEnginesToStart, findReplicas } from './sleeping.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { isEngineDown, recipeMismatch, assessRegistry } from './verdicts.ts'
 
 const WAIT_SECONDS = 600
 
 /** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): Play {
   return ({ topology: fullTopology, facts, after }) => {
-    const topology = remaining(fullTopology, lost)
-    const sleepers = findNeededSleepers(topology, facts)
-    const isOff = (host: HostName): boolean => engineIsDown({ topology, facts, lost }, host) === true
+    const topology = withoutLostHosts(fullTopology, lost)
+    const sleepers = findEnginesToStart(topology, facts)
+    const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
     // The start step triggers the query for the engine's on-disk state, so keep the step until that fact is known.
     const isNeeded = (host: HostName): boolean =>
-      sleepers.some(engine => engine.host === host) || (isOff(host) && !facts.has(factKey(askAsleep(host))))
+      sleepers.some(engine => engine.host === host) || (isOff(host) && !facts.has(factKey(askStoppedEngine(host))))
     const hosts = [...new Set([...topology.docker.hosts, ...sleepers.map(({ host }) => host)])]
-    const starts = present({
+    const starts = ensureEnginesRunning({
       topology: { ...topology, docker: { ...topology.docker, hosts } },
       facts,
       after,
     }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
     const managers = sleepers.filter(
-      ({ host, manager, readable }) => manager || (!readable && swarmIn(topology)?.managers.includes(host)),
+      ({ host, manager, readable }) => manager || (!readable && getClusterSpec(topology)?.managers.includes(host)),
     )
     const { ucp } = topology
     const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
       { ...askSwarm(host), is: { state: 'active', quorum: true } },
-      ...(ucp && 'ucp-controller' in containers ? [isHealthy(ucp, host)] : []),
+      ...(ucp && 'ucp-controller' in containers ? [ucpHealthyCheck(ucp, host)] : []),
     ])
     const [first] = managers
     if (!first || !canElectLeader(fullTopology, lost)) return starts
@@ -54,10 +54,10 @@ function startEngines(lost: readonly HostName[]): Play {
 /** Starts every complete replica, even if the playbook no longer lists it, because the quorum may need it. */
 function startReplicas(lost: readonly HostName[]): Play {
   return ({ topology: fullTopology, facts, after }) => {
-    const wanted = wantedOf(remaining(fullTopology, lost))
+    const wanted = asDtrTopology(withoutLostHosts(fullTopology, lost))
     if (!wanted || !canElectLeader(fullTopology, lost)) return []
     const found = findReplicas(wanted.topology, facts).filter(replica => replica.complete)
-    const starts = found.filter(replica => !replica.running).map(replica => startContainers(replica, after))
+    const starts = found.filter(replica => !replica.running).map(replica => startContainersStep(replica, after))
     const planned = found.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
       const replica = wanted.dtr.replicas.find(replica => replica.id === id && replica.host === host)
       return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
@@ -66,13 +66,13 @@ function startReplicas(lost: readonly HostName[]): Play {
     if (!first) return starts
     const members = Object.fromEntries(found.map(({ id }) => [id, { fresh: true, present: true }]))
     // Listing the members needs a login, which may depend on a manager that stays down.
-    const woken = findNeededSleepers(wanted.topology, facts)
+    const woken = findEnginesToStart(wanted.topology, facts)
     const willManage = (host: HostName): boolean =>
-      swarmSays(facts, host, 'manager') === true ||
+      getSwarmField(facts, host, 'manager') === true ||
       woken.some(engine => engine.host === host && engine.manager)
     const mayLackLogin =
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
-      findSleepers(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
+      findStoppedSwarmHosts(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
     const goal: readonly Check[] = [
       ...planned.map(replica => ({ ...askPing(replica), is: { database: true } })),
       ...(mayLackLogin ? [] : [{ ...askCluster(wanted, first), is: { members } }]),
@@ -84,7 +84,7 @@ function startReplicas(lost: readonly HostName[]): Play {
 
 /** True if a majority of the managers is not lost. */
 function canElectLeader(topology: Topology, lost: readonly HostName[]): boolean {
-  const managers = swarmIn(topology)?.managers ?? []
+  const managers = getClusterSpec(topology)?.managers ?? []
   return managers.filter(host => !lost.includes(host)).length > managers.length / 2
 }
 
@@ -96,7 +96,7 @@ function waitStep(
   needs: readonly StepId[],
 ): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${kind}@${host}`,
     kind,
     title: `Wait until ${description}`,
@@ -111,8 +111,8 @@ function waitStep(
 }
 
 /** True if DTR is down and starting its stopped replicas may bring it back. */
-function hasStoppedRegistry(context: Scene): boolean {
-  const verdict = registry(context)?.diagnosis.verdict
+function hasStoppedRegistry(context: RecoveryContext): boolean {
+  const verdict = assessRegistry(context)?.diagnosis.verdict
   const found = findReplicas(context.topology, context.facts).filter(replica => replica.complete)
   if (found.every(replica => replica.running)) return false
   const isMajority = found.length > (context.topology.dtr?.replicas.length ?? 0) / 2
@@ -132,19 +132,19 @@ export const powerCut: Recipe = {
   source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
   includes: ['dtr-login-loss', 'dtr-replica-loss', 'dtr-node-loss', 'ucp-manager-loss', 'swarm-manager-loss'],
   applies: context =>
-    findNeededSleepers(context.topology, context.facts).length > 0 || hasStoppedRegistry(context)
+    findEnginesToStart(context.topology, context.facts).length > 0 || hasStoppedRegistry(context)
       ? []
-      : [notThis('power-cut', 'no stopped engine or replica keeps the cluster from working')],
+      : [recipeMismatch('power-cut', 'no stopped engine or replica keeps the cluster from working')],
   products: lost =>
-    under(
+    buildRecoveryProducts(
       [
-        ...asApplyDoes({ os: [], docker: [], ucp: [], swarm: [] }, lost).map(part => ({
+        ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lost).map(part => ({
           ...part,
           // Skip the product checks: a start changes no membership, and the checks need a running cluster.
           ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
           ...(part.of === 'docker' && { play: startEngines(lost) }),
         })),
-        { of: 'dtr', play: startReplicas(lost), asks: topology => registryAsks(remaining(topology, lost)) },
+        { of: 'dtr', play: startReplicas(lost), asks: topology => dtrQueries(withoutLostHosts(topology, lost)) },
       ],
       powerCut.applies,
       lost,

@@ -1,31 +1,31 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { swarmSays } from '../docker/preflight.ts'
+import { getSwarmField } from '../docker/preflight.ts'
 import { askContainers } from '../docker/facts.ts'
 import type { Play } from '../product.ts'
-import { type Alone, comesBack, forgotten, nodesBack, refound } from '../swarm/plays/refound.ts'
-import { sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { databasesRun } from '../ucp/cluster.ts'
-import { askNode } from '../ucp/facts.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import { haltedNodes } from '../swarm/nodeFindings.ts'
-import { authStore, type Databases, etcd } from '../ucp/plays/alone.ts'
-import { loginPart } from './loginLoss.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
-import { find } from './pages.ts'
-import type { Recipe, Scene } from './recipe.ts'
-import { type Part, under } from './under.ts'
-import { engineIsDown, managers, names, notThis, otherSection, standingManagers } from './verdicts.ts'
+import { type SurvivingManager, rejoinManagerStep, removeLostManagersStep, waitForWorkersStep, forceNewClusterStep } from '../swarm/plays/refound.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { databasesRunningCheck } from '../ucp/cluster.ts'
+import { askUcpNode } from '../ucp/facts.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
+import { repairAuthStoreStep, type DatabaseRepairContext, rebuildEtcdStep } from '../ucp/plays/alone.ts'
+import { loginRecoveryPart } from './loginLoss.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
+import { recoveryFinding } from './pages.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { type RecipePart, buildRecoveryProducts } from './under.ts'
+import { isEngineDown, managersHealthState, formatHostList, recipeMismatch, checkSwarmSection, findSurvivingManagers } from './verdicts.ts'
 
 /** Returns the only reachable manager if old managers are still listed, as after an interrupted quorum recovery. */
-export function leadsAlone({ topology, facts, lost }: Scene): HostName | undefined {
-  const spec = swarmIn(topology)
+export function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
+  const spec = getClusterSpec(topology)
   if (!spec) return undefined
-  const nodes = nodesSeen(spec, facts).map(node => ({
+  const nodes = listSwarmNodes(spec, facts).map(node => ({
     name: node.hostname,
     isAtWork: node.role === 'manager' && node.reachability === 'reachable',
     isReady: node.state === 'ready',
@@ -43,39 +43,39 @@ export function leadsAlone({ topology, facts, lost }: Scene): HostName | undefin
  * Chooses the manager to rebuild the swarm from: one with a leader, else one with running UCP databases, else the
  * first. Without a leader, no query reveals which manager has the newest Raft log.
  */
-function keptManager(context: Scene): HostName | undefined {
-  const survivingManagers = standingManagers(context)
+function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
+  const survivingManagers = findSurvivingManagers(context)
   return (
-    leadsAlone(context) ??
-    survivingManagers.find(host => swarmSays(context.facts, host, 'quorum') === true) ??
-    survivingManagers.find(host => holds(databasesRun(host), context.facts)) ??
+    findSoleActiveManager(context) ??
+    survivingManagers.find(host => getSwarmField(context.facts, host, 'quorum') === true) ??
+    survivingManagers.find(host => checkHolds(databasesRunningCheck(host), context.facts)) ??
     survivingManagers[0]
   )
 }
 
 /** Returns the surviving manager and the topology without lost hosts; undefined if no manager survives. */
-function aloneOf(topology: Topology, facts: Facts, lost: readonly HostName[]): Alone | undefined {
-  const remainingTopology = remaining(topology, lost)
+function findSurvivorContext(topology: Topology, facts: Facts, lost: readonly HostName[]): SurvivingManager | undefined {
+  const remainingTopology = withoutLostHosts(topology, lost)
   // A plan without facts is used to discover the required secrets, so it must contain every step.
   const host =
-    facts.size === 0 ? swarmIn(remainingTopology)?.managers[0] : keptManager({ topology, facts, lost })
+    facts.size === 0 ? getClusterSpec(remainingTopology)?.managers[0] : chooseSurvivingManager({ topology, facts, lost })
   return host === undefined ? undefined : { topology: remainingTopology, host }
 }
 
 /** Describes UCP's databases on the surviving manager; undefined for a swarm without UCP. */
-function databasesOf(survivor: Alone, facts: Facts): Databases | undefined {
+function describeUcpDatabases(survivor: SurvivingManager, facts: Facts): DatabaseRepairContext | undefined {
   const { ucp } = survivor.topology
   if (!ucp) return undefined
-  const node = answerTo(askNode(survivor.host), facts)
+  const node = lookUpAnswer(askUcpNode(survivor.host), facts)
   const repository = node ? node.image.split('/').slice(0, -1).join('/') : ucp.repository
   return { ...survivor, ucp, version: node?.version ?? ucp.version, repository }
 }
 
 /** Plans a new cluster on the surviving manager, removes the lost managers and rejoins the others one at a time. */
-export function refoundManagers(lost: readonly HostName[]): Play {
+export function planNewManagerCluster(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const survivor = aloneOf(topology, facts, lost)
-    const spec = survivor && swarmIn(survivor.topology)
+    const survivor = findSurvivorContext(topology, facts, lost)
+    const spec = survivor && getClusterSpec(survivor.topology)
     if (!survivor || !spec) return []
     const { host } = survivor
     const steps: Step[] = []
@@ -85,100 +85,100 @@ export function refoundManagers(lost: readonly HostName[]): Play {
     }
     // Reset running managers before starting stopped ones, so that the old cluster can never regain a quorum.
     const isInSwarm = (candidate: HostName): boolean =>
-      ['active', 'pending'].includes(swarmSays(facts, candidate, 'state') ?? '')
+      ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
     const others = spec.managers
       .filter(manager => manager !== host)
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
-    steps.push(refound(survivor, needs()))
-    const databases = databasesOf(survivor, facts)
+    steps.push(forceNewClusterStep(survivor, needs()))
+    const databases = describeUcpDatabases(survivor, facts)
     if (databases) {
-      steps.push(etcd(databases, needs()))
-      steps.push(authStore(databases, needs()))
+      steps.push(rebuildEtcdStep(databases, needs()))
+      steps.push(repairAuthStoreStep(databases, needs()))
     }
-    const gone = swarmIn(topology)?.managers.filter(manager => lost.includes(manager)) ?? []
-    if (gone.length > 0) steps.push(forgotten(survivor, gone, needs()))
+    const gone = getClusterSpec(topology)?.managers.filter(manager => lost.includes(manager)) ?? []
+    if (gone.length > 0) steps.push(removeLostManagersStep(survivor, gone, needs()))
     const workers = spec.workers.filter(isInSwarm)
-    if (workers.length > 0) steps.push(nodesBack(survivor, workers, needs()))
-    for (const replica of others) steps.push(comesBack(survivor, replica, needs()))
+    if (workers.length > 0) steps.push(waitForWorkersStep(survivor, workers, needs()))
+    for (const replica of others) steps.push(rejoinManagerStep(survivor, replica, needs()))
     return steps
   }
 }
 
 /** Returns each product's role in a quorum recovery. Docker is installed on bare hosts but not started early. */
-export function managersPart(lost: readonly HostName[], section: Section = 'ucp'): readonly Part[] {
-  return asApplyDoes({ os: [], docker: ['docker.install'], [section]: [] }, lost).map(part =>
+export function quorumRecoveryParts(lost: readonly HostName[], section: Section = 'ucp'): readonly RecipePart[] {
+  return reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lost).map(part =>
     part.of === section
-      ? { ...part, play: refoundManagers(lost), findings: () => [] }
+      ? { ...part, play: planNewManagerCluster(lost), findings: () => [] }
       : // Drop findings about the missing leader, which is what this recipe repairs.
         { ...part, findings: part.of === 'os' ? (part.findings ?? (() => [])) : () => [] },
   )
 }
 
 /** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
-export function areToBeFounded(context: Scene): boolean {
-  return managers(context) === 'lost' || leadsAlone(context) !== undefined
+export function needsNewManagerCluster(context: RecoveryContext): boolean {
+  return managersHealthState(context) === 'lost' || findSoleActiveManager(context) !== undefined
 }
 
 /** Returns the errors that forbid forcing a new cluster, and the warnings about its risks. */
-export function unfitForRefounding(context: Scene, recipe: Recipe['name']): readonly Finding[] {
+export function checkNewClusterPreconditions(context: RecoveryContext, recipe: Recipe['name']): readonly Finding[] {
   const { topology, lost } = context
-  const allManagers = swarmIn(topology)?.managers ?? []
-  const path = [sectionOf(topology), 'managers']
-  const state = managers(context)
-  if (allManagers.length === 0) return [notThis(recipe, 'the playbook has no managers', ['ucp'])]
-  const isResuming = leadsAlone(context) !== undefined
+  const allManagers = getClusterSpec(topology)?.managers ?? []
+  const path = [getClusterSectionName(topology), 'managers']
+  const state = managersHealthState(context)
+  if (allManagers.length === 0) return [recipeMismatch(recipe, 'the playbook has no managers', ['ucp'])]
+  const isResuming = findSoleActiveManager(context) !== undefined
   // A visible leader rules out this recovery, even if the node list is unavailable.
-  if (!isResuming && allManagers.some(host => swarmSays(context.facts, host, 'quorum') === true))
-    return [notThis(recipe, 'a manager sees a leader', path)]
-  if (state === 'absent') return [notThis(recipe, 'no host says that it is in a swarm', path)]
+  if (!isResuming && allManagers.some(host => getSwarmField(context.facts, host, 'quorum') === true))
+    return [recipeMismatch(recipe, 'a manager sees a leader', path)]
+  if (state === 'absent') return [recipeMismatch(recipe, 'no host says that it is in a swarm', path)]
   // Refuse to reset locked or failed managers unless they are declared lost: they may have the newest Raft log.
-  const halted = haltedNodes(topology, context.facts).filter(
+  const halted = checkSwarmOutages(topology, context.facts).filter(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
   )
   if (halted.length > 0) return halted
-  const survivingManagers = standingManagers(context)
+  const survivingManagers = findSurvivingManagers(context)
   if (survivingManagers.length === 0)
     return [
-      find(
+      recoveryFinding(
         'RB0864',
         path,
         'no reachable host is a swarm manager',
-        `start Docker on a manager; if all managers are permanently lost, ${sectionOf(topology)}-total-loss restores a backup`,
+        `start Docker on a manager; if all managers are permanently lost, ${getClusterSectionName(topology)}-total-loss restores a backup`,
       ),
     ]
-  const kept = keptManager(context)
-  const carried = kept && answerTo(askContainers(kept, 'ucp-'), context.facts)
+  const kept = chooseSurvivingManager(context)
+  const carried = kept && lookUpAnswer(askContainers(kept, 'ucp-'), context.facts)
   const missing = carried ? ['ucp-kv', 'ucp-auth-store'].filter(name => !carried[name]) : []
   if (missing.length > 0)
     return [
-      find(
+      recoveryFinding(
         'RB0864',
         path,
-        `${names([kept ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`,
+        `${formatHostList([kept ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`,
         'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup',
       ),
     ]
-  const startable = allManagers.filter(host => !lost.includes(host) && engineIsDown(context, host) === true)
+  const startable = allManagers.filter(host => !lost.includes(host) && isEngineDown(context, host) === true)
   const gone = allManagers.filter(host => lost.includes(host))
   return [
     ...(!isResuming &&
     startable.length > 0 &&
     survivingManagers.length + startable.length >= Math.floor(allManagers.length / 2) + 1
       ? [
-          find(
+          recoveryFinding(
             'RB0863',
             path,
-            `the engines of ${names(startable)} could be started, and with them the managers would have their majority`,
+            `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`,
             'run `runbook apply FILE` to start them; pass permanently lost hosts with --without',
           ),
         ]
       : []),
     ...(gone.length > 0
       ? [
-          find(
+          recoveryFinding(
             'RB0865',
             path,
-            `${names(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`,
+            `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`,
             'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time',
           ),
         ]
@@ -186,7 +186,7 @@ export function unfitForRefounding(context: Scene, recipe: Recipe['name']): read
   ]
 }
 
-type Section = ReturnType<typeof sectionOf>
+type Section = ReturnType<typeof getClusterSectionName>
 
 /** Recovers a UCP cluster whose managers have lost their quorum. */
 export const quorumLoss: Recipe = {
@@ -205,10 +205,10 @@ export const quorumLoss: Recipe = {
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
   applies: context => {
-    const mismatch = otherSection(context, 'ucp', 'ucp-quorum-loss')
-    return mismatch.length > 0 ? mismatch : unfitForRefounding(context, 'ucp-quorum-loss')
+    const mismatch = checkSwarmSection(context, 'ucp', 'ucp-quorum-loss')
+    return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
   },
-  products: lost => under([...managersPart(lost), loginPart(lost)], quorumLoss.applies, lost),
+  products: lost => buildRecoveryProducts([...quorumRecoveryParts(lost), loginRecoveryPart(lost)], quorumLoss.applies, lost),
 }
 
 /** Recovers a swarm without UCP whose managers have lost their quorum. */
@@ -226,8 +226,8 @@ export const swarmQuorumLoss: Recipe = {
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
   applies: context => {
-    const mismatch = otherSection(context, 'swarm', 'swarm-quorum-loss')
-    return mismatch.length > 0 ? mismatch : unfitForRefounding(context, 'swarm-quorum-loss')
+    const mismatch = checkSwarmSection(context, 'swarm', 'swarm-quorum-loss')
+    return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'swarm-quorum-loss')
   },
-  products: lost => under(managersPart(lost, 'swarm'), swarmQuorumLoss.applies, lost),
+  products: lost => buildRecoveryProducts(quorumRecoveryParts(lost, 'swarm'), swarmQuorumLoss.applies, lost),
 }

@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 
 /** Input of a recovery recipe: the topology, the gathered facts and the lost hosts. */
-export interface Scene {
+export interface RecoveryContext {
   readonly topology: Topology
   readonly facts: Facts
   /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
@@ -53,7 +53,7 @@ export interface Recipe {
   /** Recipes whose work this recipe also does. They are not suggested when this recipe matches. */
   readonly includes?: readonly RecipeName[]
   /** Returns findings against using this recipe; an empty list if the recipe matches the facts. */
-  readonly applies: (context: Scene) => readonly Finding[]
+  readonly applies: (context: RecoveryContext) => readonly Finding[]
   /** Returns all products, with their plays replaced by the recovery's. Uninvolved products only provide facts. */
   readonly products: (lost: readonly HostName[]) => readonly Product[]
 }

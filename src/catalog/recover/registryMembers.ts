@@ -1,22 +1,22 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { wantedOf } from '../dtr/questions.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
 import { describeVerdict } from '../dtr/verdict.ts'
-import { withoutStorage } from '../dtr/withoutStorage.ts'
-import { haltedNodes } from '../swarm/nodeFindings.ts'
-import { asApplyDoes, hostKinds, registryKinds } from './named.ts'
-import type { Recipe, Scene } from './recipe.ts'
-import { under } from './under.ts'
-import { joinsHalfWay, lostNodes, names, notThis, registry } from './verdicts.ts'
+import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
+import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
+import { reuseApplySteps, hostSetupKinds, registryMembershipKinds } from './named.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { checkJoinDuringUpgrade, findLostNodes, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
 
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
 
 /** Marks failed replicas as absent, so that the plan removes them and joins them again. */
-function givenUp(topology: Topology, facts: Facts): Topology {
-  const assessment = registry({ topology, facts, lost: [] })
-  const wanted = wantedOf(topology)
+function markFailedReplicasAbsent(topology: Topology, facts: Facts): Topology {
+  const assessment = assessRegistry({ topology, facts, lost: [] })
+  const wanted = asDtrTopology(topology)
   if (!assessment || !wanted || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict)) return topology
   const failedIds = assessment.census.members
     .filter(
@@ -28,8 +28,8 @@ function givenUp(topology: Topology, facts: Facts): Topology {
 }
 
 /** Reports replica hosts that are inactive in the swarm. Their replicas could be removed but not rejoined. */
-function cannotJoin({ topology, facts }: Scene): readonly Finding[] {
-  return haltedNodes(topology, facts).filter(({ host }) =>
+function checkHaltedReplicaHosts({ topology, facts }: RecoveryContext): readonly Finding[] {
+  return checkSwarmOutages(topology, facts).filter(({ host }) =>
     topology.dtr?.replicas.some(replica => replica.host === host),
   )
 }
@@ -47,38 +47,38 @@ export const replicaLoss: Recipe = {
   ],
   source: SOURCE,
   applies: context => {
-    const assessment = registry(context)
-    if (!assessment) return [notThis('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
+    const assessment = assessRegistry(context)
+    if (!assessment) return [recipeMismatch('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
     const { verdict } = assessment.diagnosis
-    const gone = lostNodes(context, context.topology.dtr?.replicas.map(({ host }) => host) ?? [])
-    const cutOff = withoutStorage(context.topology, context.facts).map(({ host }) => host)
+    const gone = findLostNodes(context, context.topology.dtr?.replicas.map(({ host }) => host) ?? [])
+    const cutOff = findReplicasWithoutStorage(context.topology, context.facts).map(({ host }) => host)
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
-        : [notThis('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
+        : [recipeMismatch('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
       ...(gone.length > 0
         ? [
-            notThis('dtr-replica-loss', `${names(gone)} is no ready node any more: that is dtr-node-loss`, [
+            recipeMismatch('dtr-replica-loss', `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`, [
               'dtr',
             ]),
           ]
         : []),
-      ...cannotJoin(context),
+      ...checkHaltedReplicaHosts(context),
       ...(cutOff.length > 0
         ? [
-            notThis(
+            recipeMismatch(
               'dtr-replica-loss',
-              `the replica on ${names(cutOff)} does not reach its storage: that is storage-loss`,
+              `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`,
               ['storage'],
             ),
           ]
         : []),
-      ...joinsHalfWay(context),
+      ...checkJoinDuringUpgrade(context),
     ]
   },
   products: lost =>
-    under(
-      asApplyDoes({ docker: ['docker.start'], dtr: registryKinds }, lost, givenUp),
+    buildRecoveryProducts(
+      reuseApplySteps({ docker: ['docker.start'], dtr: registryMembershipKinds }, lost, markFailedReplicasAbsent),
       replicaLoss.applies,
       lost,
     ),
@@ -98,29 +98,29 @@ export const nodeLoss: Recipe = {
   source: `${SOURCE}; peers.md F6: a machine that comes back bare under its old address is removed before it joins`,
   applies: context => {
     const { topology } = context
-    const assessment = registry(context)
-    if (!assessment) return [notThis('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
+    const assessment = assessRegistry(context)
+    if (!assessment) return [recipeMismatch('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
     const { verdict } = assessment.diagnosis
-    const hosts = lostNodes(context, topology.dtr?.replicas.map(({ host }) => host) ?? [])
+    const hosts = findLostNodes(context, topology.dtr?.replicas.map(({ host }) => host) ?? [])
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
-        ? [notThis('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
+        ? [recipeMismatch('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
         : []),
       ...(hosts.length === 0
-        ? [notThis('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
+        ? [recipeMismatch('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
         : []),
-      ...cannotJoin(context).filter(({ host }) => host === undefined || !context.lost.includes(host)),
-      ...joinsHalfWay(context),
+      ...checkHaltedReplicaHosts(context).filter(({ host }) => host === undefined || !context.lost.includes(host)),
+      ...checkJoinDuringUpgrade(context),
     ]
   },
   products: lost =>
-    under(
-      asApplyDoes(
+    buildRecoveryProducts(
+      reuseApplySteps(
         {
-          ...hostKinds,
+          ...hostSetupKinds,
           ucp: ['ucp.strike', 'ucp.joinWorker'],
           storage: ['storage.client'],
-          dtr: registryKinds,
+          dtr: registryMembershipKinds,
         },
         lost,
       ),

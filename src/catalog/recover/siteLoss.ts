@@ -1,26 +1,26 @@
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Play } from '../product.ts'
-import { converge as registryAsDeclared } from '../dtr/plays/converge.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { registryPart, repairRegistry, unfitForRepair } from './majorityLoss.ts'
-import { registryKinds } from './named.ts'
-import { remaining, restricted } from './narrow.ts'
-import { converge as managersAsDeclared } from '../ucp/plays/converge.ts'
-import { areToBeFounded, managersPart, refoundManagers, unfitForRefounding } from './quorumLoss.ts'
-import type { Recipe, Scene } from './recipe.ts'
-import { under } from './under.ts'
-import { notThis, registry } from './verdicts.ts'
+import { convergeDtr } from '../dtr/plays/converge.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { registryRepairPart, planRegistryRepair, checkRepairPreconditions } from './majorityLoss.ts'
+import { registryMembershipKinds } from './named.ts'
+import { withoutLostHosts, filterStepsByKind } from './narrow.ts'
+import { convergeUcp } from '../ucp/plays/converge.ts'
+import { needsNewManagerCluster, quorumRecoveryParts, planNewManagerCluster, checkNewClusterPreconditions } from './quorumLoss.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { recipeMismatch, assessRegistry } from './verdicts.ts'
 
 /** True if the registry cannot list its members or has too few healthy ones. */
-function registryIsLost(context: Scene): boolean {
-  const verdict = registry(context)?.diagnosis.verdict
+function isRegistryLost(context: RecoveryContext): boolean {
+  const verdict = assessRegistry(context)?.diagnosis.verdict
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
 /** Removes the lost hosts, but keeps lost workers in the swarm, because workers reconnect by themselves. */
-function withoutManagersOnly(topology: Topology, lost: readonly HostName[]): Topology {
-  const remainingTopology = remaining(topology, lost)
+function removeLostHostsKeepingWorkers(topology: Topology, lost: readonly HostName[]): Topology {
+  const remainingTopology = withoutLostHosts(topology, lost)
   const lostManagerHosts = topology.ucp?.managers.filter(host => lost.includes(host)) ?? []
   const { absent } = remainingTopology
   return absent === undefined
@@ -31,22 +31,22 @@ function withoutManagersOnly(topology: Topology, lost: readonly HostName[]): Top
       }
 }
 
-function managersGoOn(lost: readonly HostName[]): Play {
+function planManagerRecovery(lost: readonly HostName[]): Play {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
     // A plan without facts must contain every step.
-    if (context.facts.size === 0 || areToBeFounded(recovery)) return refoundManagers(lost)(context)
-    const topology = withoutManagersOnly(context.topology, lost)
-    return restricted(managersAsDeclared({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
+    if (context.facts.size === 0 || needsNewManagerCluster(recovery)) return planNewManagerCluster(lost)(context)
+    const topology = removeLostHostsKeepingWorkers(context.topology, lost)
+    return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
   }
 }
 
-function registryGoesOn(lost: readonly HostName[]): Play {
+function planRegistryRecovery(lost: readonly HostName[]): Play {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
-    if (context.facts.size === 0 || registryIsLost(recovery)) return repairRegistry(lost)(context)
-    const topology = remaining(context.topology, lost)
-    return wantedOf(topology) ? restricted(registryAsDeclared({ ...context, topology }), registryKinds) : []
+    if (context.facts.size === 0 || isRegistryLost(recovery)) return planRegistryRepair(lost)(context)
+    const topology = withoutLostHosts(context.topology, lost)
+    return asDtrTopology(topology) ? filterStepsByKind(convergeDtr({ ...context, topology }), registryMembershipKinds) : []
   }
 }
 
@@ -78,25 +78,25 @@ export const siteLoss: Recipe = {
       lost.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
     if (!both)
       return [
-        notThis(
+        recipeMismatch(
           'dc-loss',
           lost.length === 0
             ? 'no site was named with --without'
             : 'the lost hosts do not include both a manager and a DTR replica',
         ),
       ]
-    const lostManagers = areToBeFounded(context)
-    const lostRegistry = registryIsLost(context)
+    const lostManagers = needsNewManagerCluster(context)
+    const lostRegistry = isRegistryLost(context)
     return [
-      ...(lostManagers ? unfitForRefounding(context, 'dc-loss') : []),
-      ...(lostRegistry ? unfitForRepair(context, 'dc-loss') : []),
+      ...(lostManagers ? checkNewClusterPreconditions(context, 'dc-loss') : []),
+      ...(lostRegistry ? checkRepairPreconditions(context, 'dc-loss') : []),
     ].filter((candidate, i, all) => all.findIndex(({ message }) => message === candidate.message) === i)
   },
   products: lost =>
-    under(
+    buildRecoveryProducts(
       [
-        ...managersPart(lost).map(part => (part.of === 'ucp' ? { ...part, play: managersGoOn(lost) } : part)),
-        { ...registryPart(lost), play: registryGoesOn(lost) },
+        ...quorumRecoveryParts(lost).map(part => (part.of === 'ucp' ? { ...part, play: planManagerRecovery(lost) } : part)),
+        { ...registryRepairPart(lost), play: planRegistryRecovery(lost) },
       ],
       siteLoss.applies,
       lost,

@@ -1,14 +1,14 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findSleepers, type Sleeper } from '../docker/asleep.ts'
-import { askEngine, leading, swarmSays } from '../docker/preflight.ts'
-import { neededIn } from '../dtr/containers.ts'
-import { membersOf } from '../dtr/members.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
+import { findStoppedSwarmHosts, type StoppedEngineHost } from '../docker/asleep.ts'
+import { askEngine, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
+import { requiredComponents } from '../dtr/containers.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
 
 /** A DTR replica that has containers on a host, whether or not the playbook lists it. */
 export interface FoundReplica {
@@ -22,19 +22,19 @@ export interface FoundReplica {
 }
 
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
-export function findNeededSleepers(topology: Topology, facts: Facts): readonly Sleeper[] {
-  const spec = swarmIn(topology)
+export function findEnginesToStart(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
+  const spec = getClusterSpec(topology)
   // A manager that left the playbook stays off, because it could form a second quorum with another old manager.
-  const sleepers = findSleepers(topology, facts).filter(
+  const sleepers = findStoppedSwarmHosts(topology, facts).filter(
     engine =>
       topology.docker.hosts.includes(engine.host) || (!engine.manager && findReplicasOn(engine).length > 0),
   )
   if (!spec || sleepers.length === 0) return []
-  if (leading(spec.managers, facts).length === 0)
+  if (findManagersWithQuorum(spec.managers, facts).length === 0)
     return sleepers.some(engine => engine.manager || !engine.readable) ? sleepers : []
-  const wanted = wantedOf(topology)
-  const database = wanted && membersOf(wanted, facts).database
-  const nodes = nodesSeen(spec, facts).map(node => node.hostname)
+  const wanted = asDtrTopology(topology)
+  const database = wanted && observeMembership(wanted, facts).database
+  const nodes = listSwarmNodes(spec, facts).map(node => node.hostname)
   const listed = sleepers.filter(({ host }) => nodes.includes(host))
   const mayHoldReplica = listed.some(engine => !engine.readable || findReplicasOn(engine).length > 0)
   return database !== undefined && database !== 'told' && mayHoldReplica ? listed : []
@@ -42,28 +42,28 @@ export function findNeededSleepers(topology: Topology, facts: Facts): readonly S
 
 /** Lists all replicas on reachable hosts, including those on the disks of stopped Docker Engines. */
 export function findReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
-  const wanted = wantedOf(topology)
+  const wanted = asDtrTopology(topology)
   if (!wanted) return []
-  const awake = membersOf(wanted, facts)
+  const awake = observeMembership(wanted, facts)
     .carried.filter(replica => replica.containers > 0)
     .map(replica => ({ ...replica, complete: replica.half !== true }))
-  return [...awake, ...findNeededSleepers(topology, facts).flatMap(findReplicasOn)]
+  return [...awake, ...findEnginesToStart(topology, facts).flatMap(findReplicasOn)]
 }
 
-function findReplicasOn({ host, containers }: Sleeper): readonly FoundReplica[] {
+function findReplicasOn({ host, containers }: StoppedEngineHost): readonly FoundReplica[] {
   const ids = new Set(
     Object.keys(containers).flatMap(name => /^dtr-.*-([0-9a-f]{12})$/.exec(name)?.[1] ?? []),
   )
   return [...ids].map(id => {
     const front = containers[`dtr-nginx-${id}`] ?? { version: '' }
-    const complete = neededIn(front.version).every(name => `dtr-${name}-${id}` in containers)
+    const complete = requiredComponents(front.version).every(name => `dtr-${name}-${id}` in containers)
     return { ...front, id, host, running: false, complete }
   })
 }
 
 /** Reports stopped Docker Engines: a warning if their disks match the playbook, otherwise an error. */
-export function findSleepingCluster(topology: Topology, facts: Facts): readonly Finding[] {
-  const sleepers = findNeededSleepers(topology, facts)
+export function checkStoppedEngines(topology: Topology, facts: Facts): readonly Finding[] {
+  const sleepers = findEnginesToStart(topology, facts)
   if (sleepers.length === 0) return []
   const [difference] = [...compareNodes(topology, facts, sleepers), ...compareReplicas(topology, facts)]
   const off = `Docker Engine is off on ${sleepers.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
@@ -76,15 +76,15 @@ export function findSleepingCluster(topology: Topology, facts: Facts): readonly 
   ]
 }
 
-function compareNodes(topology: Topology, facts: Facts, sleepers: readonly Sleeper[]): readonly string[] {
-  const { managers = [], workers = [] } = swarmIn(topology) ?? {}
+function compareNodes(topology: Topology, facts: Facts, sleepers: readonly StoppedEngineHost[]): readonly string[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { ucp, prune, absent } = topology
   const describe = (host: HostName): string | undefined => {
-    const engine = answerTo(askEngine(topology, host), facts)
+    const engine = lookUpAnswer(askEngine(topology, host), facts)
     const sleeper = sleepers.find(engine => engine.host === host)
     if (engine === undefined) return undefined
     if (!sleeper) {
-      const isOutside = engine?.running !== true || swarmSays(facts, host, 'state') === 'inactive'
+      const isOutside = engine?.running !== true || getSwarmField(facts, host, 'state') === 'inactive'
       return isOutside ? `${host} would have to join` : undefined
     }
     if (!sleeper.readable) return `the engine's data folder on ${host} cannot be read`
@@ -114,7 +114,7 @@ function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
   })
   const missing = dtr.replicas.filter(
     ({ id, host }) =>
-      answerTo(askEngine(topology, host), facts) !== undefined && !found.some(replica => replica.id === id),
+      lookUpAnswer(askEngine(topology, host), facts) !== undefined && !found.some(replica => replica.id === id),
   )
   return [...others, ...missing.map(({ id, host }) => `${host} does not have replica ${id}`)]
 }
@@ -122,7 +122,7 @@ function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
 const fix =
   '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
 
-export const sleepingPages: readonly RulePage[] = [
+export const stoppedEnginePages: readonly RulePage[] = [
   {
     code: 'RB1101',
     title: 'Engines are off, and their disks differ from the playbook',

@@ -1,43 +1,43 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { makings } from '../dtr/plays/converge.ts'
-import { restart } from '../dtr/plays/restart.ts'
-import { whole } from '../dtr/plays/verify.ts'
-import { askPing, askReplica, wantedOf } from '../dtr/questions.ts'
-import { withoutStorage } from '../dtr/withoutStorage.ts'
+import { createDtrContext } from '../dtr/plays/converge.ts'
+import { restartReplicaStep } from '../dtr/plays/restart.ts'
+import { verifyClusterStep } from '../dtr/plays/verify.ts'
+import { askPing, askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import type { Play } from '../product.ts'
-import { status } from '../storage/status.ts'
-import { registryPart } from './majorityLoss.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
+import { storageStatus } from '../storage/status.ts'
+import { registryRepairPart } from './majorityLoss.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { under } from './under.ts'
-import { names, notThis } from './verdicts.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { formatHostList, recipeMismatch } from './verdicts.ts'
 
 /** Returns the replica hosts that cannot access the storage. New hosts are skipped: they have no client yet. */
-function refused(topology: Topology, facts: Facts): readonly HostName[] {
-  return status(topology, facts).flatMap(({ state, host }) =>
-    state === 'degraded' && host !== undefined && answerTo(askReplica({ host }), facts) !== null
+function findHostsDeniedStorage(topology: Topology, facts: Facts): readonly HostName[] {
+  return storageStatus(topology, facts).flatMap(({ state, host }) =>
+    state === 'degraded' && host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== null
       ? [host]
       : [],
   )
 }
 
 /** Restarts unhealthy replicas one at a time, then verifies the cluster. */
-function restartUnwell(lost: readonly HostName[]): Play {
+function planUnhealthyRestarts(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const wanted = wantedOf(remaining(topology, lost))
+    const wanted = asDtrTopology(withoutLostHosts(topology, lost))
     if (!wanted) return []
-    const context = makings(wanted, facts)
+    const context = createDtrContext(wanted, facts)
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
     for (const replica of wanted.dtr.replicas)
-      if (answerTo(askPing(replica), facts)?.code !== 200) steps.push(restart(replica, needs()))
-    return [...steps, whole(context, needs())]
+      if (lookUpAnswer(askPing(replica), facts)?.code !== 200) steps.push(restartReplicaStep(replica, needs()))
+    return [...steps, verifyClusterStep(context, needs())]
   }
 }
 
@@ -57,10 +57,10 @@ export const storageLoss: Recipe = {
   source: 'docker/docs ee/dtr/admin/configure/external-storage/nfs.md, use-a-load-balancer.md',
   beyondApply: true,
   applies: ({ topology, facts, lost }) => {
-    const remainingTopology = remaining(topology, lost)
-    if (!wantedOf(remainingTopology))
+    const remainingTopology = withoutLostHosts(topology, lost)
+    if (!asDtrTopology(remainingTopology))
       return [
-        notThis(
+        recipeMismatch(
           'storage-loss',
           topology.registry
             ? 'for the open registry that is registry-storage-loss'
@@ -69,29 +69,29 @@ export const storageLoss: Recipe = {
         ),
       ]
     if (remainingTopology.storage.kind === 'local')
-      return [notThis('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])]
+      return [recipeMismatch('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])]
     const [cutOffReplicas, deniedHosts] = [
-      withoutStorage(remainingTopology, facts),
-      refused(remainingTopology, facts),
+      findReplicasWithoutStorage(remainingTopology, facts),
+      findHostsDeniedStorage(remainingTopology, facts),
     ]
     return cutOffReplicas.length > 0 || deniedHosts.length > 0
       ? []
       : [
-          notThis(
+          recipeMismatch(
             'storage-loss',
-            `${names(remainingTopology.dtr?.replicas.map(({ host }) => host) ?? [])} report no storage failure`,
+            `${formatHostList(remainingTopology.dtr?.replicas.map(({ host }) => host) ?? [])} report no storage failure`,
             ['storage'],
           ),
         ]
   },
   products: lost =>
-    under(
+    buildRecoveryProducts(
       [
-        ...asApplyDoes(
+        ...reuseApplySteps(
           { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
           lost,
         ),
-        { ...registryPart(lost), play: restartUnwell(lost) },
+        { ...registryRepairPart(lost), play: planUnhealthyRestarts(lost) },
       ],
       storageLoss.applies,
       lost,

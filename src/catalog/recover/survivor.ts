@@ -1,7 +1,7 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { askData } from '../dtr/lossFacts.ts'
-import { askReplica, stateOf, type Wanted } from '../dtr/questions.ts'
+import { askLastWrite } from '../dtr/lossFacts.ts'
+import { askReplica, replicaRunState, type DtrTopology } from '../dtr/questions.ts'
 
 /** A playbook replica whose host still has its database volume. */
 export interface Survivor {
@@ -12,12 +12,12 @@ export interface Survivor {
 }
 
 /** Ranks the replicas that a repair could keep: newest data first, then running ones, then playbook order. */
-export function survivors({ dtr }: Wanted, facts: Facts): readonly Survivor[] {
+export function rankSurvivors({ dtr }: DtrTopology, facts: Facts): readonly Survivor[] {
   const found = dtr.replicas.flatMap((replica): readonly Survivor[] => {
-    const data = answerTo(askData(replica), facts)
+    const data = lookUpAnswer(askLastWrite(replica), facts)
     // Skip replicas that have no database volume.
-    if (!answerTo(askReplica(replica), facts)?.[replica.id] || data === null) return []
-    const running = stateOf(replica, facts) === 'running'
+    if (!lookUpAnswer(askReplica(replica), facts)?.[replica.id] || data === null) return []
+    const running = replicaRunState(replica, facts) === 'running'
     return [{ replica, writtenSeconds: data?.writtenSeconds, running }]
   })
   return [...found].sort(

@@ -1,19 +1,19 @@
-import { answerTo } from '../../plan/fact.ts'
-import { askImages } from '../backup/plays/openImages.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { haltedNodes } from '../swarm/nodeFindings.ts'
-import { type sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { registryPart } from './majorityLoss.ts'
-import { asApplyDoes } from './named.ts'
-import { remaining } from './narrow.ts'
-import { find } from './pages.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
+import { queryStoredImages } from '../backup/plays/openImages.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
+import { type getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { registryRepairPart } from './majorityLoss.ts'
+import { reuseApplySteps } from './named.ts'
+import { withoutLostHosts } from './narrow.ts'
+import { recoveryFinding } from './pages.ts'
 import type { Recipe } from './recipe.ts'
-import { survivors } from './survivor.ts'
-import { under } from './under.ts'
-import { managers, names, notThis, otherSection, registry, standingManagers } from './verdicts.ts'
+import { rankSurvivors } from './survivor.ts'
+import { buildRecoveryProducts } from './under.ts'
+import { managersHealthState, formatHostList, recipeMismatch, checkSwarmSection, assessRegistry, findSurvivingManagers } from './verdicts.ts'
 
-const needsBackup = (recipe: Recipe['name']) => () => [
-  find(
+const backupRequiredFindings = (recipe: Recipe['name']) => () => [
+  recoveryFinding(
     'RB0866',
     [],
     `${recipe} restores a backup`,
@@ -34,26 +34,26 @@ export const registryTotalLoss: Recipe = {
   source: 'docker/docs ee/dtr/admin/disaster-recovery/restore-from-backup.md',
   restores: true,
   applies: context => {
-    const wanted = wantedOf(remaining(context.topology, context.lost))
-    const assessment = registry(context)
-    if (!wanted || !assessment) return [notThis('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
-    const state = managers(context)
+    const wanted = asDtrTopology(withoutLostHosts(context.topology, context.lost))
+    const assessment = assessRegistry(context)
+    if (!wanted || !assessment) return [recipeMismatch('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
+    const state = managersHealthState(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
-        notThis('dtr-total-loss', 'the managers have no leader: the order is swarm, UCP, registry', ['ucp']),
+        recipeMismatch('dtr-total-loss', 'the managers have no leader: the order is swarm, UCP, registry', ['ucp']),
       ]
-    const survivorHosts = survivors(wanted, context.facts).map(({ replica }) => replica.host)
+    const survivorHosts = rankSurvivors(wanted, context.facts).map(({ replica }) => replica.host)
     return survivorHosts.length === 0 &&
       assessment.diagnosis.verdict !== 'healthy' &&
       assessment.diagnosis.verdict !== 'degraded'
       ? []
-      : [notThis('dtr-total-loss', `${names(survivorHosts)} hold the database of a replica`, ['dtr'])]
+      : [recipeMismatch('dtr-total-loss', `${formatHostList(survivorHosts)} hold the database of a replica`, ['dtr'])]
   },
   products: lost =>
-    under(
+    buildRecoveryProducts(
       [
-        ...asApplyDoes({ os: [], docker: [], ucp: [] }, lost),
-        { ...registryPart(lost), play: () => [], findings: needsBackup('dtr-total-loss') },
+        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost),
+        { ...registryRepairPart(lost), play: () => [], findings: backupRequiredFindings('dtr-total-loss') },
       ],
       registryTotalLoss.applies,
       lost,
@@ -74,25 +74,25 @@ export const openTotalLoss: Recipe = {
   restores: true,
   applies: ({ topology, facts, lost }) => {
     const { name } = openTotalLoss
-    const remainingTopology = remaining(topology, lost)
-    if (!remainingTopology.registry) return [notThis(name, "the playbook has no 'registry'", ['registry'])]
-    const question = askImages(remainingTopology)
+    const remainingTopology = withoutLostHosts(topology, lost)
+    if (!remainingTopology.registry) return [recipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
+    const question = queryStoredImages(remainingTopology)
     // A bucket cannot be inspected from here, so the recipe is allowed for object stores.
-    return question === undefined || answerTo(question, facts) === null
+    return question === undefined || lookUpAnswer(question, facts) === null
       ? []
-      : [notThis(name, `${question.host} sees images in the storage, or could not look`, ['storage'])]
+      : [recipeMismatch(name, `${question.host} sees images in the storage, or could not look`, ['storage'])]
   },
   products: lost =>
-    under(
+    buildRecoveryProducts(
       [
         {
           of: 'backup',
           play: () => [],
           asks: topology => {
-            const question = askImages(remaining(topology, lost))
+            const question = queryStoredImages(withoutLostHosts(topology, lost))
             return question === undefined ? [] : [question]
           },
-          findings: needsBackup('registry-total-loss'),
+          findings: backupRequiredFindings('registry-total-loss'),
         },
       ],
       openTotalLoss.applies,
@@ -101,7 +101,7 @@ export const openTotalLoss: Recipe = {
 }
 
 /** Builds the recipe for the loss of all swarm managers. */
-function totalLossIn(section: ReturnType<typeof sectionOf>): Recipe {
+function totalLossRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
   const name = `${section}-total-loss` as const
   const isUcp = section === 'ucp'
   const recipe: Recipe = {
@@ -122,26 +122,26 @@ function totalLossIn(section: ReturnType<typeof sectionOf>): Recipe {
     source: 'docker/docs ee/admin/restore/*',
     restores: true,
     applies: context => {
-      const mismatch = otherSection(context, section, name)
+      const mismatch = checkSwarmSection(context, section, name)
       if (mismatch.length > 0) return mismatch
-      if (!swarmIn(context.topology)) return [notThis(name, 'the playbook has no managers', [section])]
-      const halted = haltedNodes(context.topology, context.facts)
+      if (!getClusterSpec(context.topology)) return [recipeMismatch(name, 'the playbook has no managers', [section])]
+      const halted = checkSwarmOutages(context.topology, context.facts)
       if (halted.length > 0) return halted
-      const standing = standingManagers(context)
+      const standing = findSurvivingManagers(context)
       return standing.length === 0
         ? []
         : [
-            notThis(
+            recipeMismatch(
               name,
-              `${names(standing)} still ${standing.length === 1 ? 'is a manager' : 'are managers'}`,
+              `${formatHostList(standing)} still ${standing.length === 1 ? 'is a manager' : 'are managers'}`,
               [section, 'managers'],
             ),
           ]
     },
     products: lost =>
-      under(
-        asApplyDoes({ os: [], docker: [], [section]: [] }, lost).map(part =>
-          part.of === section ? { ...part, findings: needsBackup(name) } : part,
+      buildRecoveryProducts(
+        reuseApplySteps({ os: [], docker: [], [section]: [] }, lost).map(part =>
+          part.of === section ? { ...part, findings: backupRequiredFindings(name) } : part,
         ),
         recipe.applies,
         lost,
@@ -150,5 +150,5 @@ function totalLossIn(section: ReturnType<typeof sectionOf>): Recipe {
   return recipe
 }
 
-export const managersTotalLoss = totalLossIn('ucp')
-export const swarmTotalLoss = totalLossIn('swarm')
+export const managersTotalLoss = totalLossRecipe('ucp')
+export const swarmTotalLoss = totalLossRecipe('swarm')

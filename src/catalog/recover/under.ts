@@ -2,22 +2,22 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName, Quorum, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { idle } from '../idle.ts'
+import { applyAcceptances } from '../accept.ts'
+import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Play, Product } from '../product.ts'
 import { recoverPages } from './pages.ts'
 import type { Recipe } from './recipe.ts'
 
 /** Removes Docker Engine version checks from a step. A recovery never upgrades, so they might never pass. */
-function withAnyEngine(step: Step): Step {
+function ignoreEngineVersion(step: Step): Step {
   if (step.kind === 'docker.install') return step
   const drop = (name: string, value: unknown): unknown => (name === 'asWanted' ? undefined : value)
   return JSON.parse(JSON.stringify(step), drop) as Step
 }
 
 /** One product's role in a recovery recipe. */
-export interface Part {
+export interface RecipePart {
   readonly of: string
   readonly play: Play
   readonly asks?: (topology: Topology) => readonly FactRef[]
@@ -26,25 +26,25 @@ export interface Part {
 }
 
 /** Returns all products with their plays replaced by `parts`. The last part also reports whether the recipe applies. */
-export function under(
-  parts: readonly Part[],
+export function buildRecoveryProducts(
+  parts: readonly RecipePart[],
   applies: Recipe['applies'],
   lost: readonly HostName[],
 ): readonly Product[] {
   const last = parts.at(-1)?.of
   return products.map(product => {
     const part = parts.find(({ of }) => of === product.name)
-    if (!part) return idle(product)
+    if (!part) return disableProduct(product)
     const isLastPart = product.name === last
     return {
-      ...idle(product),
+      ...disableProduct(product),
       wanted: () => true,
       asks: part.asks ?? (() => []),
-      plays: { converge: context => part.play(context).map(withAnyEngine) },
+      plays: { converge: context => part.play(context).map(ignoreEngineVersion) },
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),
-        ...(isLastPart ? settle(topology, recoverPages, applies({ topology, facts, lost })) : []),
+        ...(isLastPart ? applyAcceptances(topology, recoverPages, applies({ topology, facts, lost })) : []),
       ],
     }
   })

@@ -1,36 +1,36 @@
-import { answerTo } from '../../plan/fact.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { seenAs } from '../docker/nodeState.ts'
-import { askEngine, haltedAs, neverLetIn, swarmSays } from '../docker/preflight.ts'
-import { swarmVerdict } from '../docker/health.ts'
-import { membersOf } from '../dtr/members.ts'
-import { askReplica, wantedOf } from '../dtr/questions.ts'
-import { find as findOfRegistry } from '../dtr/find.ts'
-import { diagnose, type Diagnosis } from '../dtr/verdict.ts'
+import { classifyNodeState } from '../docker/nodeState.ts'
+import { askEngine, getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
+import { assessSwarm } from '../docker/health.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { dtrFinding } from '../dtr/find.ts'
+import { diagnoseRegistry, type Diagnosis } from '../dtr/verdict.ts'
 import type { ProductHealth } from '../product.ts'
-import { type sectionOf, swarmIn } from '../swarm/swarmIn.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import { find } from './pages.ts'
-import type { RecipeName, Scene } from './recipe.ts'
+import { type getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import { recoveryFinding } from './pages.ts'
+import type { RecipeName, RecoveryContext } from './recipe.ts'
 
 /** Returns DTR's members and overall state; undefined if the playbook has no DTR. */
-export function registry({ topology, facts }: Scene):
+export function assessRegistry({ topology, facts }: RecoveryContext):
   | {
       readonly diagnosis: Diagnosis
-      readonly census: ReturnType<typeof membersOf>
+      readonly census: ReturnType<typeof observeMembership>
     }
   | undefined {
-  const wanted = wantedOf(topology)
+  const wanted = asDtrTopology(topology)
   if (!wanted) return undefined
-  const membership = membersOf(wanted, facts)
-  return { census: membership, diagnosis: diagnose(membership) }
+  const membership = observeMembership(wanted, facts)
+  return { census: membership, diagnosis: diagnoseRegistry(membership) }
 }
 
 /** Refuses joins during an interrupted upgrade. Only `runbook apply` can finish the upgrade. */
-export function joinsHalfWay(context: Scene): readonly Finding[] {
-  const { census } = registry(context) ?? {}
+export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Finding[] {
+  const { census } = assessRegistry(context) ?? {}
   if (census?.mixed !== true || census.database !== 'told') return []
   const stays = (id: string): boolean =>
     census.members.some(
@@ -41,37 +41,37 @@ export function joinsHalfWay(context: Scene): readonly Finding[] {
   )
   if (joining.length === 0) return []
   return [
-    findOfRegistry(
+    dtrFinding(
       'RB0894',
       ['dtr', 'replicas'],
-      `an upgrade stopped half way, and ${names(joining.map(({ host }) => host))} would join before it has ended`,
+      `an upgrade stopped half way, and ${formatHostList(joining.map(({ host }) => host))} would join before it has ended`,
       `runbook apply FILE takes lost members out, ends the upgrade and joins them anew; one that runs and is not well is named there: 'absent: {replicas: ["${joining[0]?.id ?? ''}"]}'`,
     ),
   ]
 }
 
-export function managers({ topology, facts }: Scene): ProductHealth['state'] {
-  return swarmIn(topology) ? swarmVerdict(topology, facts).state : 'absent'
+export function managersHealthState({ topology, facts }: RecoveryContext): ProductHealth['state'] {
+  return getClusterSpec(topology) ? assessSwarm(topology, facts).state : 'absent'
 }
 
 /** Removes managers and replicas that have never joined from the topology, so that they do not count as lost. */
-export function withoutNewcomers(context: Scene): Topology {
+export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
   const { topology, facts } = context
   const { ucp, swarm, dtr } = topology
-  const spec = swarmIn(topology)
-  const nodes = spec ? nodesSeen(spec, facts) : []
+  const spec = getClusterSpec(topology)
+  const nodes = spec ? listSwarmNodes(spec, facts) : []
   const isNewManager = (host: HostName): boolean => {
     const node = nodes.find(node => node.hostname === host)
     return node === undefined
-      ? nodes.length > 0 && (swarmSays(facts, host, 'state') === 'inactive' || neverLetIn(facts, host))
-      : node.role === 'worker' && seenAs(node) === 'up'
+      ? nodes.length > 0 && (getSwarmField(facts, host, 'state') === 'inactive' || hasStuckJoin(facts, host))
+      : node.role === 'worker' && classifyNodeState(node) === 'up'
   }
-  const { census } = registry(context) ?? {}
+  const { census } = assessRegistry(context) ?? {}
   const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
     census?.database === 'told' &&
     !census.members.some(member => member.id === id) &&
     !census.carried.some(replica => replica.host === host) &&
-    answerTo(askReplica({ host }), facts) !== undefined
+    lookUpAnswer(askReplica({ host }), facts) !== undefined
   return {
     ...topology,
     ...(ucp && { ucp: { ...ucp, managers: ucp.managers.filter(host => !isNewManager(host)) } }),
@@ -81,58 +81,58 @@ export function withoutNewcomers(context: Scene): Topology {
 }
 
 /** Returns the managers that are declared lost, down or unlisted. Locked or failed managers do not count. */
-export function lostManagers({ topology, facts, lost }: Scene): readonly HostName[] {
-  const spec = swarmIn(topology)
-  const nodes = spec ? nodesSeen(spec, facts) : []
+export function findLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  const spec = getClusterSpec(topology)
+  const nodes = spec ? listSwarmNodes(spec, facts) : []
   if (!spec || nodes.length === 0) return []
   return spec.managers.filter(
     host =>
       lost.includes(host) ||
-      (haltedAs(facts, host) === undefined &&
-        !nodes.some(node => node.hostname === host && node.role === 'manager' && seenAs(node) !== 'down')),
+      (getSwarmOutage(facts, host) === undefined &&
+        !nodes.some(node => node.hostname === host && node.role === 'manager' && classifyNodeState(node) !== 'down')),
   )
 }
 
 /** Returns the given hosts that are declared lost, down or unlisted. Empty if the node list is unavailable. */
-export function lostNodes({ topology, facts, lost }: Scene, hosts: readonly HostName[]): readonly HostName[] {
+export function findLostNodes({ topology, facts, lost }: RecoveryContext, hosts: readonly HostName[]): readonly HostName[] {
   const { ucp } = topology
   if (!ucp) return []
-  const nodes = nodesSeen(ucp, facts)
+  const nodes = listSwarmNodes(ucp, facts)
   if (nodes.length === 0) return []
   return hosts.filter(
     host =>
       lost.includes(host) ||
-      (haltedAs(facts, host) === undefined &&
-        !nodes.some(node => node.hostname === host && seenAs(node) !== 'down')),
+      (getSwarmOutage(facts, host) === undefined &&
+        !nodes.some(node => node.hostname === host && classifyNodeState(node) !== 'down')),
   )
 }
 
 /** True if Docker Engine is installed on the host but stopped; undefined if unknown. */
-export function engineIsDown({ topology, facts }: Scene, host: HostName): boolean | undefined {
-  const engine = answerTo(askEngine(topology, host), facts)
+export function isEngineDown({ topology, facts }: RecoveryContext, host: HostName): boolean | undefined {
+  const engine = lookUpAnswer(askEngine(topology, host), facts)
   return engine === undefined ? undefined : engine?.running === false
 }
 
 /** Returns the playbook's managers that are not lost and still have the manager role. */
-export function standingManagers({ topology, facts, lost }: Scene): readonly HostName[] {
-  return (swarmIn(topology)?.managers ?? []).filter(
-    host => !lost.includes(host) && swarmSays(facts, host, 'manager') === true,
+export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  return (getClusterSpec(topology)?.managers ?? []).filter(
+    host => !lost.includes(host) && getSwarmField(facts, host, 'manager') === true,
   )
 }
 
 /** Rejects a recipe for UCP if the playbook has a plain swarm, and vice versa. */
-export function otherSection(
-  { topology }: Scene,
-  section: ReturnType<typeof sectionOf>,
+export function checkSwarmSection(
+  { topology }: RecoveryContext,
+  section: ReturnType<typeof getClusterSectionName>,
   recipe: RecipeName,
 ): readonly Finding[] {
   const isOther = (topology.swarm ? 'swarm' : 'ucp') !== section
-  return isOther ? [notThis(recipe, `the playbook has no '${section}'`, [section])] : []
+  return isOther ? [recipeMismatch(recipe, `the playbook has no '${section}'`, [section])] : []
 }
 
 /** Creates the finding that a recipe does not match the hosts' state. */
-export function notThis(recipe: RecipeName, reason: string, path: Finding['path'] = []): Finding {
-  return find(
+export function recipeMismatch(recipe: RecipeName, reason: string, path: Finding['path'] = []): Finding {
+  return recoveryFinding(
     'RB0862',
     path,
     `${recipe} is not what the hosts show: ${reason}`,
@@ -140,6 +140,6 @@ export function notThis(recipe: RecipeName, reason: string, path: Finding['path'
   )
 }
 
-export function names(hosts: readonly string[]): string {
+export function formatHostList(hosts: readonly string[]): string {
   return hosts.length === 0 ? 'none' : hosts.join(', ')
 }

@@ -1,4 +1,4 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { textArg } from '../os/text.ts'
 
@@ -12,7 +12,7 @@ getent passwd "$uid" >/dev/null ||
 
 export type Account = { readonly name: string; readonly hasShell: boolean }
 
-export const account: Fact<Account> = {
+export const accountFact: Fact<Account> = {
   name: 'registry.account',
   about:
     'The user with the number args {uid}, as which the registry runs: null if there is none, or {name, hasShell}. Used only for findings.',
@@ -31,5 +31,5 @@ export const account: Fact<Account> = {
 }
 
 export function askAccount(host: HostName, uid: number): Question<Account> {
-  return ask(account, host, { uid })
+  return factQuery(accountFact, host, { uid })
 }

@@ -1,10 +1,10 @@
-import { answerTo, ask, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { endpoint } from '../loadBalancer/pools.ts'
-import { asItIs, fieldsOf, member, textArg } from '../os/text.ts'
+import { formatEndpoint } from '../loadBalancer/pools.ts'
+import { noMasking, parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { askMember, loginOf, schemeOf, testerOf } from './facts.ts'
+import { askMember, curlLoginFromArgs, schemeOf, chooseTestAccount } from './facts.ts'
 import { digestOf, testImage } from './image.ts'
 import { askRunning } from './running.ts'
 
@@ -56,7 +56,7 @@ then echo push=ok; else echo "push=$(failure)"; fi`
 /** Results of the test pull and push: 'ok' or the reason for the failure. `push` is absent if it was not tried. */
 type ClientResult = { readonly pull: string; readonly push?: string }
 
-export const client: Fact<ClientResult> = {
+export const clientFact: Fact<ClientResult> = {
   name: 'registry.client',
   about:
     "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check.",
@@ -66,12 +66,12 @@ export const client: Fact<ClientResult> = {
     argv: [
       ...['sh', '-c', clientScript, 'runbook-registry-client'],
       ...['url', 'name', 'manifest', 'config', 'push'].map(name => textArg(args, name)),
-      ...(member(args, 'realm') === undefined ? [] : [textArg(args, 'realm'), textArg(args, 'service')]),
+      ...(getProperty(args, 'realm') === undefined ? [] : [textArg(args, 'realm'), textArg(args, 'service')]),
     ],
-    stdin: loginOf(args),
+    stdin: curlLoginFromArgs(args),
   }),
-  parse({ code, stdout }, _, masked = asItIs) {
-    const fields = fieldsOf(masked(stdout))
+  parse({ code, stdout }, _, masked = noMasking) {
+    const fields = parseKeyValueLines(masked(stdout))
     const [pull, push] = [fields.get('pull'), fields.get('push')]
     if (code !== 0 || pull === undefined) return undefined
     return { pull: explainAnswer(pull), ...(push !== undefined && { push: explainAnswer(push) }) }
@@ -105,41 +105,41 @@ function explainAnswer(answer: string): string {
 }
 
 /** Picks the member on which the test client runs. Returns undefined if no host that answers has the registry installed. */
-function clientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
-  const installed = spec.hosts.filter(host => answerTo(askMember(spec, host), facts))
-  return installed.find(host => answerTo(askMember(spec, host), facts)?.serves) ?? installed[0]
+function chooseClientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
+  const installed = spec.hosts.filter(host => lookUpAnswer(askMember(spec, host), facts))
+  return installed.find(host => lookUpAnswer(askMember(spec, host), facts)?.serves) ?? installed[0]
 }
 
 /** Returns the URLs that clients use: the shared address, else each balancer, else the member itself. */
-function entrances(
+function listClientUrls(
   { loadBalancer, hosts }: Topology,
   spec: RegistrySpec,
   facts: Facts,
   from: HostName,
 ): readonly string[] {
-  const { scheme, port } = answerTo(askRunning(spec, from), facts) ?? {
+  const { scheme, port } = lookUpAnswer(askRunning(spec, from), facts) ?? {
     scheme: schemeOf(spec),
     port: spec.port,
   }
   const front = loadBalancer?.registry
-  if (!front) return [`${scheme}://${endpoint('127.0.0.1', port)}`]
+  if (!front) return [`${scheme}://${formatEndpoint('127.0.0.1', port)}`]
   if (loadBalancer.kind === 'external') return [spec.externalUrl]
   const balancerAddresses = ['*', '::', '0.0.0.0'].includes(front.bind)
     ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
     : [front.bind]
   return (loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses).map(
-    address => `${scheme}://${endpoint(address, front.port)}`,
+    address => `${scheme}://${formatEndpoint(address, front.port)}`,
   )
 }
 
 export function clientQuestions(topology: Topology, facts: Facts): readonly Question<ClientResult>[] {
   const { registry: spec } = topology
-  const host = spec && clientHost(spec, facts)
+  const host = spec && chooseClientHost(spec, facts)
   if (!spec || host === undefined) return []
   const { digest, configDigest } = testImage(topology.name, host)
-  const tester = testerOf(spec)
-  return entrances(topology, spec, facts, host).map(url =>
-    ask(client, host, {
+  const tester = chooseTestAccount(spec)
+  return listClientUrls(topology, spec, facts, host).map(url =>
+    factQuery(clientFact, host, {
       url,
       name: new URL(spec.externalUrl).host,
       // A mirror has no test image of its own.
@@ -157,7 +157,7 @@ export function clientRows(topology: Topology, facts: Facts): readonly StatusRow
   return clientQuestions(topology, facts).map(question => {
     const row = { item: 'push and pull', host: question.host }
     const url = textArg(question.args, 'url')
-    const result = answerTo(question, facts)
+    const result = lookUpAnswer(question, facts)
     if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
     const { pull, push } = result
     if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
@@ -169,6 +169,6 @@ export function clientRows(topology: Topology, facts: Facts): readonly StatusRow
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
   return clientQuestions(topology, facts).some(question =>
-    answerTo(question, facts)?.push?.startsWith(STORAGE_FULL),
+    lookUpAnswer(question, facts)?.push?.startsWith(STORAGE_FULL),
   )
 }

@@ -1,8 +1,8 @@
-import { idle } from '../idle.ts'
+import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Product } from '../product.ts'
-import { asksFormer, formerMembers } from './former.ts'
-import { collect } from './plays/collect.ts'
+import { askStorageMarkers, findMembersBlockingCollection } from './former.ts'
+import { planGarbageCollection } from './plays/collect.ts'
 
 /** The products as the `collect` command plans them. The balancer stays active, so that members drained by an interrupted run are re-enabled. */
 export const collectProducts: readonly Product[] = products.map(product => {
@@ -10,9 +10,9 @@ export const collectProducts: readonly Product[] = products.map(product => {
   if (product.name === 'registry')
     return {
       ...product,
-      asks: topology => [...product.asks(topology), ...asksFormer(topology)],
-      plays: { converge: collect },
-      findings: formerMembers,
+      asks: topology => [...product.asks(topology), ...askStorageMarkers(topology)],
+      plays: { converge: planGarbageCollection },
+      findings: findMembersBlockingCollection,
     }
-  return product.name === 'loadBalancer' ? withoutFindings : idle(product)
+  return product.name === 'loadBalancer' ? withoutFindings : disableProduct(product)
 })

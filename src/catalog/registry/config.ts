@@ -1,8 +1,8 @@
 import type { Value } from '../../plan/step.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, StorageSpec, Topology } from '../../playbook/topology.ts'
 import { awsEndpoint, isBuiltInRegion } from '../storage/awsRegions.ts'
-import { copyOf, paths } from './paths.ts'
+import { loadedCopyPath, registryPaths } from './paths.ts'
 
 type Secret = { readonly secret: string }
 
@@ -10,7 +10,7 @@ type Secret = { readonly secret: string }
  * Renders config.yml, which is identical on all members. The layer cache is off, since a member's cache would keep serving layers deleted
  * through another member. For a container the file includes the secrets, since `docker inspect` would expose environment variables.
  */
-export function registryConfig(
+export function renderRegistryConfig(
   { name, storage }: Pick<Topology, 'name' | 'storage'>,
   spec: RegistrySpec,
   isReadOnly = false,
@@ -18,27 +18,27 @@ export function registryConfig(
   const { port, mirrorOf, secret, image } = spec
   const secretLine = (key: string, value: Secret): readonly Value[] =>
     image === undefined ? [] : [`${key}: `, { json: value }, '\n']
-  const driver = driverOf(storage, spec)
-  return joined([
+  const driver = buildDriver(storage, spec)
+  return joinValues([
     `# Written by runbook for ${name}. Changes made here are replaced by the next apply.
 version: 0.1
 log:
   fields: { service: registry }
 storage:
-${driverLines(driver)}
+${renderDriver(driver)}
 `,
-    ...secretsOf(driver).flatMap(([key, value]) => secretLine(`    ${key}`, value)),
+    ...listDriverSecrets(driver).flatMap(([key, value]) => secretLine(`    ${key}`, value)),
     `${disablesRedirects(storage, spec) ? '  redirect: { disable: true }\n' : ''}  delete: { enabled: true }
   maintenance:
     readonly: { enabled: ${String(isReadOnly)} }
 http:
   addr: ':${String(port)}'
-${frontLines(spec)}
+${renderTlsAndUrl(spec)}
 `,
     ...secretLine('  secret', secret),
     `  draintimeout: 60s
   headers: { X-Content-Type-Options: [nosniff] }
-${loginLines(spec)}`,
+${renderAuthSection(spec)}`,
     ...(mirrorOf === undefined
       ? []
       : [
@@ -47,7 +47,7 @@ ${loginLines(spec)}`,
 ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.login.username)}\n`}`,
           ...(mirrorOf.login ? secretLine('  password', mirrorOf.login.password) : []),
         ]),
-    `${manifestLines(spec)}health:
+    `${renderManifestSettings(spec)}health:
   storagedriver: { enabled: true, interval: 10s, threshold: 3 }
 `,
   ])
@@ -60,11 +60,11 @@ export function configFile(
   isReadOnly = false,
 ): { readonly path: string; readonly mode: string; readonly content: Value } {
   const mode = spec.image === undefined ? '0644' : '0600'
-  return { path: paths.config, mode, content: registryConfig(topology, spec, isReadOnly) }
+  return { path: registryPaths.config, mode, content: renderRegistryConfig(topology, spec, isReadOnly) }
 }
 
 /** Concatenates values, merging adjacent strings. */
-function joined(parts: readonly Value[]): Value {
+function joinValues(parts: readonly Value[]): Value {
   const merged: Value[] = []
   for (const part of parts) {
     const last = merged.at(-1)
@@ -79,10 +79,10 @@ function joined(parts: readonly Value[]): Value {
  * Renders the TLS and upload URL settings. Relative URLs work behind any name, port or TLS-terminating proxy, so a fixed host is set only for
  * a member without TLS whose playbook states `externalUrl`.
  */
-function frontLines({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
+function renderTlsAndUrl({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
   return `  relativeurls: true
-  tls: { certificate: ${copyOf(paths.certificate)}, key: ${copyOf(paths.key)} }`
+  tls: { certificate: ${loadedCopyPath(registryPaths.certificate)}, key: ${loadedCopyPath(registryPaths.key)} }`
 }
 
 /**
@@ -90,25 +90,25 @@ function frontLines({ certificates, externalUrl, isUrlStated }: RegistrySpec): s
  * clients often cannot reach other stores.
  */
 function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): boolean {
-  if (folderOf(storage) !== undefined) return false
+  if (storageFolder(storage) !== undefined) return false
   return !(redirect ?? (storage.kind === 's3' && storage.endpoint === undefined))
 }
 
 const WINDOWS_LAYERS = ['https://mcr.microsoft.com/', 'https://go.microsoft.com/']
 
 /** Renders settings that allow foreign layers and, before version 3, schema 1 manifests. DTR accepts both; the registry by default does not. */
-function manifestLines({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
+function renderManifestSettings({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
   const patterns = foreignLayers.map(prefix =>
     JSON.stringify(`^${prefix.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')}`),
   )
   return [
     patterns.length === 0 ? '' : `validation:\n  manifests: { urls: { allow: [${patterns.join(', ')}] } }\n`,
-    atLeast(version, '3') ? '' : 'compatibility:\n  schema1: { enabled: true }\n',
+    isVersionAtLeast(version, '3') ? '' : 'compatibility:\n  schema1: { enabled: true }\n',
   ].join('')
 }
 
-function loginLines({ users, tokenServer }: RegistrySpec): string {
-  if (users !== undefined) return `auth:\n  htpasswd: { realm: registry, path: ${copyOf(paths.users)} }\n`
+function renderAuthSection({ users, tokenServer }: RegistrySpec): string {
+  if (users !== undefined) return `auth:\n  htpasswd: { realm: registry, path: ${loadedCopyPath(registryPaths.users)} }\n`
   if (tokenServer === undefined) return ''
   const { realm, service, issuer, rootCertBundle, jwks } = tokenServer
   return `auth:
@@ -116,7 +116,7 @@ function loginLines({ users, tokenServer }: RegistrySpec): string {
     realm: ${JSON.stringify(realm)}
     service: ${JSON.stringify(service)}
     issuer: ${JSON.stringify(issuer)}
-${rootCertBundle === undefined ? '' : `    rootcertbundle: ${copyOf(paths.tokenCertificates)}\n`}${jwks === undefined ? '' : `    jwks: ${copyOf(paths.tokenKeys)}\n`}`
+${rootCertBundle === undefined ? '' : `    rootcertbundle: ${loadedCopyPath(registryPaths.tokenCertificates)}\n`}${jwks === undefined ? '' : `    jwks: ${loadedCopyPath(registryPaths.tokenKeys)}\n`}`
 }
 
 /**
@@ -125,11 +125,11 @@ ${rootCertBundle === undefined ? '' : `    rootcertbundle: ${copyOf(paths.tokenC
  */
 export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: RegistrySpec): Value {
   const { secret, mirrorOf } = spec
-  const driver = driverOf(storage, spec)
+  const driver = buildDriver(storage, spec)
   const variables: readonly (readonly [string, Secret])[] = [
     ['REGISTRY_HTTP_SECRET', secret],
     ...(mirrorOf?.login ? [['REGISTRY_PROXY_PASSWORD', mirrorOf.login.password] as const] : []),
-    ...secretsOf(driver).map(
+    ...listDriverSecrets(driver).map(
       ([key, value]) => [`REGISTRY_STORAGE_${driver.name}_${key}`.toUpperCase(), value] as const,
     ),
   ]
@@ -139,14 +139,14 @@ export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: Re
 }
 
 /** Returns the host folder that holds the images, or undefined for an object store. */
-export function folderOf(storage: StorageSpec): string | undefined {
+export function storageFolder(storage: StorageSpec): string | undefined {
   switch (storage.kind) {
     case 'path':
       return storage.path
     case 'nfs':
-      return paths.shared
+      return registryPaths.shared
     case 'local':
-      return paths.data
+      return registryPaths.data
     default:
       return undefined
   }
@@ -157,12 +157,12 @@ interface Driver {
   readonly parameters: { readonly [name: string]: string | boolean | Secret | undefined }
 }
 
-function driverOf(storage: StorageSpec, { image }: RegistrySpec): Driver {
+function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
   switch (storage.kind) {
     case 'local':
     case 'path':
     case 'nfs':
-      return { name: 'filesystem', parameters: { rootdirectory: folderOf(storage) } }
+      return { name: 'filesystem', parameters: { rootdirectory: storageFolder(storage) } }
     case 's3':
       return {
         name: 's3',
@@ -202,14 +202,14 @@ function driverOf(storage: StorageSpec, { image }: RegistrySpec): Driver {
 }
 
 /** Renders the driver's parameters without secrets. Values are written as JSON, which is valid YAML. */
-function driverLines({ name, parameters }: Driver): string {
+function renderDriver({ name, parameters }: Driver): string {
   const lines = Object.entries(parameters).flatMap(([key, value]) =>
     value === undefined || typeof value === 'object' ? [] : [`    ${key}: ${JSON.stringify(value)}`],
   )
   return [`  ${name}:`, ...lines].join('\n')
 }
 
-function secretsOf({ parameters }: Driver): readonly (readonly [string, Secret])[] {
+function listDriverSecrets({ parameters }: Driver): readonly (readonly [string, Secret])[] {
   return Object.entries(parameters).flatMap(([key, value]) =>
     typeof value === 'object' ? [[key, value] as const] : [],
   )

@@ -1,8 +1,8 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
-import { finder } from '../../plan/finder.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
-import { atLeast, coversVersion } from '../../plan/version.ts'
+import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
 
@@ -41,7 +41,7 @@ export const enginePages: readonly RulePage[] = [
   },
 ]
 
-const find = finder([...containerPages, ...enginePages])
+const find = createFindingFactory([...containerPages, ...enginePages])
 
 /** Checks the playbook's settings for a registry that runs in a container. */
 export function containerRules({ storage }: Topology, spec: RegistrySpec): readonly Finding[] {
@@ -50,7 +50,7 @@ export function containerRules({ storage }: Topology, spec: RegistrySpec): reado
   const tag = /:v?(\d+(?:\.\d+)*)[^/:@]*(?:@.*)?$/.exec(image)?.[1]
   const versionsAgree = tag === undefined || coversVersion(tag, version) || coversVersion(version, tag)
   return [
-    ...(storage.kind === 'swift' && atLeast(version, '3')
+    ...(storage.kind === 'swift' && isVersionAtLeast(version, '3')
       ? [find('RB1009', ['storage', 'kind'], `registry ${version} has no driver for Swift`, 'use 2.8 or S3')]
       : []),
     ...(versionsAgree
@@ -77,15 +77,15 @@ export function containerRules({ storage }: Topology, spec: RegistrySpec): reado
 }
 
 /** Queries Docker Engine on the registry hosts that the playbook's `docker` section does not cover. */
-export function asksEngines(topology: Topology): readonly FactRef[] {
+export function askUnmanagedEngines(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []
   return registry.hosts.filter(host => !docker.hosts.includes(host)).map(host => askEngine(topology, host))
 }
 
-export function missingEngines(topology: Topology, facts: Facts): readonly Finding[] {
-  return asksEngines(topology)
-    .filter(question => answerTo(question, facts) === null)
+export function findMissingEngines(topology: Topology, facts: Facts): readonly Finding[] {
+  return askUnmanagedEngines(topology)
+    .filter(question => lookUpAnswer(question, facts) === null)
     .map(({ host }) => ({
       ...find(
         'RB1053',

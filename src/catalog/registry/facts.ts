@@ -1,12 +1,12 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { Check, HostName, Json, Value } from '../../plan/step.ts'
 import { coversVersion } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { login } from '../dtr/facts.ts'
-import { fieldsOf, member as memberOf, objectOf, textArg } from '../os/text.ts'
+import { curlLoginConfig } from '../dtr/facts.ts'
+import { parseKeyValueLines, getProperty, objectOrEmpty, textArg } from '../os/text.ts'
 import { testImage } from './image.ts'
-import { paths } from './paths.ts'
-import { settings } from './settings.ts'
+import { registryPaths } from './paths.ts'
+import { settingsFact } from './settings.ts'
 import { memberScript, pulledScript, readByTokenScript, readScript, usersScript } from './scripts.ts'
 
 type Member = {
@@ -20,7 +20,7 @@ type Member = {
   readonly serves: boolean
 }
 
-export const member: Fact<Member> = {
+export const memberFact: Fact<Member> = {
   name: 'registry.member',
   subject: (_, host) => `the registry on ${host}`,
   about:
@@ -34,8 +34,8 @@ export const member: Fact<Member> = {
   }),
   parse(exit, args) {
     if (exit.code === 3) return null
-    const state = fieldsOf(exit.stdout)
-    const version = versionIn(state.get('version'))
+    const state = parseKeyValueLines(exit.stdout)
+    const version = parseVersion(state.get('version'))
     const code = Number(state.get('code') ?? Number.NaN)
     if (exit.code !== 0 || version === undefined || !Number.isInteger(code)) return undefined
     return {
@@ -55,7 +55,7 @@ export const member: Fact<Member> = {
         : `it answers ${state.code}: it does not reach its storage`,
 }
 
-export const pulled: Fact<{ readonly version: string; readonly asWanted: boolean }> = {
+export const pulledImageFact: Fact<{ readonly version: string; readonly asWanted: boolean }> = {
   name: 'registry.pulled',
   subject: (_, host) => `the image of the registry on ${host}`,
   about:
@@ -66,25 +66,25 @@ export const pulled: Fact<{ readonly version: string; readonly asWanted: boolean
   }),
   parse({ code, stdout }, args) {
     if (code === 3) return null
-    const version = versionIn(stdout)
+    const version = parseVersion(stdout)
     if (code !== 0 || version === undefined) return undefined
     return { version, asWanted: coversVersion(textArg(args, 'version'), version) }
   },
 }
 
 /** Extracts '2.8.3' from 'v2.8.3+ds1'. */
-function versionIn(text: string | undefined): string | undefined {
+function parseVersion(text: string | undefined): string | undefined {
   return /^v?(\d+(?:\.\d+)*)/.exec(text ?? '')?.[1]
 }
 
-export const users: Fact<'same' | 'other'> = {
+export const usersFact: Fact<'same' | 'other'> = {
   name: 'registry.users',
   about:
     "Whether exactly the users of args {users: {name: password}} may log in, with these passwords: 'same' or 'other'; null if there is no list of users.",
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', usersScript, 'runbook-registry-users', paths.users, ...namesOf(args)],
-    stdin: passwords(objectOf(memberOf(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>),
+    argv: ['sh', '-c', usersScript, 'runbook-registry-users', registryPaths.users, ...listUserNames(args)],
+    stdin: passwordLines(objectOrEmpty(getProperty(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>),
   }),
   parse({ code, stdout }) {
     const output = stdout.trim()
@@ -93,30 +93,30 @@ export const users: Fact<'same' | 'other'> = {
   },
 }
 
-function namesOf(args: Json | undefined): readonly string[] {
-  return Object.keys(objectOf(memberOf(args, 'users')))
+function listUserNames(args: Json | undefined): readonly string[] {
+  return Object.keys(objectOrEmpty(getProperty(args, 'users')))
 }
 
 /** Returns the passwords one per line, in the same order as the user names. */
-export function passwords(accounts: NonNullable<RegistrySpec['users']>): Value {
+export function passwordLines(accounts: NonNullable<RegistrySpec['users']>): Value {
   return { join: Object.values(accounts).flatMap(password => [password, '\n']) }
 }
 
-export const image: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
+export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
   name: 'registry.image',
   subject: (_, host) => `the test image on ${host}`,
   about:
     "The test image of a member as another member gives it, args {port, scheme, manifest, config, username, password, realm, service}: 'whole', 'absent', 'broken', or 'down' if the registry does not answer.",
   scope: 'cluster',
   probe: args => {
-    const hasTokens = memberOf(args, 'realm') !== undefined
+    const hasTokens = getProperty(args, 'realm') !== undefined
     return {
       argv: [
         ...['sh', '-c', hasTokens ? readByTokenScript : readScript, 'runbook-registry-image'],
         ...['port', 'scheme', 'manifest', 'config'].map(name => textArg(args, name)),
         ...(hasTokens ? [textArg(args, 'realm'), textArg(args, 'service')] : []),
       ],
-      stdin: loginOf(args),
+      stdin: curlLoginFromArgs(args),
     }
   },
   parse({ code, stdout }) {
@@ -125,18 +125,18 @@ export const image: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
   },
 }
 
-export function loginOf(args: Json | undefined): Value {
-  const password = memberOf(args, 'password')
+export function curlLoginFromArgs(args: Json | undefined): Value {
+  const password = getProperty(args, 'password')
   return password === undefined
     ? ''
-    : login(textArg(args, 'username'), password as unknown as { readonly secret: string })
+    : curlLoginConfig(textArg(args, 'username'), password as unknown as { readonly secret: string })
 }
 
-export const facts: readonly Fact[] = [member, pulled, users, image, settings]
+export const registryFacts: readonly Fact[] = [memberFact, pulledImageFact, usersFact, testImageFact, settingsFact]
 
 export function askMember(spec: RegistrySpec, host: HostName): Question<Member> {
   const { port, version } = spec
-  return ask(member, host, { port, scheme: schemeOf(spec), version })
+  return factQuery(memberFact, host, { port, scheme: schemeOf(spec), version })
 }
 
 export function schemeOf({ certificates }: RegistrySpec): 'http' | 'https' {
@@ -144,7 +144,7 @@ export function schemeOf({ certificates }: RegistrySpec): 'http' | 'https' {
 }
 
 /** Returns the account that pushes and pulls test images: the token server's account, or else the first user. */
-export function testerOf({
+export function chooseTestAccount({
   users: accounts = {},
   tokenServer,
 }: RegistrySpec): { readonly username: string; readonly password: { readonly secret: string } } | undefined {
@@ -153,14 +153,14 @@ export function testerOf({
   return first && { username: first[0], password: first[1] }
 }
 
-export function usersAre(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
-  return { ...ask(users, host, { users: { ...accounts } }), is: 'same' }
+export function usersMatchCheck(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
+  return { ...factQuery(usersFact, host, { users: { ...accounts } }), is: 'same' }
 }
 
 /** Builds a check that the test image pushed through `pusher` can be pulled intact through `host`. */
-export function sees(topology: Topology, spec: RegistrySpec, host: HostName, pusher: HostName): Check {
+export function seesTestImageCheck(topology: Topology, spec: RegistrySpec, host: HostName, pusher: HostName): Check {
   const { digest, configDigest } = testImage(topology.name, pusher)
-  const tester = testerOf(spec)
+  const tester = chooseTestAccount(spec)
   const args = {
     port: spec.port,
     scheme: schemeOf(spec),
@@ -169,5 +169,5 @@ export function sees(topology: Topology, spec: RegistrySpec, host: HostName, pus
     ...(tester && { username: tester.username, password: { ...tester.password } }),
     ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
   }
-  return { ...ask(image, host, args), is: 'whole' }
+  return { ...factQuery(testImageFact, host, args), is: 'whole' }
 }

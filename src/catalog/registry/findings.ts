@@ -1,21 +1,21 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
+import { applyAcceptances } from '../accept.ts'
 import { askListener, describeListener } from '../os/listener.ts'
-import { seesMarks } from '../storage/facts.ts'
-import { directTarget } from '../storage/target.ts'
+import { seesMarkersCheck } from '../storage/facts.ts'
+import { findDirectStorage } from '../storage/target.ts'
 import { askAccount } from './account.ts'
-import { askMember, schemeOf, usersAre } from './facts.ts'
+import { askMember, schemeOf, usersMatchCheck } from './facts.ts'
 import { nfsMount } from './mount.ts'
 import { UNIT } from './paths.ts'
 import { RESTART_SECONDS } from './plays/member.ts'
-import { isIncompatible, type MemberState, rolloutOrder, wantedStorage } from './rollout.ts'
+import { isIncompatible, type MemberState, rolloutOrder, wantedStorageLocation } from './rollout.ts'
 import { askRunning } from './running.ts'
 
-export const pages: readonly RulePage[] = [
+export const registryFindingPages: readonly RulePage[] = [
   {
     code: 'RB1051',
     severity: 'warning',
@@ -57,17 +57,17 @@ export const pages: readonly RulePage[] = [
 ]
 
 /** Checks the observed state of the registry's members before any step runs. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function registryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
   if (!spec) return []
   const order = rolloutOrder(topology, spec, facts)
-  return settle(topology, pages, [
+  return applyAcceptances(topology, registryFindingPages, [
     ...spec.hosts.flatMap(host => [
-      ...readOnlyMember(spec, facts, host),
-      ...takenPort(spec, facts, host),
-      ...personalAccount(spec, facts, host),
+      ...findReadOnlyMember(spec, facts, host),
+      ...findTakenPort(spec, facts, host),
+      ...findPersonalAccount(spec, facts, host),
     ]),
-    ...imagesLeftBehind(topology, spec, facts, order),
+    ...findImagesLeftBehind(topology, spec, facts, order),
     ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
       code: 'RB1058',
       severity: 'warning',
@@ -77,8 +77,8 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-function readOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
-  if (!answerTo(askMember(spec, host), facts)?.readOnly) return []
+function findReadOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  if (!lookUpAnswer(askMember(spec, host), facts)?.readOnly) return []
   return [
     {
       code: 'RB1051',
@@ -91,12 +91,12 @@ function readOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): reado
   ]
 }
 
-function takenPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
-  const listener = answerTo(askListener(host, spec.port), facts)
+function findTakenPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  const listener = lookUpAnswer(askListener(host, spec.port), facts)
   if (!listener || listener.unit === UNIT) return []
   // A registry in a container runs outside the unit's control group, so it is recognized by port and program name.
   const isOurs =
-    answerTo(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
+    lookUpAnswer(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
   if (isOurs) return []
   return [
     {
@@ -110,8 +110,8 @@ function takenPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly F
   ]
 }
 
-function personalAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
-  const account = answerTo(askAccount(host, uid), facts)
+function findPersonalAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  const account = lookUpAnswer(askAccount(host, uid), facts)
   if (uid === 0 || !account?.hasShell) return []
   return [
     {
@@ -125,7 +125,7 @@ function personalAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): r
   ]
 }
 
-function imagesLeftBehind(
+function findImagesLeftBehind(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -134,8 +134,8 @@ function imagesLeftBehind(
   const moving = order.find(({ oldStorage }) => oldStorage !== undefined)
   if (moving?.oldStorage === undefined) return []
   const { host, oldStorage } = moving
-  const target = directTarget(topology.storage)
-  const isCopied = target !== undefined && holds(seesMarks(topology, target, host, [host]), facts)
+  const target = findDirectStorage(topology.storage)
+  const isCopied = target !== undefined && checkHolds(seesMarkersCheck(topology, target, host, [host]), facts)
   if (isCopied) return []
   return [
     {
@@ -143,7 +143,7 @@ function imagesLeftBehind(
       severity: 'error',
       path: ['storage'],
       host,
-      message: `${host} serves images from ${oldStorage}, and nothing shows that they were copied to ${nfsMount(topology, host)?.source ?? wantedStorage(topology, spec)}`,
+      message: `${host} serves images from ${oldStorage}, and nothing shows that they were copied to ${nfsMount(topology, host)?.source ?? wantedStorageLocation(topology, spec)}`,
       help: "put 'storage' back as it was; or copy the images first, then accept RB1057 (runbook explain accept)",
     },
   ]
@@ -189,7 +189,7 @@ function describeInterruptions(
           `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
         ]
       : []),
-    ...(users && serving.some(({ host }) => answerTo(usersAre(host, users), facts) === 'other')
+    ...(users && serving.some(({ host }) => lookUpAnswer(usersMatchCheck(host, users), facts) === 'other')
       ? [
           `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
         ]

@@ -1,11 +1,11 @@
-import { answerTo, ask, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { objectOf, textArg } from '../os/text.ts'
-import { marksRef } from '../storage/facts.ts'
-import { directTarget } from '../storage/target.ts'
+import { applyAcceptances } from '../accept.ts'
+import { objectOrEmpty, textArg } from '../os/text.ts'
+import { askMarkers } from '../storage/facts.ts'
+import { findDirectStorage } from '../storage/target.ts'
 import { lockableHosts } from '../usedHosts.ts'
 import { belongsScript } from './scripts.ts'
 
@@ -29,37 +29,37 @@ export const formerPages: readonly RulePage[] = [
 ]
 
 /** Queries the hosts' markers in the storage, if a member can read the storage directly. */
-export function asksFormer(topology: Topology): readonly FactRef[] {
-  const target = directTarget(topology.storage)
+export function askStorageMarkers(topology: Topology): readonly FactRef[] {
+  const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
-  return target === undefined || host === undefined ? [] : [marksRef(topology, target, host)]
+  return target === undefined || host === undefined ? [] : [askMarkers(topology, target, host)]
 }
 
 /** Returns the hosts that have a marker in the storage but are no longer members. */
 export function markedFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
-  return asksFormer(topology)
-    .flatMap(question => Object.keys(objectOf(marksOf(question, facts))))
+  return askStorageMarkers(topology)
+    .flatMap(question => Object.keys(objectOrEmpty(readMarkers(question, facts))))
     .filter(host => !topology.registry?.hosts.includes(host))
     .sort()
 }
 
 /** Reports former members as errors, since they might accept pushes during garbage collection. */
-export function formerMembers(topology: Topology, facts: Facts): readonly Finding[] {
+export function findMembersBlockingCollection(topology: Topology, facts: Facts): readonly Finding[] {
   const found = markedFormerMembers(topology, facts).map(host =>
-    formerMember(topology, host, 'RB1052', 'error'),
+    formerMemberFinding(topology, host, 'RB1052', 'error'),
   )
-  return settle(topology, formerPages, found)
+  return applyAcceptances(topology, formerPages, found)
 }
 
 /** Warns of former members that this run does not stop. */
-export function unprunedMembers(topology: Topology, facts: Facts): readonly Finding[] {
+export function findUnprunedMembers(topology: Topology, facts: Facts): readonly Finding[] {
   const found = markedFormerMembers(topology, facts)
     .filter(host => !hostsToPrune(topology).includes(host))
-    .map(host => formerMember(topology, host, 'RB1054', 'warning'))
-  return settle(topology, formerPages, found)
+    .map(host => formerMemberFinding(topology, host, 'RB1054', 'warning'))
+  return applyAcceptances(topology, formerPages, found)
 }
 
-function formerMember(
+function formerMemberFinding(
   topology: Topology,
   host: HostName,
   code: string,
@@ -75,8 +75,8 @@ function formerMember(
   }
 }
 
-function marksOf(question: FactRef, facts: Facts) {
-  return answerTo<{ readonly marks?: { readonly [host: string]: string } }>(question, facts)?.marks
+function readMarkers(question: FactRef, facts: Facts) {
+  return lookUpAnswer<{ readonly marks?: { readonly [host: string]: string } }>(question, facts)?.marks
 }
 
 /** Returns the playbook's hosts that are not registry members, or none without `--prune`. */
@@ -86,7 +86,7 @@ export function hostsToPrune(topology: Topology): readonly HostName[] {
     : []
 }
 
-export const belongs: Fact<boolean> = {
+export const belongsFact: Fact<boolean> = {
   name: 'registry.belongs',
   about: 'Whether a host has a registry that runbook has set up for the playbook args {name}: true or false.',
   scope: 'host',
@@ -95,5 +95,5 @@ export const belongs: Fact<boolean> = {
 }
 
 export function askBelongs({ name }: Topology, host: HostName): Question<boolean> {
-  return ask(belongs, host, { name })
+  return factQuery(belongsFact, host, { name })
 }

@@ -1,24 +1,24 @@
 import { askListener } from '../os/listener.ts'
 import type { Product } from '../product.ts'
-import { account, askAccount } from './account.ts'
-import { client, clientQuestions } from './client.ts'
-import { asksEngines, enginePages, missingEngines } from './containerRules.ts'
-import { askMember, facts } from './facts.ts'
-import { findings, pages } from './findings.ts'
-import { askBelongs, belongs, formerPages, hostsToPrune, unprunedMembers } from './former.ts'
-import { kinds } from './kinds.ts'
-import { askUpstream, mirrorModel, upstream, upstreamFindings, upstreamPages } from './mirror.ts'
-import { model } from './model.ts'
-import { converge } from './plays/converge.ts'
-import { pages as rulePages, rules } from './rules.ts'
-import { askRunning, running } from './running.ts'
-import { health, status } from './status.ts'
+import { accountFact, askAccount } from './account.ts'
+import { clientFact, clientQuestions } from './client.ts'
+import { askUnmanagedEngines, enginePages, findMissingEngines } from './containerRules.ts'
+import { askMember, registryFacts } from './facts.ts'
+import { registryFindings, registryFindingPages } from './findings.ts'
+import { askBelongs, belongsFact, formerPages, hostsToPrune, findUnprunedMembers } from './former.ts'
+import { registryStepKinds } from './kinds.ts'
+import { askUpstream, mirrorModel, upstreamFact, upstreamFindings, upstreamPages } from './mirror.ts'
+import { registryModel } from './model.ts'
+import { convergeRegistry } from './plays/converge.ts'
+import { registryRulePages, registryRules } from './rules.ts'
+import { askRunning, runningFact } from './running.ts'
+import { registryHealth, registryStatus } from './status.ts'
 
 /** The open registry (CNCF Distribution): identical members that share one storage. */
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
-  facts: [...facts, running, account, belongs, client, upstream],
+  facts: [...registryFacts, runningFact, accountFact, belongsFact, clientFact, upstreamFact],
   asks: topology => {
     const { registry: spec } = topology
     if (!spec) return []
@@ -30,11 +30,11 @@ export const registry: Product = {
         askAccount(host, spec.uid),
       ]),
       ...hostsToPrune(topology).map(host => askBelongs(topology, host)),
-      ...asksEngines(topology),
+      ...askUnmanagedEngines(topology),
       ...askUpstream(topology),
     ]
   },
-  plays: { converge },
+  plays: { converge: convergeRegistry },
   quorums: () => [],
   alike: ({ registry: spec }) =>
     spec === undefined
@@ -54,17 +54,17 @@ export const registry: Product = {
       ...askMember(spec, host),
       is: { loaded: true, serves: true, readOnly: false },
     })) ?? [],
-  status,
-  health,
+  status: registryStatus,
+  health: registryHealth,
   reports: clientQuestions,
-  rules,
+  rules: registryRules,
   findings: (topology, observed) => [
-    ...findings(topology, observed),
-    ...unprunedMembers(topology, observed),
-    ...missingEngines(topology, observed),
+    ...registryFindings(topology, observed),
+    ...findUnprunedMembers(topology, observed),
+    ...findMissingEngines(topology, observed),
     ...upstreamFindings(topology, observed),
   ],
-  pages: [...rulePages, ...pages, ...formerPages, ...enginePages, ...upstreamPages],
-  kinds,
-  model: (...call) => mirrorModel(...call) ?? model(...call),
+  pages: [...registryRulePages, ...registryFindingPages, ...formerPages, ...enginePages, ...upstreamPages],
+  kinds: registryStepKinds,
+  model: (...call) => mirrorModel(...call) ?? registryModel(...call),
 }

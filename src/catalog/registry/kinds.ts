@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const registryStepKinds: readonly KindPage[] = [
   {
     kind: 'registry.mount',
     title: 'Mount the NFS export with the images',

@@ -1,15 +1,15 @@
-import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
-import { finder } from '../../plan/finder.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName, Op } from '../../plan/step.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import type { Model } from '../../twin/estate.ts'
-import { settle } from '../accept.ts'
-import { login } from '../dtr/facts.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { applyAcceptances } from '../accept.ts'
+import { curlLoginConfig } from '../dtr/facts.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { schemeOf, testerOf } from './facts.ts'
+import { schemeOf, chooseTestAccount } from './facts.ts'
 import { UNIT } from './paths.ts'
 
 /**
@@ -51,7 +51,7 @@ code=$(printf '%s\\n' "$login" | curl -sS -k --noproxy '*' --max-time 90 --confi
 echo "runbook: the mirror answers $code for $repository:$tag. Check mirrorOf.testImage and the login; journalctl -u ${UNIT} has the upstream's answer" >&2
 exit 22`
 
-export const upstream: Fact<{ readonly auth: string }> = {
+export const upstreamFact: Fact<{ readonly auth: string }> = {
   name: 'registry.upstream',
   subject: (args, host) => `${textArg(args, 'url')}, seen from ${host}`,
   about:
@@ -83,11 +83,11 @@ export const upstreamPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(upstreamPages)
+const find = createFindingFactory(upstreamPages)
 
 export function askUpstream({ registry }: Topology): readonly FactRef[] {
   const url = registry?.mirrorOf?.url
-  return url === undefined ? [] : (registry?.hosts ?? []).map(host => ask(upstream, host, { url }))
+  return url === undefined ? [] : (registry?.hosts ?? []).map(host => factQuery(upstreamFact, host, { url }))
 }
 
 export function upstreamFindings(topology: Topology, facts: Facts): readonly Finding[] {
@@ -95,11 +95,11 @@ export function upstreamFindings(topology: Topology, facts: Facts): readonly Fin
   if (registry?.mirrorOf === undefined) return []
   const { url } = registry.mirrorOf
   const hostsThatSee = (auth: string): readonly HostName[] =>
-    registry.hosts.filter(host => answerTo(ask(upstream, host, { url }), facts)?.auth === auth)
+    registry.hosts.filter(host => lookUpAnswer(factQuery(upstreamFact, host, { url }), facts)?.auth === auth)
   const path = ['registry', 'mirrorOf', 'url']
   const cutOff = hostsThatSee('unreachable')
   const findings: Finding[] = []
-  if (hostsThatSee('basic').length > 0 && !atLeast(registry.version, '3'))
+  if (hostsThatSee('basic').length > 0 && !isVersionAtLeast(registry.version, '3'))
     findings.push(
       find(
         'RB1146',
@@ -117,13 +117,13 @@ export function upstreamFindings(topology: Topology, facts: Facts): readonly Fin
         `try there: curl ${url}/v2/`,
       ),
     )
-  return settle(topology, upstreamPages, findings)
+  return applyAcceptances(topology, upstreamPages, findings)
 }
 
 /** Returns operations that fail before a member is touched if the mirror could not start again or log in to its upstream. */
 export function requireUpstream({ mirrorOf, version }: RegistrySpec): readonly Op[] {
   if (mirrorOf === undefined) return []
-  const supportsBasicAuth = atLeast(version, '3') ? 'yes' : 'no'
+  const supportsBasicAuth = isVersionAtLeast(version, '3') ? 'yes' : 'no'
   return [
     {
       exec: {
@@ -139,17 +139,17 @@ export function pullThroughMirror(spec: RegistrySpec): readonly Op[] {
   const { mirrorOf, tokenServer, port } = spec
   if (mirrorOf?.testImage === undefined) return []
   const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
-  const tester = testerOf(spec)
+  const tester = chooseTestAccount(spec)
   const args = [
     ...[`${schemeOf(spec)}://127.0.0.1:${port}`, repository, tag],
     ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
   ]
-  const stdin = tester ? login(tester.username, tester.password) : ''
+  const stdin = tester ? curlLoginConfig(tester.username, tester.password) : ''
   return [{ exec: { argv: ['sh', '-c', PULL, 'runbook-mirror-pull', ...args], stdin }, timeoutSeconds: 180 }]
 }
 
 /** On simulated hosts every upstream is reachable, uses tokens and has the test image. */
-export const mirrorModel: Model = ({ argv: [, , , name] }) => {
+export const mirrorModel: CommandModel = ({ argv: [, , , name] }) => {
   if (name === 'runbook-mirror-upstream') return exit(0, 'bearer\n')
   return name === 'runbook-mirror-require' || name === 'runbook-mirror-pull' ? exit(0) : undefined
 }

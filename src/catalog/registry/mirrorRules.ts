@@ -1,6 +1,6 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
 
 export const mirrorPages: readonly RulePage[] = [
@@ -23,7 +23,7 @@ export const mirrorPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(mirrorPages)
+const find = createFindingFactory(mirrorPages)
 
 /** Public registries that are known to use a token server. */
 const USES_TOKENS =
@@ -35,7 +35,7 @@ export function mirrorRules({ mirrorOf, version, users, tokenServer }: RegistryS
   const { url, login, testImage } = mirrorOf
   const path = ['registry', 'mirrorOf', 'username']
   const findings: Finding[] = []
-  if (!atLeast(version, '3') && !USES_TOKENS.test(url) && testImage === undefined)
+  if (!isVersionAtLeast(version, '3') && !USES_TOKENS.test(url) && testImage === undefined)
     findings.push(
       find(
         'RB1014',

@@ -1,54 +1,54 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
 import { coversVersion } from '../../plan/version.ts'
-import { engineIsUp, engineVersion } from '../docker/estate.ts'
-import type { Estate, Model } from '../../twin/estate.ts'
-import { osOf } from '../os/bareHost.ts'
+import { isEngineUp, getEngineVersion } from '../docker/estate.ts'
+import type { Estate, CommandModel } from '../../twin/estate.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { keepStore, storeOf } from '../storage/state.ts'
-import { client } from './modelClient.ts'
-import { hasAccount, hostModel } from './modelHost.ts'
-import { ownFiles, paths, UNIT } from './paths.ts'
+import { setStore, getStore } from '../storage/state.ts'
+import { simulateClient } from './modelClient.ts'
+import { hasAccount, simulateHostScript } from './modelHost.ts'
+import { ownFiles, registryPaths, UNIT } from './paths.ts'
 import {
-  answerOf,
-  filesNow,
-  isFull,
-  keepRunning,
+  simulateHttpStatus,
+  readCurrentFiles,
+  isStoreFull,
+  loadUnitFiles,
   NO_SPACE,
-  type ReadFiles,
-  runningOn,
-  storeName,
+  type LoadedFiles,
+  getLoadedFiles,
+  resolveStoreName,
 } from './state.ts'
 
 /** Simulates the registry's scripts. */
-export const model: Model = (line, host, estate) => {
+export const registryModel: CommandModel = (line, host, estate) => {
   const [program, flag, , name, ...args] = line.argv
   if (program !== 'sh' || flag !== '-c' || !name?.startsWith('runbook-registry-')) return undefined
   const verb = name.slice('runbook-registry-'.length)
-  if (verb === 'install') return { tookMs: 12_000, finish: now => install(now, host, args[0] ?? '') }
-  if (verb === 'pull') return { tookMs: 12_000, finish: now => pull(now, host, args) }
-  if (verb === 'pulled') return pulled(estate, host, args[0] ?? '')
+  if (verb === 'install') return { tookMs: 12_000, finish: now => simulateInstall(now, host, args[0] ?? '') }
+  if (verb === 'pull') return { tookMs: 12_000, finish: now => simulatePull(now, host, args) }
+  if (verb === 'pulled') return simulatePulledProbe(estate, host, args[0] ?? '')
   if (verb === 'collect')
     return {
       tookMs: 90_000,
-      finish: now => collect(now, host),
+      finish: now => simulateCollect(now, host),
     }
-  if (verb === 'member') return member(estate, host, Number(args[0]))
-  if (verb === 'settings') return settings(estate, host)
-  if (verb === 'running') return runningSettings(estate, host, line.stdin ?? '')
-  if (verb === 'client') return client(estate, host, args)
-  const onHost = hostModel(verb, args, host, estate)
+  if (verb === 'member') return simulateMemberProbe(estate, host, Number(args[0]))
+  if (verb === 'settings') return simulateSettingsProbe(estate, host)
+  if (verb === 'running') return simulateRunningProbe(estate, host, line.stdin ?? '')
+  if (verb === 'client') return simulateClient(estate, host, args)
+  const onHost = simulateHostScript(verb, args, host, estate)
   if (onHost) return onHost
-  if (verb === 'remove') return { tookMs: 2_000, finish: now => remove(now, host, args[0] ?? '') }
-  if (verb === 'start') return start(estate, host)
-  if (verb === 'users' || verb === 'set-users') return users(estate, host, verb, args, line.stdin ?? '')
-  if (verb === 'image' || verb === 'push') return image(estate, host, verb, args)
+  if (verb === 'remove') return { tookMs: 2_000, finish: now => simulateRemove(now, host, args[0] ?? '') }
+  if (verb === 'start') return simulateStart(estate, host)
+  if (verb === 'users' || verb === 'set-users') return simulateUsersScript(estate, host, verb, args, line.stdin ?? '')
+  if (verb === 'image' || verb === 'push') return simulatePushOrPull(estate, host, verb, args)
   return undefined
 }
 
-function install(estate: Estate, host: string, version: string): Exit {
-  const os = osOf(estate, host)
-  const offered = os.archive[UNIT]?.version ?? `${fullVersion(version)}+ds1-1`
+function simulateInstall(estate: Estate, host: string, version: string): Exit {
+  const os = getOsState(estate, host)
+  const offered = os.archive[UNIT]?.version ?? `${padVersion(version)}+ds1-1`
   if (!coversVersion(version, offered.replace(/\+.*/, '')))
     return exit(
       3,
@@ -60,35 +60,35 @@ function install(estate: Estate, host: string, version: string): Exit {
   os.packages['curl'] ??= '7.88.1-10'
   os.curl = true
   os.services[UNIT] ??= { active: false, enabled: true }
-  if (isVersionChange && os.services[UNIT].active) keepRunning(estate, host)
+  if (isVersionChange && os.services[UNIT].active) loadUnitFiles(estate, host)
   return exit(0, `Setting up ${UNIT} (${offered}) ...\n`)
 }
 
-function pull(estate: Estate, host: string, [image = '', version = '']: readonly string[]): Exit {
+function simulatePull(estate: Estate, host: string, [image = '', version = '']: readonly string[]): Exit {
   const files = estate.hosts[host]?.files
-  if (!files || !engineIsUp(estate, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
-  files[paths.image] = { content: `${idOf(image)} ${fullVersion(version)}\n`, mode: '0644' }
+  if (!files || !isEngineUp(estate, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
+  files[registryPaths.image] = { content: `${fakeImageId(image)} ${padVersion(version)}\n`, mode: '0644' }
   return exit(0)
 }
 
-function pulled(estate: Estate, host: string, image: string): Exit {
-  if (engineVersion(estate, host) === undefined) return exit(3)
-  if (!engineIsUp(estate, host)) return exit(1)
-  const [id, version = ''] = estate.hosts[host]?.files[paths.image]?.content.split(' ') ?? []
-  return id === idOf(image) ? exit(0, version) : exit(3)
+function simulatePulledProbe(estate: Estate, host: string, image: string): Exit {
+  if (getEngineVersion(estate, host) === undefined) return exit(3)
+  if (!isEngineUp(estate, host)) return exit(1)
+  const [id, version = ''] = estate.hosts[host]?.files[registryPaths.image]?.content.split(' ') ?? []
+  return id === fakeImageId(image) ? exit(0, version) : exit(3)
 }
 
-function idOf(image: string): string {
+function fakeImageId(image: string): string {
   return `sha256:${createHash('sha256').update(image).digest('hex')}`
 }
 
-function fullVersion(version: string): string {
+function padVersion(version: string): string {
   return [...version.split('.'), '0', '0'].slice(0, 3).join('.')
 }
 
 /** Unreferenced layers are not simulated, so the collector never finds anything to delete. */
-function collect(estate: Estate, host: string): Exit {
-  const config = runningOn(estate, host)?.[paths.config]
+function simulateCollect(estate: Estate, host: string): Exit {
+  const config = getLoadedFiles(estate, host)?.[registryPaths.config]
   if (config === undefined)
     return exit(
       1,
@@ -98,53 +98,53 @@ function collect(estate: Estate, host: string): Exit {
   return exit(0, '9 blobs marked, 0 blobs and 0 manifests eligible for deletion\n')
 }
 
-function start(estate: Estate, host: string): Exit {
-  const { services } = osOf(estate, host)
-  if (estate.hosts[host]?.files[paths.unit]) services[UNIT] ??= { active: false, enabled: false }
+function simulateStart(estate: Estate, host: string): Exit {
+  const { services } = getOsState(estate, host)
+  if (estate.hosts[host]?.files[registryPaths.unit]) services[UNIT] ??= { active: false, enabled: false }
   const unit = services[UNIT]
   if (!unit) return exit(1, '', `Failed to enable unit: Unit file ${UNIT}.service does not exist.\n`)
-  const uid = /^User=(\d+)$/m.exec(estate.hosts[host]?.files[paths.unit]?.content ?? '')?.[1]
+  const uid = /^User=(\d+)$/m.exec(estate.hosts[host]?.files[registryPaths.unit]?.content ?? '')?.[1]
   if (uid !== undefined && !hasAccount(estate, host, uid)) {
     unit.active = false
     return exit(1, '', `${UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
   }
   unit.active = true
   unit.enabled = true
-  keepRunning(estate, host)
+  loadUnitFiles(estate, host)
   return exit(0)
 }
 
-function remove(estate: Estate, host: string, name: string): Exit {
+function simulateRemove(estate: Estate, host: string, name: string): Exit {
   const simulatedHost = estate.hosts[host]
-  const unit = simulatedHost?.files[paths.unit]?.content
+  const unit = simulatedHost?.files[registryPaths.unit]?.content
   if (!simulatedHost || unit === undefined) return exit(0)
   if (!unit.startsWith(`# Written by runbook for ${name}. `))
     return exit(3, '', `runbook: the registry on this host is not that of ${name}, and stays as it is\n`)
-  osOf(estate, host).services[UNIT] = { active: false, enabled: false }
+  getOsState(estate, host).services[UNIT] = { active: false, enabled: false }
   simulatedHost.files = Object.fromEntries(
     Object.entries(simulatedHost.files).filter(([path]) => !ownFiles.some(ownPath => ownPath === path)),
   )
   return exit(0)
 }
 
-function member(estate: Estate, host: string, port: number): Exit {
-  const running = runningOn(estate, host)
-  const currentFiles = filesNow(estate, host)
-  const packageVersion = osOf(estate, host).packages[UNIT]
-  const version = inImage(running) ?? packageVersion ?? inImage(currentFiles)
+function simulateMemberProbe(estate: Estate, host: string, port: number): Exit {
+  const running = getLoadedFiles(estate, host)
+  const currentFiles = readCurrentFiles(estate, host)
+  const packageVersion = getOsState(estate, host).packages[UNIT]
+  const version = readImageVersion(running) ?? packageVersion ?? readImageVersion(currentFiles)
   if (version === undefined) return exit(3)
   const isLoaded =
     running !== undefined &&
     Object.entries(running).every(([path, content]) => currentFiles[path] === content)
-  const isReadOnly = running?.[paths.config]?.includes('readonly: { enabled: true }') === true
+  const isReadOnly = running?.[registryPaths.config]?.includes('readonly: { enabled: true }') === true
   return exit(
     0,
-    `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${answerOf(estate, host, port)}\n`,
+    `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${simulateHttpStatus(estate, host, port)}\n`,
   )
 }
 
-function runningSettings(estate: Estate, host: string, secretLines: string): Exit {
-  const { [paths.config]: config, [paths.secrets]: secrets = '' } = runningOn(estate, host) ?? {}
+function simulateRunningProbe(estate: Estate, host: string, secretLines: string): Exit {
+  const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } = getLoadedFiles(estate, host) ?? {}
   if (config === undefined) return exit(3)
   const wanted = secretLines.split('\n').filter(line => line !== '')
   const isSame = `${config}${secrets}`.split('\n').some(line => wanted.includes(line))
@@ -153,19 +153,19 @@ function runningSettings(estate: Estate, host: string, secretLines: string): Exi
 }
 
 /** Returns the registry version recorded for the container image, or undefined if there is no image. */
-function inImage(files: ReadFiles | undefined): string | undefined {
-  return files?.[paths.image]?.trim().split(' ')[1]
+function readImageVersion(files: LoadedFiles | undefined): string | undefined {
+  return files?.[registryPaths.image]?.trim().split(' ')[1]
 }
 
-function settings(estate: Estate, host: string): Exit {
+function simulateSettingsProbe(estate: Estate, host: string): Exit {
   const files = estate.hosts[host]?.files ?? {}
-  const unit = files[paths.unit]?.content ?? ''
+  const unit = files[registryPaths.unit]?.content ?? ''
   const [, user, image] = / --user (\d+):.* (\S+) serve /.exec(unit) ?? []
-  const version = image === undefined ? osOf(estate, host).packages[UNIT] : inImage(filesNow(estate, host))
-  const config = files[paths.config]?.content
+  const version = image === undefined ? getOsState(estate, host).packages[UNIT] : readImageVersion(readCurrentFiles(estate, host))
+  const config = files[registryPaths.config]?.content
   if (version === undefined || config === undefined) return exit(3)
   const uid = user ?? /^User=(.*)$/m.exec(unit)?.[1] ?? '0'
-  const names = files[paths.users]?.content.split('\n').map(line => line.split(':')[0])
+  const names = files[registryPaths.users]?.content.split('\n').map(line => line.split(':')[0])
   const users = names === undefined ? '' : `users=${names.join(' ')}\n`
   return exit(
     0,
@@ -174,7 +174,7 @@ function settings(estate: Estate, host: string): Exit {
 }
 
 /** Simulates writing or checking the htpasswd file. One digest of all names and passwords stands in for the bcrypt hashes. */
-function users(
+function simulateUsersScript(
   estate: Estate,
   host: string,
   verb: string,
@@ -195,19 +195,19 @@ function users(
 }
 
 /** Simulates pushing or reading a test image, stored as a file named by its digest. */
-function image(estate: Estate, host: string, verb: string, args: readonly string[]): Exit {
-  const config = runningOn(estate, host)?.[paths.config]
-  const isUp = config !== undefined && [200, 401].includes(answerOf(estate, host, Number(args[0])))
+function simulatePushOrPull(estate: Estate, host: string, verb: string, args: readonly string[]): Exit {
+  const config = getLoadedFiles(estate, host)?.[registryPaths.config]
+  const isUp = config !== undefined && [200, 401].includes(simulateHttpStatus(estate, host, Number(args[0])))
   if (!isUp)
     return verb === 'image' ? exit(0, 'down\n') : exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
-  const name = storeName(estate, host, config)
-  const store = storeOf(estate, name)
+  const name = resolveStoreName(estate, host, config)
+  const store = getStore(estate, name)
   if (verb === 'image') return exit(0, store.files[args[2] ?? ''] === undefined ? 'absent\n' : 'whole\n')
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
-  if (isFull(estate, name)) return exit(22, '', `${NO_SPACE}\n500\n`)
+  if (isStoreFull(estate, name)) return exit(22, '', `${NO_SPACE}\n500\n`)
   const digest = `sha256:${createHash('sha256')
     .update(args[5] ?? '')
     .digest('hex')}`
-  keepStore(estate, name, { ...store, files: { ...store.files, [digest]: 'image' } })
+  setStore(estate, name, { ...store, files: { ...store.files, [digest]: 'image' } })
   return exit(0)
 }

@@ -1,14 +1,14 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate } from '../../twin/estate.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { pretend, pretended } from '../steps/pretend.ts'
-import { keepStore, storeOf } from '../storage/state.ts'
-import { paths, UNIT } from './paths.ts'
-import { isFull, storeAt } from './state.ts'
+import { editStepState, readStepState } from '../steps/pretend.ts'
+import { setStore, getStore } from '../storage/state.ts'
+import { registryPaths, UNIT } from './paths.ts'
+import { isStoreFull, resolveFolderStore } from './state.ts'
 
 /** Simulates the scripts that prepare a member's host: account, folder, mount and markers. */
-export function hostModel(
+export function simulateHostScript(
   verb: string,
   [arg = '']: readonly string[],
   host: string,
@@ -19,7 +19,7 @@ export function hostModel(
     case 'account':
       if (!hasAccount(estate, host, arg)) {
         const name = `registry-${arg}`
-        pretend(estate, host).users[name] = {
+        editStepState(estate, host).users[name] = {
           uid: Number(arg),
           group: name,
           groups: [],
@@ -35,31 +35,31 @@ export function hostModel(
     case 'folder':
       return exit(0)
     case 'can-store':
-      return isFull(estate, storeAt(estate, host, arg))
+      return isStoreFull(estate, resolveFolderStore(estate, host, arg))
         ? exit(1, '', "dd: error writing '.runbook-write-test': No space left on device\n")
         : exit(0)
     case 'begin':
-      files[paths.unfinished] = { content: '', mode: '0644' }
+      files[registryPaths.unfinished] = { content: '', mode: '0644' }
       return exit(0)
     case 'finish':
-      Reflect.deleteProperty(files, paths.unfinished)
+      Reflect.deleteProperty(files, registryPaths.unfinished)
       return exit(0)
     case 'unmount': {
-      const unit = osOf(estate, host).services[UNIT]
+      const unit = getOsState(estate, host).services[UNIT]
       if (unit) unit.active = false
-      Reflect.deleteProperty(pretend(estate, host).mounts, paths.shared)
+      Reflect.deleteProperty(editStepState(estate, host).mounts, registryPaths.shared)
       return exit(0)
     }
     case 'belongs':
       return exit(
         0,
-        files[paths.unit]?.content.startsWith(`# Written by runbook for ${arg}. `) ? 'yes\n' : 'no\n',
+        files[registryPaths.unit]?.content.startsWith(`# Written by runbook for ${arg}. `) ? 'yes\n' : 'no\n',
       )
     case 'unmark': {
       const slash = arg.lastIndexOf('/')
-      const name = storeAt(estate, host, arg.slice(0, slash))
-      const { [arg.slice(slash + 1)]: _marker, ...others } = storeOf(estate, name).files
-      keepStore(estate, name, { ...storeOf(estate, name), files: others })
+      const name = resolveFolderStore(estate, host, arg.slice(0, slash))
+      const { [arg.slice(slash + 1)]: _marker, ...others } = getStore(estate, name).files
+      setStore(estate, name, { ...getStore(estate, name), files: others })
       return exit(0)
     }
     default:
@@ -72,5 +72,5 @@ export function hasAccount(estate: Estate, host: string, uid: string): boolean {
 }
 
 function findUser(estate: Estate, host: string, uid: string) {
-  return Object.entries(pretended(estate, host).users).find(([, user]) => user.uid === Number(uid))
+  return Object.entries(readStepState(estate, host).users).find(([, user]) => user.uid === Number(uid))
 }

@@ -1,25 +1,25 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { member } from '../os/text.ts'
-import { mounted } from '../steps/mount.ts'
-import { nfsParts } from '../storage/target.ts'
-import { paths } from './paths.ts'
+import { getProperty } from '../os/text.ts'
+import { draftMount } from '../steps/mount.ts'
+import { parseNfsUrl } from '../storage/target.ts'
+import { registryPaths } from './paths.ts'
 
 /** Returns the source and the mount operations for the playbook's NFS export, or undefined for other kinds of storage. */
 export function nfsMount({ storage }: Topology, host: HostName) {
-  const parts = storage.kind === 'nfs' ? nfsParts(storage.url) : undefined
+  const parts = storage.kind === 'nfs' ? parseNfsUrl(storage.url) : undefined
   if (storage.kind !== 'nfs' || !parts) return undefined
   const source = `${parts.server}:${parts.export}`
   const options = storage.options ?? 'defaults'
-  return { source, change: mounted(host, { path: paths.shared, source, type: 'nfs', options }) }
+  return { source, change: draftMount(host, { path: registryPaths.shared, source, type: 'nfs', options }) }
 }
 
 /** Returns the export that a member has mounted, if its source or options differ from the playbook's. */
-export function outdatedExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
+export function findOutdatedExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
   const [check] = nfsMount(topology, host)?.change.goal ?? []
-  if (check === undefined || holds(check, facts)) return undefined
-  const source = member(member(answerTo(check, facts), 'now'), 'source')
+  if (check === undefined || checkHolds(check, facts)) return undefined
+  const source = getProperty(getProperty(lookUpAnswer(check, facts), 'now'), 'source')
   return typeof source === 'string' ? source : undefined
 }

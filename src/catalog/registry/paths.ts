@@ -1,5 +1,5 @@
 /** Paths of the registry's files on a host. Debian's package uses the same configuration path and unit name. */
-export const paths = {
+export const registryPaths = {
   config: '/etc/docker/registry/config.yml',
   users: '/etc/docker/registry/users',
   /** Secrets as environment variables, kept out of config.yml so that a plan can show that file. */
@@ -24,21 +24,21 @@ export const paths = {
 
 /** Files that runbook writes, in deletion order. The unit is last, since its presence marks an unfinished removal. */
 export const ownFiles = [
-  paths.config,
-  paths.secrets,
-  paths.users,
-  paths.certificate,
-  paths.key,
-  paths.tokenCertificates,
-  paths.tokenKeys,
-  paths.image,
-  paths.unfinished,
-  paths.unit,
+  registryPaths.config,
+  registryPaths.secrets,
+  registryPaths.users,
+  registryPaths.certificate,
+  registryPaths.key,
+  registryPaths.tokenCertificates,
+  registryPaths.tokenKeys,
+  registryPaths.image,
+  registryPaths.unfinished,
+  registryPaths.unit,
 ] as const
 
 export const UNIT = 'docker-registry'
 
 /** Returns the path of the copy of a file that the running registry reads. */
-export function copyOf(path: string): string {
-  return `${paths.running}/${path.slice(path.lastIndexOf('/') + 1)}`
+export function loadedCopyPath(path: string): string {
+  return `${registryPaths.running}/${path.slice(path.lastIndexOf('/') + 1)}`
 }

@@ -1,16 +1,16 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { isInService } from '../loadBalancer/bracket.ts'
+import { inServiceChecks } from '../loadBalancer/bracket.ts'
 import { askHaproxy } from '../loadBalancer/facts.ts'
-import { type BalancerOps, balancerOps, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
-import { registryConfig } from './config.ts'
+import { type BalancerOps, planRestartOps, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
+import { renderRegistryConfig } from './config.ts'
 import { askMember, schemeOf } from './facts.ts'
 import { type Endpoint, registryPools } from './front.ts'
-import { nfsMount, outdatedExport } from './mount.ts'
+import { nfsMount, findOutdatedExport } from './mount.ts'
 import { askRunning, storageLocation } from './running.ts'
-import { isRestartFinished, memberChecks } from './wanted.ts'
+import { restartFinishedCheck, memberChecks } from './wanted.ts'
 
 /**
  * Member states, in the order in which members are updated, so that no working member is stopped while another one is out of service.
@@ -34,30 +34,30 @@ export interface MemberState {
 /** Returns the members in the order in which a rolling change restarts them. */
 export function rolloutOrder(topology: Topology, spec: RegistrySpec, facts: Facts): readonly MemberState[] {
   return spec.hosts
-    .map(host => memberState(topology, spec, facts, host))
+    .map(host => readMemberState(topology, spec, facts, host))
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
 }
 
-function memberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
-  const member = answerTo(askMember(spec, host), facts)
+function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
+  const member = lookUpAnswer(askMember(spec, host), facts)
   if (member === undefined) {
-    const port = haproxies(topology, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ?? spec.port
+    const port = readHaproxyStates(topology, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ?? spec.port
     const oldEndpoint = { port, scheme: schemeOf(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }
-  const running = answerTo(askRunning(spec, host), facts)
+  const running = lookUpAnswer(askRunning(spec, host), facts)
   const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== schemeOf(spec))
-  const oldExport = outdatedExport(topology, facts, host)
+  const oldExport = findOutdatedExport(topology, facts, host)
   const oldStorage =
-    running && running.storage !== wantedStorage(topology, spec)
+    running && running.storage !== wantedStorageLocation(topology, spec)
       ? running.storage
       : oldExport === nfsMount(topology, host)?.source
         ? undefined
         : oldExport
-  const allHold = (checks: readonly Check[]): boolean => checks.every(check => holds(check, facts))
+  const allHold = (checks: readonly Check[]): boolean => checks.every(check => checkHolds(check, facts))
   const isServing =
     (member?.serves === true || hasOldEndpoint) &&
-    allHold([isRestartFinished(host), ...isInService(topology, facts, host, ['registry'])])
+    allHold([restartFinishedCheck(host), ...inServiceChecks(topology, facts, host, ['registry'])])
   const isDone = oldExport === undefined && allHold(memberChecks(topology, spec, host))
   return {
     host,
@@ -68,15 +68,15 @@ function memberState(topology: Topology, spec: RegistrySpec, facts: Facts, host:
   }
 }
 
-export function wantedStorage(topology: Topology, spec: RegistrySpec): string {
-  const config = registryConfig(topology, spec)
+export function wantedStorageLocation(topology: Topology, spec: RegistrySpec): string {
+  const config = renderRegistryConfig(topology, spec)
   const parts = typeof config === 'object' && 'join' in config ? config.join : [config]
   return storageLocation(parts.filter(part => typeof part === 'string').join(''))
 }
 
-function haproxies({ loadBalancer }: Topology, facts: Facts) {
+function readHaproxyStates({ loadBalancer }: Topology, facts: Facts) {
   const hosts = loadBalancer?.kind === 'haproxy' ? loadBalancer.hosts : []
-  return hosts.map(on => answerTo(askHaproxy(on), facts))
+  return hosts.map(on => lookUpAnswer(askHaproxy(on), facts))
 }
 
 /** True if this member cannot share clients with an updated member, because its secret, storage or scheme differs. */
@@ -94,7 +94,7 @@ export function isChangeUnfinished(topology: Topology, facts: Facts): boolean {
   return rolloutOrder(topology, spec, facts).some(
     member =>
       member.state === 'out' &&
-      (isIncompatible(spec, member) || !!answerTo(isRestartFinished(member.host), facts)),
+      (isIncompatible(spec, member) || !!lookUpAnswer(restartFinishedCheck(member.host), facts)),
   )
 }
 
@@ -110,9 +110,9 @@ export function balancerOpsFor(
   order: readonly MemberState[],
   host: HostName,
 ): BalancerOps {
-  const balancerViews = haproxies(topology, facts).map(haproxy => haproxy?.servers['registry'] ?? {})
+  const balancerViews = readHaproxyStates(topology, facts).map(haproxy => haproxy?.servers['registry'] ?? {})
   const isNew = ({ host: name }: MemberState): boolean =>
-    !answerTo(askMember(spec, name), facts) && balancerViews.every(servers => servers[name] === undefined)
+    !lookUpAnswer(askMember(spec, name), facts) && balancerViews.every(servers => servers[name] === undefined)
   const isOff = ({ host: name, state }: MemberState): boolean =>
     state === 'unknown' &&
     balancerViews.some(servers => servers[name] === 'down') &&
@@ -139,11 +139,11 @@ export function balancerOpsFor(
   }
   const turn = order.findIndex(member => member.host === host)
   const [before, after] = [poolAfter(Math.max(turn, 0)), poolAfter(turn + 1)]
-  return before && after ? balancerOps(topology, facts, { host, before, after }) : NO_OPS
+  return before && after ? planRestartOps(topology, facts, { host, before, after }) : NO_OPS
 }
 
 /** Returns checks that another member serves clients while `host` restarts. Empty if no other member can. */
-export function isCovered(
+export function otherMemberServesChecks(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -157,6 +157,6 @@ export function isCovered(
   const isAtOldPort = previous === undefined && other.oldEndpoint !== undefined
   return [
     ...(isAtOldPort ? [] : [{ ...askMember(spec, other.host), is: { serves: true } }]),
-    ...isInService(topology, facts, other.host, ['registry']),
+    ...inServiceChecks(topology, facts, other.host, ['registry']),
   ]
 }

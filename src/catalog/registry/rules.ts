@@ -1,14 +1,14 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { nfsHelp } from '../storage/rules.ts'
-import { nfsParts } from '../storage/target.ts'
+import { applyAcceptances } from '../accept.ts'
+import { suggestNfsUrl } from '../storage/rules.ts'
+import { parseNfsUrl } from '../storage/target.ts'
 import { containerPages, containerRules } from './containerRules.ts'
 import { mirrorPages, mirrorRules } from './mirrorRules.ts'
 import { tokenPages, tokenRules } from './tokenRules.ts'
 
-export const pages: readonly RulePage[] = [
+export const registryRulePages: readonly RulePage[] = [
   {
     code: 'RB1001',
     severity: 'error',
@@ -78,15 +78,15 @@ export const pages: readonly RulePage[] = [
   ...mirrorPages,
 ]
 
-const find = finder(pages)
+const find = createFindingFactory(registryRulePages)
 
 /** Checks the open registry's settings in the playbook, without contacting hosts. */
-export function rules(topology: Topology): readonly Finding[] {
+export function registryRules(topology: Topology): readonly Finding[] {
   const { registry } = topology
   if (registry === undefined) return []
-  return settle(topology, pages, [
-    ...storageRules(topology, registry),
-    ...urlRules(topology, registry),
+  return applyAcceptances(topology, registryRulePages, [
+    ...checkStorage(topology, registry),
+    ...checkExternalUrl(topology, registry),
     ...containerRules(topology, registry),
     ...tokenRules(registry),
     ...mirrorRules(registry),
@@ -99,7 +99,7 @@ export function rules(topology: Topology): readonly Finding[] {
   ])
 }
 
-function storageRules({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {
+function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {
   if (dtr !== undefined)
     return [
       find(
@@ -132,19 +132,19 @@ function storageRules({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
         'use nfs, s3 or swift',
       ),
     ]
-  if (storage.kind === 'nfs' && nfsParts(storage.url) === undefined)
+  if (storage.kind === 'nfs' && parseNfsUrl(storage.url) === undefined)
     return [
       find(
         'RB1007',
         ['storage', 'url'],
         `'${storage.url}' is not nfs://host/export/path`,
-        nfsHelp(storage.url),
+        suggestNfsUrl(storage.url),
       ),
     ]
   return []
 }
 
-function urlRules({ loadBalancer }: Topology, { externalUrl }: RegistrySpec): readonly Finding[] {
+function checkExternalUrl({ loadBalancer }: Topology, { externalUrl }: RegistrySpec): readonly Finding[] {
   const front = loadBalancer?.registry
   if (front === undefined) return []
   const { hostname, port, protocol } = new URL(externalUrl)

@@ -1,8 +1,8 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
-import { member as memberOf } from '../os/text.ts'
-import { copyOf, paths } from './paths.ts'
+import { getProperty } from '../os/text.ts'
+import { loadedCopyPath, registryPaths } from './paths.ts'
 
 /** The settings of a running member that clients, balancers and the other members depend on. */
 export type RunningSettings = {
@@ -17,13 +17,13 @@ export type RunningSettings = {
 const LOCATION_KEYS = 'bucket|container|rootdirectory'
 
 /** Prints the running registry's port, TLS and storage settings, and whether its secret matches a line on standard input. Exit 3: not running. */
-export const runningScript = `config=${copyOf(paths.config)}
-[ ! -d ${paths.running} ] || [ -x ${paths.running} ] || exit 1
+export const runningScript = `config=${loadedCopyPath(registryPaths.config)}
+[ ! -d ${registryPaths.running} ] || [ -x ${registryPaths.running} ] || exit 1
 [ -e "$config" ] || exit 3
-if grep -qsFx -f - "$config" ${copyOf(paths.secrets)}; then echo secret=same; else echo secret=other; fi
+if grep -qsFx -f - "$config" ${loadedCopyPath(registryPaths.secrets)}; then echo secret=same; else echo secret=other; fi
 grep -E '^(  (addr|tls)|    (${LOCATION_KEYS})): ' "$config"`
 
-export const running: Fact<RunningSettings> = {
+export const runningFact: Fact<RunningSettings> = {
   name: 'registry.running',
   subject: (_, host) => `the running registry on ${host}`,
   about:
@@ -31,7 +31,7 @@ export const running: Fact<RunningSettings> = {
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
-    stdin: secretLines(memberOf(args, 'secret') as RegistrySpec['secret']),
+    stdin: secretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
   }),
   parse({ code, stdout }) {
     if (code === 3) return null
@@ -72,5 +72,5 @@ export function storageLocation(config: string): string {
 }
 
 export function askRunning({ secret }: RegistrySpec, host: HostName): Question<RunningSettings> {
-  return ask(running, host, { secret: { ...secret } })
+  return factQuery(runningFact, host, { secret: { ...secret } })
 }

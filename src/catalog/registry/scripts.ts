@@ -1,9 +1,9 @@
 import { dirname } from 'node:path'
 import type { Op, Value } from '../../plan/step.ts'
 import { APT } from '../os/apt.ts'
-import { copyOf, ownFiles, paths, UNIT } from './paths.ts'
+import { loadedCopyPath, ownFiles, registryPaths, UNIT } from './paths.ts'
 
-const folder = dirname(paths.config)
+const folder = dirname(registryPaths.config)
 
 /** Builds an operation that runs a shell script with `runbook-registry-NAME` as its `$0`. */
 export function scriptOp(
@@ -62,13 +62,13 @@ if ! look; then
   said=$(docker pull "$image" 2>&1) || { code=$?; printf '%s\\n' "$said" | tail -n 3 >&2; exit "$code"; }
   look || lacks "$image has a registry \${found:-of unknown version}, and the playbook wants $version"
 fi
-mkdir -p ${folder} && echo "$id $found" >${paths.image}.new && mv -f ${paths.image}.new ${paths.image}`
+mkdir -p ${folder} && echo "$id $found" >${registryPaths.image}.new && mv -f ${registryPaths.image}.new ${registryPaths.image}`
 
 /** Prints the recorded registry version of IMAGE. Exit 3: the image is missing or its version has not been recorded. */
 export const pulledScript = `command -v docker >/dev/null || exit 3
 said=$(docker image inspect --format '{{.Id}}' "$1" 2>&1) || { case $said in *'No such image'*) exit 3 ;; *) exit 1 ;; esac; }
-[ -e ${paths.image} ] || exit 3
-read -r id version <${paths.image} || exit 1
+[ -e ${registryPaths.image} ] || exit 3
+read -r id version <${registryPaths.image} || exit 1
 [ "$id" = "$said" ] || exit 3
 echo "$version"`
 
@@ -77,24 +77,24 @@ echo "$version"`
  * answer). Arguments: PORT SCHEME. Exit 3: no registry is installed.
  */
 export const memberScript = `set -u
-run=${paths.running}
+run=${registryPaths.running}
 if [ -e "$run/image" ]; then version=$(cat "$run/image")
 elif command -v docker-registry >/dev/null; then version=$(docker-registry --version)
-elif [ -e ${paths.image} ]; then version=$(cat ${paths.image})
+elif [ -e ${registryPaths.image} ]; then version=$(cat ${registryPaths.image})
 else exit 3
 fi || exit 1
 echo "version=\${version##* }"
 loaded=no
-if [ -e ${copyOf(paths.config)} ]; then
+if [ -e ${loadedCopyPath(registryPaths.config)} ]; then
   loaded=yes
   for copy in "$run"/*; do
     [ -r "$copy" ] || exit 1
-    case \${copy##*/} in ${UNIT}.service) file=${paths.unit} ;; *) file=${folder}/\${copy##*/} ;; esac
+    case \${copy##*/} in ${UNIT}.service) file=${registryPaths.unit} ;; *) file=${folder}/\${copy##*/} ;; esac
     cmp -s "$copy" "$file" || loaded=no
   done
 fi
 echo "loaded=$loaded"
-if grep -qs 'readonly: { enabled: true }' ${copyOf(paths.config)}; then echo readonly=yes; else echo readonly=no; fi
+if grep -qs 'readonly: { enabled: true }' ${loadedCopyPath(registryPaths.config)}; then echo readonly=yes; else echo readonly=no; fi
 command -v curl >/dev/null || exit 1
 code=$(curl -sS -k -o /dev/null --max-time 10 -w '%{http_code}' "$2://127.0.0.1:$1/v2/" 2>/dev/null) || code=0
 echo "code=$code"`
@@ -122,7 +122,7 @@ file=.runbook-write-test.$(uname -n)
 trap "rm -f $file" EXIT
 dd if=/dev/zero of="$file" bs=4096 count=16 conv=fsync status=none' sh "$1"`
 
-export const beginRestartScript = `mkdir -p ${folder} && : >${paths.unfinished}`
+export const beginRestartScript = `mkdir -p ${folder} && : >${registryPaths.unfinished}`
 
 /**
  * Fails if the registry has crashed since its restart; otherwise clears the restart marker. Uses systemd's NRestarts (235 and later), since a
@@ -133,11 +133,11 @@ if [ "\${restarts:-0}" != 0 ]; then
   echo "runbook: the registry has crashed $restarts times since it was started; journalctl -u ${UNIT} says why" >&2
   exit 1
 fi
-rm -f ${paths.unfinished}`
+rm -f ${registryPaths.unfinished}`
 
 /** Stops the registry and unmounts its storage, since NFS options or exports change only with a new mount. */
 export const unmountScript = `if systemctl is-active --quiet ${UNIT}.service; then systemctl stop ${UNIT}.service || exit; fi
-! grep -q ' ${paths.shared} ' /proc/self/mounts || umount ${paths.shared}`
+! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount ${registryPaths.shared}`
 
 /** Reloads systemd's unit files and restarts the registry. Open transfers get `draintimeout` to finish. */
 export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${UNIT}.service && systemctl restart ${UNIT}.service`
@@ -182,11 +182,11 @@ close($out) && rename("$file.new", $file) or die "$file: $!\\n";
 ' "$@"`
 
 /** Prints 'yes' if runbook set up this host's registry for the playbook NAME, otherwise 'no'. */
-export const belongsScript = `[ -e ${paths.unit} ] || { echo no; exit; }
-read -r first <${paths.unit} || exit
+export const belongsScript = `[ -e ${registryPaths.unit} ] || { echo no; exit; }
+read -r first <${registryPaths.unit} || exit
 case $first in "# Written by runbook for $1. "*) echo yes ;; *) echo no ;; esac`
 
-const request = `set -u
+const BASIC_AUTH_PRELUDE = `set -u
 own=$2://127.0.0.1:$1 base=/v2/runbook/check
 login=$(cat)
 call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
@@ -196,7 +196,7 @@ call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
  * @param realm a shell expression, as is `service`
  * @param onMismatch shell code to run if the registry names another token server or does not answer
  */
-const tokenRequest = (realm: string, service: string, onMismatch: string): string => `${request}
+const tokenAuthPrelude = (realm: string, service: string, onMismatch: string): string => `${BASIC_AUTH_PRELUDE}
 asked=$(curl -sS -k --max-time 60 -o /dev/null -D - "$own/v2/") || ${onMismatch}
 case $asked in *"Bearer realm=\\"${realm}\\""*) ;; *) ${onMismatch} ;; esac
 said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=${service}" \\
@@ -204,9 +204,9 @@ said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get 
 token=$(printf %s "$said" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
 login="header = \\"Authorization: Bearer $token\\""`
 
-const readWith = (
+const buildReadScript = (
   prelude: string,
-): string => `command -v docker-registry >/dev/null || [ -e ${paths.image} ] || { echo down; exit; }
+): string => `command -v docker-registry >/dev/null || [ -e ${registryPaths.image} ] || { echo down; exit; }
 ${prelude}
 for part in "manifests/$3" "blobs/$4"; do
   said=$(call -L -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' -w '\\n%{http_code}' "$own$base/$part" 2>/dev/null) || { echo down; exit; }
@@ -225,12 +225,12 @@ echo whole`
  * Fetches a manifest and its config blob and verifies their digests. Prints `whole`, `absent`, `broken` or `down`.
  * Arguments: PORT SCHEME MANIFEST-DIGEST CONFIG-DIGEST; standard input: curl configuration with the login.
  */
-export const readScript = readWith(request)
+export const readScript = buildReadScript(BASIC_AUTH_PRELUDE)
 
 /** Like `readScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
-export const readByTokenScript = readWith(tokenRequest('$5', '$6', '{ echo down; exit; }'))
+export const readByTokenScript = buildReadScript(tokenAuthPrelude('$5', '$6', '{ echo down; exit; }'))
 
-const pushWith = (prelude: string): string => `${prelude}
+const buildPushScript = (prelude: string): string => `${prelude}
 made() {
   want=$1; shift
   said=$(call -w '\\n%{http_code}' "$@") || exit
@@ -247,14 +247,14 @@ made 201 -X PUT -H 'Content-Type: application/vnd.docker.distribution.manifest.v
  * Pushes a test image through this member. Arguments: PORT SCHEME TAG CONFIG CONFIG-DIGEST MANIFEST; standard input: curl configuration with
  * the login.
  */
-export const pushScript = pushWith(request)
+export const pushScript = buildPushScript(BASIC_AUTH_PRELUDE)
 
 /** Like `pushScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
-export const pushByTokenScript = pushWith(
-  tokenRequest('$7', '$8', '{ echo "runbook: the registry does not send its clients to $7" >&2; exit 22; }'),
+export const pushByTokenScript = buildPushScript(
+  tokenAuthPrelude('$7', '$8', '{ echo "runbook: the registry does not send its clients to $7" >&2; exit 22; }'),
 )
 
-const collectBy = (command: string): string => `set -u
+const buildCollectScript = (command: string): string => `set -u
 said=$(mktemp) || exit
 trap 'rm -f "$said"' EXIT
 ${command} >"$said" 2>&1
@@ -267,20 +267,20 @@ exit "$code"`
  * multi-platform image references.
  */
 export const collectScript =
-  collectBy(`systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${paths.secrets} \\
-  docker-registry garbage-collect ${copyOf(paths.config)}`)
+  buildCollectScript(`systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${registryPaths.secrets} \\
+  docker-registry garbage-collect ${loadedCopyPath(registryPaths.config)}`)
 
 /** Runs garbage collection in a container. Arguments: the complete `docker run` command. */
-export const collectInContainerScript = collectBy('"$@"')
+export const collectInContainerScript = buildCollectScript('"$@"')
 
 /**
  * Disables the registry and deletes its files, unless it belongs to a playbook other than NAME. The unit file is deleted last, so that an
  * interrupted run is recognized as unfinished.
  */
-export const removeScript = `[ -e ${paths.unit} ] || exit 0
-read -r first <${paths.unit}
+export const removeScript = `[ -e ${registryPaths.unit} ] || exit 0
+read -r first <${registryPaths.unit}
 case $first in
   "# Written by runbook for $1. "*) ;;
-  *) echo "runbook: the registry on this host is not that of $1, and stays as it is: see ${paths.unit}" >&2; exit 3 ;;
+  *) echo "runbook: the registry on this host is not that of $1, and stays as it is: see ${registryPaths.unit}" >&2; exit 3 ;;
 esac
 systemctl stop ${UNIT} && systemctl disable ${UNIT} && rm -f ${ownFiles.join(' ')} && systemctl daemon-reload`

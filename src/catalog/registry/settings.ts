@@ -1,12 +1,12 @@
 import type Yaml from 'yaml'
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { fieldsOf, isObject, member } from '../os/text.ts'
-import { paths, UNIT } from './paths.ts'
+import { parseKeyValueLines, isObject, getProperty } from '../os/text.ts'
+import { registryPaths, UNIT } from './paths.ts'
 
 /** The settings of an existing registry, without secrets. */
-export type SeenRegistry = {
+export type RegistrySettings = {
   readonly version: string
   readonly port: number
   readonly uid: number
@@ -36,11 +36,11 @@ export type SeenRegistry = {
 }
 
 const LOOK = `set -u
-[ -e ${paths.config} ] || exit 3
+[ -e ${registryPaths.config} ] || exit 3
 # The container that runbook makes.
-run=$(sed -n 's/^ExecStart=.* --user \\([0-9]*\\):.* \\([^ ]*\\) serve .*/\\1 \\2/p' ${paths.unit} 2>/dev/null)
+run=$(sed -n 's/^ExecStart=.* --user \\([0-9]*\\):.* \\([^ ]*\\) serve .*/\\1 \\2/p' ${registryPaths.unit} 2>/dev/null)
 if [ -n "$run" ]; then
-  version=$(cat ${paths.image}) || exit 1
+  version=$(cat ${registryPaths.image}) || exit 1
   printf 'uid=%s\\nimage=%s\\n' $run
 else
   command -v docker-registry >/dev/null || exit 3
@@ -49,7 +49,7 @@ else
   echo "uid=$(id -u "\${user:-root}")"
 fi
 echo "version=\${version##* }"
-config=$(cat ${paths.config}) || exit 1
+config=$(cat ${registryPaths.config}) || exit 1
 list=$(printf '%s\\n' "$config" | sed -n '/htpasswd:/,$ s/.*path: *\\([^ ,}]*\\).*/\\1/p' | head -n 1)
 [ ! -f "$list" ] || echo "users=$(cut -d : -f 1 "$list" | tr '\\n' ' ')"
 printf '\\n%s\\n' "$config"`
@@ -61,7 +61,7 @@ export async function loadSettingsReader(): Promise<void> {
   yaml ??= (await import('yaml')).default
 }
 
-export const settings: Fact<SeenRegistry> = {
+export const settingsFact: Fact<RegistrySettings> = {
   name: 'registry.settings',
   subject: (_, host) => `the registry's configuration on ${host}`,
   about:
@@ -71,45 +71,45 @@ export const settings: Fact<SeenRegistry> = {
   parse({ code, stdout }) {
     if (code === 3) return null
     const configStart = stdout.indexOf('\n\n')
-    const fields = fieldsOf(stdout.slice(0, configStart))
+    const fields = parseKeyValueLines(stdout.slice(0, configStart))
     const version = /^\d+(\.\d+)*/.exec(fields.get('version')?.replace(/^v/, '') ?? '')?.[0]
-    const config = code === 0 && configStart > 0 ? configOf(stdout.slice(configStart)) : undefined
+    const config = code === 0 && configStart > 0 ? parseConfigYaml(stdout.slice(configStart)) : undefined
     const [driver, parameters] =
-      Object.entries(objectIn(config, 'storage')).find(([name]) => !NOT_DRIVERS.includes(name)) ?? []
-    const port = Number(/:(\d+)$/.exec(textIn(objectIn(config, 'http'), 'addr'))?.[1] ?? 5000)
+      Object.entries(getObjectProperty(config, 'storage')).find(([name]) => !NOT_DRIVERS.includes(name)) ?? []
+    const port = Number(/:(\d+)$/.exec(getStringProperty(getObjectProperty(config, 'http'), 'addr'))?.[1] ?? 5000)
     if (version === undefined || driver === undefined) return undefined
-    const proxy = objectIn(config, 'proxy')
-    const externalUrl = textIn(objectIn(config, 'http'), 'host')
-    const prefix = textIn(objectIn(config, 'http'), 'prefix')
+    const proxy = getObjectProperty(config, 'proxy')
+    const externalUrl = getStringProperty(getObjectProperty(config, 'http'), 'host')
+    const prefix = getStringProperty(getObjectProperty(config, 'http'), 'prefix')
     const image = fields.get('image')
-    const tokens = objectIn(objectIn(config, 'auth'), 'token')
+    const tokens = getObjectProperty(getObjectProperty(config, 'auth'), 'token')
     return {
       version,
       port,
       uid: Number(fields.get('uid') ?? 0),
-      tls: textIn(objectIn(objectIn(config, 'http'), 'tls'), 'certificate') !== '',
+      tls: getStringProperty(getObjectProperty(getObjectProperty(config, 'http'), 'tls'), 'certificate') !== '',
       users: fields.get('users')?.trim().split(' ').filter(Boolean) ?? null,
       driver,
       storage: Object.fromEntries(
         Object.entries(isObject(parameters) ? parameters : {}).filter(([name]) => !isSecretName(name)),
       ),
       mirrorOf:
-        textIn(proxy, 'remoteurl') === ''
+        getStringProperty(proxy, 'remoteurl') === ''
           ? null
-          : { url: textIn(proxy, 'remoteurl'), username: textIn(proxy, 'username') || null },
+          : { url: getStringProperty(proxy, 'remoteurl'), username: getStringProperty(proxy, 'username') || null },
       ...(externalUrl !== '' && { externalUrl }),
       ...(driver !== 'filesystem' && {
-        redirect: objectIn(objectIn(config, 'storage'), 'redirect')['disable'] !== true,
+        redirect: getObjectProperty(getObjectProperty(config, 'storage'), 'redirect')['disable'] !== true,
       }),
       ...(!['', '/'].includes(prefix) && { prefix }),
       ...(image !== undefined && { image }),
-      ...(textIn(tokens, 'realm') !== '' && {
+      ...(getStringProperty(tokens, 'realm') !== '' && {
         tokenServer: {
-          realm: textIn(tokens, 'realm'),
-          service: textIn(tokens, 'service'),
-          issuer: textIn(tokens, 'issuer'),
-          certificates: textIn(tokens, 'rootcertbundle') !== '',
-          keys: textIn(tokens, 'jwks') !== '',
+          realm: getStringProperty(tokens, 'realm'),
+          service: getStringProperty(tokens, 'service'),
+          issuer: getStringProperty(tokens, 'issuer'),
+          certificates: getStringProperty(tokens, 'rootcertbundle') !== '',
+          keys: getStringProperty(tokens, 'jwks') !== '',
         },
       }),
     }
@@ -119,7 +119,7 @@ export const settings: Fact<SeenRegistry> = {
 /** Keys under `storage` in config.yml that do not name a driver. */
 const NOT_DRIVERS = ['cache', 'delete', 'maintenance', 'redirect', 'tag']
 
-function configOf(text: string): Json | undefined {
+function parseConfigYaml(text: string): Json | undefined {
   if (yaml === undefined) throw new Error('registry.settings was asked, and its reader was not loaded')
   try {
     return yaml.parse(text) as Json
@@ -128,16 +128,16 @@ function configOf(text: string): Json | undefined {
   }
 }
 
-function objectIn(value: Json | undefined, name: string): { readonly [key: string]: Json } {
-  const found = member(value, name)
+function getObjectProperty(value: Json | undefined, name: string): { readonly [key: string]: Json } {
+  const found = getProperty(value, name)
   return isObject(found) ? found : {}
 }
 
-function textIn(value: Json | undefined, name: string): string {
-  const found = member(value, name)
+function getStringProperty(value: Json | undefined, name: string): string {
+  const found = getProperty(value, name)
   return typeof found === 'string' ? found : ''
 }
 
-export function askSettings(host: HostName): Question<SeenRegistry> {
-  return ask(settings, host)
+export function askSettings(host: HostName): Question<RegistrySettings> {
+  return factQuery(settingsFact, host)
 }

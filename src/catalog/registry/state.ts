@@ -1,14 +1,14 @@
 import type { Estate } from '../../twin/estate.ts'
-import { engineIsUp } from '../docker/estate.ts'
-import { osOf } from '../os/bareHost.ts'
-import { pretended } from '../steps/pretend.ts'
-import { storageHost, storeOf } from '../storage/state.ts'
-import { ownFiles, paths, UNIT } from './paths.ts'
+import { isEngineUp } from '../docker/estate.ts'
+import { getOsState } from '../os/bareHost.ts'
+import { readStepState } from '../steps/pretend.ts'
+import { getStorageHost, getStore } from '../storage/state.ts'
+import { ownFiles, registryPaths, UNIT } from './paths.ts'
 
 /** File contents by path, as a simulated registry loaded them at its start. Stored in `estate.hosts[h].state.registry`. */
-export type ReadFiles = { readonly [path: string]: string }
+export type LoadedFiles = { readonly [path: string]: string }
 
-export function filesNow(estate: Estate, host: string): ReadFiles {
+export function readCurrentFiles(estate: Estate, host: string): LoadedFiles {
   const files = estate.hosts[host]?.files ?? {}
   return Object.fromEntries(
     ownFiles.flatMap(path => (files[path] === undefined ? [] : [[path, files[path].content]])),
@@ -16,43 +16,43 @@ export function filesNow(estate: Estate, host: string): ReadFiles {
 }
 
 /** Returns the files that a simulated registry has loaded, or undefined if it is not running. */
-export function runningOn(estate: Estate, host: string): ReadFiles | undefined {
+export function getLoadedFiles(estate: Estate, host: string): LoadedFiles | undefined {
   const simulatedHost = estate.hosts[host]
-  if (simulatedHost?.up !== true || osOf(estate, host).services[UNIT]?.active !== true) return undefined
-  const loaded = simulatedHost.state['registry'] as ReadFiles | undefined
-  return loaded?.[paths.image] !== undefined && !engineIsUp(estate, host) ? undefined : loaded
+  if (simulatedHost?.up !== true || getOsState(estate, host).services[UNIT]?.active !== true) return undefined
+  const loaded = simulatedHost.state['registry'] as LoadedFiles | undefined
+  return loaded?.[registryPaths.image] !== undefined && !isEngineUp(estate, host) ? undefined : loaded
 }
 
 /** Simulates a start of the registry, which loads the files that its unit names. */
-export function keepRunning(estate: Estate, host: string): void {
+export function loadUnitFiles(estate: Estate, host: string): void {
   const simulatedHost = estate.hosts[host]
-  const unit = simulatedHost?.files[paths.unit]?.content
-  const loaded = Object.entries(filesNow(estate, host)).filter(([path]) => unit?.includes(path) !== false)
+  const unit = simulatedHost?.files[registryPaths.unit]?.content
+  const loaded = Object.entries(readCurrentFiles(estate, host)).filter(([path]) => unit?.includes(path) !== false)
   if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loaded)
 }
 
 /** Returns the name of the simulated store that a registry configuration points to on this host. */
-export function storeName(estate: Estate, host: string, config: string): string {
+export function resolveStoreName(estate: Estate, host: string, config: string): string {
   const root = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
-  const hostSuffix = storageHost(estate, host).ownDisk ? `@${host}` : ''
+  const hostSuffix = getStorageHost(estate, host).ownDisk ? `@${host}` : ''
   if (root === undefined)
     return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + hostSuffix
-  const source = pretended(estate, host).mounts[root]?.source
+  const source = readStepState(estate, host).mounts[root]?.source
   if (source !== undefined) return `nfs://${source.replace(':', '')}${hostSuffix}`
-  return root === paths.data ? `path:${root}@${host}` : `path:${root}${hostSuffix}`
+  return root === registryPaths.data ? `path:${root}@${host}` : `path:${root}${hostSuffix}`
 }
 
 /** Returns the name of the simulated store behind a folder of the host. */
-export function storeAt(estate: Estate, host: string, folder: string): string {
-  return storeName(estate, host, `filesystem:\n    rootdirectory: "${folder}"\n`)
+export function resolveFolderStore(estate: Estate, host: string, folder: string): string {
+  return resolveStoreName(estate, host, `filesystem:\n    rootdirectory: "${folder}"\n`)
 }
 
 /** Returns the HTTP status of a request for /v2/, or 0 if nothing listens on the port. */
-export function answerOf(estate: Estate, host: string, port: number): number {
-  const config = runningOn(estate, host)?.[paths.config]
+export function simulateHttpStatus(estate: Estate, host: string, port: number): number {
+  const config = getLoadedFiles(estate, host)?.[registryPaths.config]
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0
-  const store = storeName(estate, host, config)
-  if (storageHost(estate, host).cutOff || storeOf(estate, store).down === true) return 503
+  const store = resolveStoreName(estate, host, config)
+  if (getStorageHost(estate, host).cutOff || getStore(estate, store).down === true) return 503
   return config.includes('\nauth:\n') ? 401 : 200
 }
 
@@ -63,6 +63,6 @@ export const NO_SPACE =
 /** A simulated store is full while it has a file of this name. */
 export const FILLER = 'filler'
 
-export function isFull(estate: Estate, store: string): boolean {
-  return storeOf(estate, store).files[FILLER] !== undefined
+export function isStoreFull(estate: Estate, store: string): boolean {
+  return getStore(estate, store).files[FILLER] !== undefined
 }

@@ -1,5 +1,5 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
@@ -7,10 +7,10 @@ import type { ProductHealth, StatusRow } from '../product.ts'
 import { clientRows, isStorageFull } from './client.ts'
 import { askMember, schemeOf } from './facts.ts'
 import { askRunning } from './running.ts'
-import { isRestartFinished } from './wanted.ts'
+import { restartFinishedCheck } from './wanted.ts'
 
 /** Returns a status row for each member, followed by the results of a test push and pull. */
-export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function registryStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   if (!registry) return []
   return [...registry.hosts.map(host => memberRow(registry, facts, host)), ...clientRows(topology, facts)]
@@ -18,7 +18,7 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
 
 function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow {
   const row = { item: 'registry', host }
-  const member = answerTo(askMember(spec, host), facts)
+  const member = lookUpAnswer(askMember(spec, host), facts)
   if (member === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
   if (member === null) return { ...row, state: 'absent', detail: 'not installed' }
   const { version, serves, code, readOnly, loaded } = member
@@ -27,7 +27,7 @@ function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow 
     state: 'degraded',
     detail: `${version}: ${reason}`,
   })
-  const running = answerTo(askRunning(spec, host), facts)
+  const running = lookUpAnswer(askRunning(spec, host), facts)
   if (running && (running.port !== spec.port || running.scheme !== schemeOf(spec)))
     return degraded(
       `${running.scheme} on port ${running.port}; the playbook says ${schemeOf(spec)} on ${spec.port}`,
@@ -36,20 +36,20 @@ function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow 
   if (readOnly) return degraded('read-only, refuses pushes')
   if (running?.sameSecret === false) return degraded("runs with another secret than the playbook's")
   if (!loaded) return degraded('runs with older files')
-  if (holds({ ...isRestartFinished(host), is: {} }, facts)) return degraded('its last restart did not finish')
+  if (checkHolds({ ...restartFinishedCheck(host), is: {} }, facts)) return degraded('its last restart did not finish')
   return { ...row, state: 'ok', detail: version }
 }
 
 /** Summarizes the registry's health. Healthy means that all members are fine and a client can push and pull. */
-export function health(topology: Topology, facts: Facts): ProductHealth {
+export function registryHealth(topology: Topology, facts: Facts): ProductHealth {
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')
-  const members = registry.hosts.map(host => answerTo(askMember(registry, host), facts))
+  const members = registry.hosts.map(host => lookUpAnswer(askMember(registry, host), facts))
   const versions = [...new Set(members.flatMap(member => (member ? [member.version] : [])))].sort(
     compareVersions,
   )
   const common = { product: 'registry', versions, wanted: registry.version }
-  const rows = status(topology, facts)
+  const rows = registryStatus(topology, facts)
   const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)
   if (allRowsAre('ok')) return { ...common, state: 'healthy', verdict: ['healthy'] }
   if (allRowsAre('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }

@@ -1,6 +1,6 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
 
 export const tokenPages: readonly RulePage[] = [
@@ -22,7 +22,7 @@ export const tokenPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(tokenPages)
+const find = createFindingFactory(tokenPages)
 const ADD = "add 'rootCertBundle'"
 
 /** Checks the playbook's token server settings. */
@@ -30,7 +30,7 @@ export function tokenRules({ tokenServer, users, version }: RegistrySpec): reado
   if (tokenServer === undefined) return []
   const path = ['registry', 'tokenServer']
   const { rootCertBundle, jwks } = tokenServer
-  const supportsJwks = atLeast(version, '3')
+  const supportsJwks = isVersionAtLeast(version, '3')
   return [
     ...(users === undefined
       ? []

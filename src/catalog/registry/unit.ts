@@ -1,18 +1,18 @@
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { directTarget } from '../storage/target.ts'
-import { folderOf } from './config.ts'
-import { copyOf, paths, UNIT } from './paths.ts'
+import { findDirectStorage } from '../storage/target.ts'
+import { storageFolder } from './config.ts'
+import { loadedCopyPath, registryPaths, UNIT } from './paths.ts'
 
 /** Lists the files that the registry reads when it starts. */
-export function readFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
+export function listStartupFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
   return [
-    paths.config,
-    image === undefined ? paths.secrets : paths.image,
-    ...(users === undefined ? [] : [paths.users]),
-    ...(tokenServer?.rootCertBundle === undefined ? [] : [paths.tokenCertificates]),
-    ...(tokenServer?.jwks === undefined ? [] : [paths.tokenKeys]),
-    ...(certificates === undefined ? [] : [paths.certificate, paths.key]),
+    registryPaths.config,
+    image === undefined ? registryPaths.secrets : registryPaths.image,
+    ...(users === undefined ? [] : [registryPaths.users]),
+    ...(tokenServer?.rootCertBundle === undefined ? [] : [registryPaths.tokenCertificates]),
+    ...(tokenServer?.jwks === undefined ? [] : [registryPaths.tokenKeys]),
+    ...(certificates === undefined ? [] : [registryPaths.certificate, registryPaths.key]),
   ]
 }
 
@@ -20,22 +20,22 @@ export function readFiles({ certificates, users, tokenServer, image }: RegistryS
  * Renders the systemd unit that replaces the package's. The registry reads copies of root's files, so comparing them shows whether it needs a
  * restart. It refuses to start without the shared folder, since other members would not see its pushes.
  */
-export function unitText(topology: Topology, spec: RegistrySpec, host: HostName): string {
+export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostName): string {
   const { name, storage } = topology
   const { port, image } = spec
-  const folder = folderOf(storage)
+  const folder = storageFolder(storage)
   const uid = String(spec.uid)
-  const isShared = folder !== undefined && directTarget(storage) !== undefined
+  const isShared = folder !== undefined && findDirectStorage(storage) !== undefined
   const engine = image === undefined ? '' : ' docker.service'
-  const copies = `/usr/bin/install -o ${uid} -g ${uid} -m 0400 -t ${paths.running} ${[...readFiles(spec), paths.unit].join(' ')}`
+  const copies = `/usr/bin/install -o ${uid} -g ${uid} -m 0400 -t ${registryPaths.running} ${[...listStartupFiles(spec), registryPaths.unit].join(' ')}`
   const markerCheck = isShared ? `ExecStartPre=/usr/bin/test -e ${folder}/.runbook-${name}.${host}\n` : ''
   const program = `User=${uid}
 Group=${uid}
-EnvironmentFile=${paths.secrets}
+EnvironmentFile=${registryPaths.secrets}
 RuntimeDirectory=${UNIT}
 RuntimeDirectoryMode=0700
 ExecStartPre=+${copies}
-${markerCheck}ExecStart=/usr/bin/docker-registry serve ${copyOf(paths.config)}
+${markerCheck}ExecStart=/usr/bin/docker-registry serve ${loadedCopyPath(registryPaths.config)}
 ${port < 1024 ? 'AmbientCapabilities=CAP_NET_BIND_SERVICE\n' : ''}Restart=always
 RestartSec=5
 LimitNOFILE=16384
@@ -45,7 +45,7 @@ LimitNOFILE=16384
 RuntimeDirectoryMode=0711
 ExecStartPre=${copies}
 ${markerCheck}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${UNIT} >/dev/null 2>&1'
-ExecStart=/usr/bin/docker ${runWords(topology, spec, ['--name', UNIT]).join(' ')} serve ${copyOf(paths.config)}
+ExecStart=/usr/bin/docker ${dockerRunArgs(topology, spec, ['--name', UNIT]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
 Restart=always
 RestartSec=5
 `
@@ -66,17 +66,17 @@ WantedBy=multi-user.target
  * Returns the `docker run` arguments for the registry's container, up to the image name. OTEL_TRACES_EXPORTER=none stops version 3 from
  * looking for a trace collector.
  */
-export function runWords(
+export function dockerRunArgs(
   { storage }: Pick<Topology, 'storage'>,
   { image = '', uid }: RegistrySpec,
   extraOptions: readonly string[] = [],
 ): readonly string[] {
-  const folder = folderOf(storage)
+  const folder = storageFolder(storage)
   return [
     ...['run', '--rm', ...extraOptions, '--network', 'host', '--userns', 'host', '--user', `${uid}:${uid}`],
     // SELinux labelling would deny the container access to the host's files.
     ...['--security-opt', 'label=disable', '--log-driver', 'none', '--env', 'OTEL_TRACES_EXPORTER=none'],
-    ...['--volume', `${paths.running}:${paths.running}:ro`],
+    ...['--volume', `${registryPaths.running}:${registryPaths.running}:ro`],
     ...(folder === undefined ? [] : ['--volume', `${folder}:${folder}`]),
     image,
   ]

@@ -1,11 +1,11 @@
 import type { Check, HostName, Value } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { serviceRuns } from '../os/steps.ts'
-import { fileSays } from '../steps/paths.ts'
+import { serviceRunningCheck } from '../os/steps.ts'
+import { buildFileContentCheck } from '../steps/paths.ts'
 import { configFile, registrySecrets } from './config.ts'
-import { askMember, sees, usersAre } from './facts.ts'
-import { paths, UNIT } from './paths.ts'
-import { unitText } from './unit.ts'
+import { askMember, seesTestImageCheck, usersMatchCheck } from './facts.ts'
+import { registryPaths, UNIT } from './paths.ts'
+import { renderUnit } from './unit.ts'
 
 export interface MemberFile {
   readonly path: string
@@ -20,39 +20,39 @@ export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostNa
     ...(certificates === undefined
       ? []
       : [
-          { path: paths.certificate, mode: '0644', content: certificates.cert },
-          { path: paths.key, mode: '0600', content: certificates.key },
+          { path: registryPaths.certificate, mode: '0644', content: certificates.cert },
+          { path: registryPaths.key, mode: '0600', content: certificates.key },
         ]),
-    ...(rootCertBundle ? [{ path: paths.tokenCertificates, mode: '0644', content: rootCertBundle }] : []),
-    ...(jwks ? [{ path: paths.tokenKeys, mode: '0644', content: jwks }] : []),
+    ...(rootCertBundle ? [{ path: registryPaths.tokenCertificates, mode: '0644', content: rootCertBundle }] : []),
+    ...(jwks ? [{ path: registryPaths.tokenKeys, mode: '0644', content: jwks }] : []),
     ...(image === undefined
-      ? [{ path: paths.secrets, mode: '0600', content: registrySecrets(topology, spec) }]
+      ? [{ path: registryPaths.secrets, mode: '0600', content: registrySecrets(topology, spec) }]
       : []),
     configFile(topology, spec),
-    { path: paths.unit, mode: '0644', content: unitText(topology, spec, host) },
+    { path: registryPaths.unit, mode: '0644', content: renderUnit(topology, spec, host) },
   ]
 }
 
 /** Builds a check that the member runs the wanted version with its current files and accepts pushes. */
-export function answersAsWanted(spec: RegistrySpec, host: HostName): Check {
+export function memberReadyCheck(spec: RegistrySpec, host: HostName): Check {
   return { ...askMember(spec, host), is: { asWanted: true, loaded: true, readOnly: false, serves: true } }
 }
 
 /** Builds a check that the member's last restart was not interrupted. */
-export function isRestartFinished(host: HostName): Check {
-  return { fact: 'os.file', host, args: { path: paths.unfinished }, is: null }
+export function restartFinishedCheck(host: HostName): Check {
+  return { fact: 'os.file', host, args: { path: registryPaths.unfinished }, is: null }
 }
 
 /** Returns checks that a member matches the playbook, regardless of balancers and other members. */
 export function memberChecks(topology: Topology, spec: RegistrySpec, host: HostName): readonly Check[] {
   return [
     ...memberFiles(topology, spec, host).map(({ path, mode, content }) =>
-      fileSays({ path, mode }, content, host),
+      buildFileContentCheck({ path, mode }, content, host),
     ),
-    ...(spec.users === undefined ? [] : [usersAre(host, spec.users)]),
-    serviceRuns(host, UNIT),
-    answersAsWanted(spec, host),
-    ...(spec.mirrorOf === undefined ? [sees(topology, spec, host, host)] : []),
-    isRestartFinished(host),
+    ...(spec.users === undefined ? [] : [usersMatchCheck(host, spec.users)]),
+    serviceRunningCheck(host, UNIT),
+    memberReadyCheck(spec, host),
+    ...(spec.mirrorOf === undefined ? [seesTestImageCheck(topology, spec, host, host)] : []),
+    restartFinishedCheck(host),
   ]
 }

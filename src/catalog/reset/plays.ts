@@ -1,26 +1,26 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { askHelper, askReplica } from '../dtr/questions.ts'
 import { sweepScript } from '../dtr/scripts.ts'
-import { swarmSays } from '../docker/preflight.ts'
-import { askConfig } from '../loadBalancer/address/facts.ts'
-import { sharing, shares, takeAway } from '../loadBalancer/address/plan.ts'
-import { plain } from '../os/steps.ts'
+import { getSwarmField } from '../docker/preflight.ts'
+import { askKeepalived } from '../loadBalancer/address/facts.ts'
+import { listKeepalivedHosts, hasSharedAddress, removeAddressSteps } from '../loadBalancer/address/plan.ts'
+import { stepDefaults } from '../os/steps.ts'
 import type { Context, Play } from '../product.ts'
-import { type ClusterSpec, swarmIn } from '../swarm/swarmIn.ts'
-import { founder } from '../ucp/cluster.ts'
-import { bootstrap, uninstallCommand } from '../ucp/commands.ts'
-import { SWEEP } from '../ucp/scripts.ts'
-import { askNode } from '../ucp/facts.ts'
+import { type ClusterSpec, getClusterSpec } from '../swarm/swarmIn.ts'
+import { pickPrimaryManager } from '../ucp/cluster.ts'
+import { runInstallerOp, uninstallCommand } from '../ucp/commands.ts'
+import { CLEANUP_SCRIPT } from '../ucp/scripts.ts'
+import { askUcpNode } from '../ucp/facts.ts'
 
-const common = { ...plain, risk: 'irreversible' } as const
+const irreversibleStep = { ...stepDefaults, risk: 'irreversible' } as const
 
 /** Removes DTR's containers and volumes from every host. Images on shared storage are kept. */
-export const takeRegistryAway: Play = ({ topology, after }) =>
+export const removeDtr: Play = ({ topology, after }) =>
   // DTR cannot exist without UCP.
-  (topology.ucp ? nodes(topology) : []).map((host): Step => ({
-    ...common,
+  (topology.ucp ? listSwarmHosts(topology) : []).map((host): Step => ({
+    ...irreversibleStep,
     id: `dtr.sweep@${host}`,
     kind: 'dtr.sweep',
     title: `Remove every part of the registry from ${host}, local images included`,
@@ -38,13 +38,13 @@ export const takeRegistryAway: Play = ({ topology, after }) =>
   }))
 
 /** Runs UCP's uninstaller on one manager, if any manager can still run it. The uninstaller cleans all nodes. */
-export const takeUcpAway: Play = ({ topology, facts, after }) => {
+export const uninstallUcp: Play = ({ topology, facts, after }) => {
   const { ucp } = topology
-  const manager = ucp && uninstaller(ucp, facts)
+  const manager = ucp && findUninstallManager(ucp, facts)
   if (!ucp || !manager) return []
   return [
     {
-      ...common,
+      ...irreversibleStep,
       id: `ucp.uninstall@${manager.host}`,
       kind: 'ucp.uninstall',
       title: `Uninstall UCP ${manager.version} from all nodes`,
@@ -53,10 +53,10 @@ export const takeUcpAway: Play = ({ topology, facts, after }) => {
       needs: after,
       requires: [
         { fact: 'docker.swarm', host: manager.host, is: { state: 'active', manager: true, quorum: true } },
-        ...nodes(topology).map(host => ({ ...askReplica({ host }), is: null })),
+        ...listSwarmHosts(topology).map(host => ({ ...askReplica({ host }), is: null })),
       ],
-      run: [bootstrap(uninstallCommand(manager.image, manager.host))],
-      goal: nodes(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
+      run: [runInstallerOp(uninstallCommand(manager.image, manager.host))],
+      goal: listSwarmHosts(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
       withinSeconds: 300,
       takes: { p50Seconds: 120, p90Seconds: 600 },
     },
@@ -64,36 +64,36 @@ export const takeUcpAway: Play = ({ topology, facts, after }) => {
 }
 
 export function addressQuestions({ loadBalancer: spec }: Topology): readonly FactRef[] {
-  return shares(spec) ? spec.hosts.map(askConfig) : []
+  return hasSharedAddress(spec) ? spec.hosts.map(askKeepalived) : []
 }
 
 /** Removes the shared IP address and leaves the load balancers installed. */
-export const takeAddressAway: Play = ({ topology: { loadBalancer: spec }, facts, after }) =>
-  shares(spec) ? takeAway(sharing(spec.hosts, facts), after) : []
+export const removeSharedAddress: Play = ({ topology: { loadBalancer: spec }, facts, after }) =>
+  hasSharedAddress(spec) ? removeAddressSteps(listKeepalivedHosts(spec.hosts, facts), after) : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */
-export const takeSwarmAway: Play = ({ topology, facts, after }: Context) => {
+export const dissolveSwarm: Play = ({ topology, facts, after }: Context) => {
   const { ucp } = topology
-  const spec = swarmIn(topology)
+  const spec = getClusterSpec(topology)
   if (!spec) return []
-  const last = standing(spec, facts)
+  const last = pickActiveManager(spec, facts)
   const managers = [...spec.managers.filter(host => host !== last), last]
   const requires = (host: HostName): readonly Check[] => (ucp ? [{ ...askReplica({ host }), is: null }] : [])
-  const workers = spec.workers.map(host => leave(host, requires(host), after))
+  const workers = spec.workers.map(host => leaveSwarmStep(host, requires(host), after))
   let needs: readonly StepId[] = workers.length > 0 ? workers.map(step => step.id) : after
   const managerSteps = managers.map(host => {
-    const step = leave(host, requires(host), needs)
+    const step = leaveSwarmStep(host, requires(host), needs)
     needs = [step.id]
     return step
   })
   if (!ucp) return [...workers, ...managerSteps]
-  const uninstalls = uninstaller(ucp, facts)?.host
-  return [...workers, ...managerSteps].flatMap(step => [step, sweep(step.host, [step.id], uninstalls)])
+  const uninstalls = findUninstallManager(ucp, facts)?.host
+  return [...workers, ...managerSteps].flatMap(step => [step, removeUcpLeftoversStep(step.host, [step.id], uninstalls)])
 }
 
-function leave(host: HostName, requires: readonly Check[], needs: readonly StepId[]): Step {
+function leaveSwarmStep(host: HostName, requires: readonly Check[], needs: readonly StepId[]): Step {
   return {
-    ...common,
+    ...irreversibleStep,
     id: `docker.leave@${host}`,
     kind: 'docker.leave',
     title: `Make ${host} leave the swarm for good`,
@@ -110,10 +110,10 @@ function leave(host: HostName, requires: readonly Check[], needs: readonly StepI
 }
 
 /** @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host */
-function sweep(host: HostName, needs: readonly StepId[], uninstalls: HostName | undefined): Step {
+function removeUcpLeftoversStep(host: HostName, needs: readonly StepId[], uninstalls: HostName | undefined): Step {
   const clear: Check = { fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }
   return {
-    ...common,
+    ...irreversibleStep,
     id: `ucp.sweep@${host}`,
     kind: 'ucp.sweep',
     title: `Delete UCP's containers and volumes on ${host}, so that it can join again`,
@@ -121,7 +121,7 @@ function sweep(host: HostName, needs: readonly StepId[], uninstalls: HostName | 
     host,
     needs,
     requires: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
-    run: [{ exec: { argv: ['sh', '-c', SWEEP, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
+    run: [{ exec: { argv: ['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
     goal: [clear],
     // No cleanup is still running at this point, so a short wait is enough.
     withinSeconds: 5,
@@ -131,34 +131,34 @@ function sweep(host: HostName, needs: readonly StepId[], uninstalls: HostName | 
 }
 
 /** Returns a manager known to be able to run UCP's uninstaller, with the image of its UCP version. */
-function uninstaller(
+function findUninstallManager(
   ucp: UcpSpec,
   facts: Facts,
 ): { readonly host: HostName; readonly version: string; readonly image: string } | undefined {
-  const host = standing(ucp, facts)
-  const node = answerTo(askNode(host), facts)
-  if (!swarmSays(facts, host, 'quorum') || !node) return undefined
+  const host = pickActiveManager(ucp, facts)
+  const node = lookUpAnswer(askUcpNode(host), facts)
+  if (!getSwarmField(facts, host, 'quorum') || !node) return undefined
   const { version, image } = node
   return { host, version, image: `${image.split('/').slice(0, -1).join('/')}/ucp:${version}` }
 }
 
 /** Returns the managers whose ability to run the uninstaller is unknown; none if some manager can run it. */
-export function unsureOf(ucp: UcpSpec, facts: Facts): readonly HostName[] {
-  if (uninstaller(ucp, facts) !== undefined) return []
+export function listUnknownManagers(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+  if (findUninstallManager(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
-    const hasQuorum = swarmSays(facts, host, 'quorum')
-    return hasQuorum === undefined || (hasQuorum && answerTo(askNode(host), facts) === undefined)
+    const hasQuorum = getSwarmField(facts, host, 'quorum')
+    return hasQuorum === undefined || (hasQuorum && lookUpAnswer(askUcpNode(host), facts) === undefined)
   })
 }
 
-export function nodes(topology: Topology): readonly HostName[] {
-  const spec = swarmIn(topology)
+export function listSwarmHosts(topology: Topology): readonly HostName[] {
+  const spec = getClusterSpec(topology)
   return spec ? [...new Set([...spec.managers, ...spec.workers])] : []
 }
 
 /** Picks a manager that is still in the swarm, if any. */
-export function standing(spec: ClusterSpec, facts: Facts): HostName {
-  const manager = founder(spec, facts)
-  if (swarmSays(facts, manager, 'state') !== 'inactive') return manager
-  return spec.managers.find(host => swarmSays(facts, host, 'state') === 'active') ?? manager
+export function pickActiveManager(spec: ClusterSpec, facts: Facts): HostName {
+  const manager = pickPrimaryManager(spec, facts)
+  if (getSwarmField(facts, manager, 'state') !== 'inactive') return manager
+  return spec.managers.find(host => getSwarmField(facts, host, 'state') === 'active') ?? manager
 }

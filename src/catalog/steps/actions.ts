@@ -2,64 +2,64 @@ import type { ActionKind } from '../../plan/actionKinds.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { KindPage } from '../../plan/kind.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
-import type { Model } from '../../twin/estate.ts'
-import type { Action, Deed, Site } from './action.ts'
-import { answerFact, secretAnswerFact } from './askedFacts.ts'
-import { answerBalancer, balancerFact } from './balancer.ts'
-import { command } from './command.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import type { StepKind, StepDraft, HostContext } from './action.ts'
+import { playbookFact, secretPlaybookFact } from './askedFacts.ts'
+import { simulateExternalHaproxy, balancerFact } from './balancer.ts'
+import { commandKind } from './command.ts'
 import { conditionFact } from './condition.ts'
-import { answerCommands } from './commands.ts'
-import { cron } from './cron.ts'
-import { download } from './download.ts'
-import { file } from './file.ts'
-import { git } from './git.ts'
-import { group } from './group.ts'
+import { simulateUserCommand } from './commands.ts'
+import { cronKind } from './cron.ts'
+import { downloadKind } from './download.ts'
+import { fileKind } from './file.ts'
+import { gitKind } from './git.ts'
+import { groupKind } from './group.ts'
 import { laterFact } from './laterFact.ts'
-import { line } from './line.ts'
-import type { Mistake } from './mistake.ts'
-import { mount } from './mount.ts'
-import { answerNetwork } from './network.ts'
-import { answerOwed, notesFact, oldNotesFact, owedFact } from './owed.ts'
-import { packages } from './package.ts'
-import { packageSource } from './packageSource.ts'
-import { answerPaths, fileFact, pathFact, sameFact, thereFact } from './paths.ts'
-import { pause } from './pause.ts'
-import { reboot } from './reboot.ts'
-import { answerRestart } from './restart.ts'
-import { service } from './service.ts'
-import { sysctl } from './sysctl.ts'
-import { system } from './system.ts'
-import { template } from './template.ts'
-import { answerTested } from './tested.ts'
-import { user } from './user.ts'
-import { answerWrapped } from './wrappedModel.ts'
-import { waitFor } from './waitFor.ts'
+import { lineKind } from './line.ts'
+import type { StepError } from './mistake.ts'
+import { mountKind } from './mount.ts'
+import { simulateNetwork } from './network.ts'
+import { simulateNotes, notesFact, leftoverNotesFact, owedFact } from './owed.ts'
+import { packageKind } from './package.ts'
+import { packageSourceKind } from './packageSource.ts'
+import { simulateFileCommands, fileFact, pathFact, sameContentFact, existsFact } from './paths.ts'
+import { pauseKind } from './pause.ts'
+import { rebootKind } from './reboot.ts'
+import { simulateRestart } from './restart.ts'
+import { serviceKind } from './service.ts'
+import { sysctlKind } from './sysctl.ts'
+import { systemKind } from './system.ts'
+import { templateKind } from './template.ts'
+import { simulateValidatedWrite } from './tested.ts'
+import { userKind } from './user.ts'
+import { simulateWrappedCommand } from './wrappedModel.ts'
+import { waitForKind } from './waitFor.ts'
 
 /** The implementation of every step kind, by its key in the playbook. */
-const actions: { readonly [Kind in ActionKind]: Action<Extract<ActionSpec, { kind: Kind }>> } = {
-  command,
-  file,
-  template,
-  line,
-  download,
-  system,
-  cron,
-  git,
-  packageSource,
-  package: packages,
-  service,
-  user,
-  group,
-  mount,
-  sysctl,
-  reboot,
-  waitFor,
-  pause,
+const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, { kind: Kind }>> } = {
+  command: commandKind,
+  file: fileKind,
+  template: templateKind,
+  line: lineKind,
+  download: downloadKind,
+  system: systemKind,
+  cron: cronKind,
+  git: gitKind,
+  packageSource: packageSourceKind,
+  package: packageKind,
+  service: serviceKind,
+  user: userKind,
+  group: groupKind,
+  mount: mountKind,
+  sysctl: sysctlKind,
+  reboot: rebootKind,
+  waitFor: waitForKind,
+  pause: pauseKind,
 }
 
 /** Builds the draft of a step for one host. @throws StepError, UndecidedError */
-export function deedOf(spec: ActionSpec, context: Site, at: Mistake['path']): Deed {
-  const kind: Action<ActionSpec> = actions[spec.kind]
+export function draftStep(spec: ActionSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
   const draft = kind.draft(spec, context, at)
   const touches = kind.touches(draft)
   return touches === undefined ? draft : { ...draft, touches }
@@ -67,19 +67,19 @@ export function deedOf(spec: ActionSpec, context: Site, at: Mistake['path']): De
 
 /** True if the action deletes data that nothing restores. */
 export function deletesData(spec: ActionSpec): boolean {
-  const kind: Action<ActionSpec> = actions[spec.kind]
+  const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
   return kind.deletesData?.(spec) ?? false
 }
 
 /** All facts that playbook steps use, apart from those of the operating system. */
-export const facts: readonly Fact[] = [
-  ...[thereFact, pathFact, fileFact, sameFact, owedFact, notesFact, oldNotesFact, balancerFact],
-  ...[answerFact, secretAnswerFact, laterFact, conditionFact],
-  ...Object.values(actions).flatMap(kind => kind.facts ?? []),
+export const playbookStepFacts: readonly Fact[] = [
+  ...[existsFact, pathFact, fileFact, sameContentFact, owedFact, notesFact, leftoverNotesFact, balancerFact],
+  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact],
+  ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
 ]
 
-export const kinds: readonly KindPage[] = [
-  ...Object.entries(actions).map(([name, { title, does, care }]) => {
+export const playbookStepKindPages: readonly KindPage[] = [
+  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]) => {
     const when = 'The playbook has such an entry under `steps:`.'
     return { kind: `step.${name}`, title, when, does, care }
   }),
@@ -106,16 +106,16 @@ export const kinds: readonly KindPage[] = [
   },
 ]
 
-const answers: readonly Model[] = [
-  ...[answerOwed, answerRestart, answerBalancer, answerWrapped],
-  ...[answerNetwork, answerPaths, answerTested],
-  ...Object.values(actions).flatMap(({ simulate }) => simulate ?? []),
+const simulators: readonly CommandModel[] = [
+  ...[simulateNotes, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
+  ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite],
+  ...Object.values(STEP_KINDS).flatMap(({ simulate }) => simulate ?? []),
   // The fallback for user-written commands must come last.
-  answerCommands,
+  simulateUserCommand,
 ]
 
-export const model: Model = (line, host, estate, within) => {
-  for (const simulate of answers) {
+export const simulatePlaybookCommand: CommandModel = (line, host, estate, within) => {
+  for (const simulate of simulators) {
     const exit = simulate(line, host, estate, within)
     if (exit !== undefined) return exit
   }

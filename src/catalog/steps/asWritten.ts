@@ -1,29 +1,29 @@
 import type { FactRef, Op, Value } from '../../plan/step.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
 import { askMachine } from '../os/facts.ts'
-import type { Site } from './action.ts'
-import { deedOf } from './actions.ts'
-import { SecretMark } from './data.ts'
-import type { Language } from './expression.ts'
-import { Mistake, Undecided } from './mistake.ts'
-import { machineTypes } from './scope.ts'
-import { readerOf } from './words.ts'
+import type { HostContext } from './action.ts'
+import { draftStep } from './actions.ts'
+import { DeferredValue } from './data.ts'
+import type { ExpressionLanguage } from './expression.ts'
+import { StepError, UndecidedError } from './mistake.ts'
+import { MACHINE_TYPES } from './scope.ts'
+import { createValueReader } from './words.ts'
 
 /**
  * Returns the operations of a step for a host whose facts are unknown, with machine-dependent expressions left unevaluated. The
  * result is only displayed, for manual use. runbook never runs it.
  */
-export function asWritten(
+export function draftUnresolvedOps(
   action: ActionSpec,
-  { host, slug, due, read: { scope } }: Site,
-  language: Language,
+  { host, slug, due, read: { scope } }: HostContext,
+  language: ExpressionLanguage,
 ): readonly Op[] {
   const placeholders = new Placeholders(askMachine(host))
-  const read = readerOf(placeholders.over(language), scope)
+  const read = createValueReader(placeholders.over(language), scope)
   const unseen = Object.fromEntries(
-    Object.keys(machineTypes).map(name => [name, new SecretMark(placeholders.mark(`machine.${name}`))]),
+    Object.keys(MACHINE_TYPES).map(name => [name, new DeferredValue(placeholders.mark(`machine.${name}`))]),
   )
-  const context: Site = {
+  const context: HostContext = {
     host,
     slug,
     ...(due && { due }),
@@ -33,24 +33,24 @@ export function asWritten(
       plain(value, path) {
         const result = read.plain(value, path)
         // Treat the placeholder like a secret, so that templates can only print it.
-        return typeof result === 'string' && placeholders.isMark(result) ? new SecretMark(result) : result
+        return typeof result === 'string' && placeholders.isMark(result) ? new DeferredValue(result) : result
       },
     },
   }
   const hasMode = 'mode' in action
-  return placeholders.fill(opsOf(action, context)).map(op => {
+  return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
     // Placeholders count as secrets, which makes a file's mode 0600. Restore 0644 unless the file has a real secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644' } : op
   })
 }
 
-function opsOf(action: ActionSpec, context: Site): readonly Op[] {
+function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonly Op[] {
   const { host, read } = context
   try {
-    return deedOf(action, context, [action.kind]).run
+    return draftStep(action, context, [action.kind]).run
   } catch (error) {
-    if (!(error instanceof Mistake || error instanceof Undecided)) throw error
+    if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
   }
   if (action.kind !== 'template')
     return [
@@ -85,7 +85,7 @@ class Placeholders {
     return /^unseen\d+x0$/.test(text)
   }
 
-  over(language: Language): Language {
+  over(language: ExpressionLanguage): ExpressionLanguage {
     return {
       typeOf: source => language.typeOf(source),
       reads: source => language.reads(source),
@@ -95,7 +95,7 @@ class Placeholders {
         try {
           return language.evaluate(source, scope)
         } catch (error) {
-          if (error instanceof Undecided) return this.mark(source.trim(), error.ask)
+          if (error instanceof UndecidedError) return this.mark(source.trim(), error.ask)
           throw error
         }
       },
@@ -132,14 +132,14 @@ class Placeholders {
   #value(value: Value): Value {
     if (typeof value === 'object') {
       if ('secret' in value && this.isMark(value.secret)) return this.#value(value.secret)
-      return 'join' in value ? joined(value.join.map(part => this.#value(part))) : value
+      return 'join' in value ? joinValues(value.join.map(part => this.#value(part))) : value
     }
     const parts = value.split(/unseen(\d+)x0/)
-    return joined(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
+    return joinValues(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
   }
 }
 
-function joined(parts: readonly Value[]): Value {
+function joinValues(parts: readonly Value[]): Value {
   const flattened = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
   const nonEmpty = flattened.filter(part => part !== '')
   const [only = ''] = nonEmpty

@@ -2,18 +2,18 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { parseComparison, scriptOf, scriptOp, type Answer } from './action.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
-import { pretended } from './pretend.ts'
+import { parseComparison, parseScriptCall, scriptOp, type CommandSimulator } from './action.ts'
+import { invalidValue, type StepError } from './mistake.ts'
+import { readStepState } from './pretend.ts'
 
-const NAME = 'runbook-step-keys'
+const KEYS_SCRIPT_NAME = 'runbook-step-keys'
 
 /**
  * Checks or updates a user's authorized_keys. Arguments: `look` or `set`, user, key lines. A line replaces lines with the same
  * key. The script runs as that user, because the user could turn any part of the path into a symlink. awk exits with 10 if
  * nothing changes.
  */
-const KEYS = `how=$1 name=$2 keys=$3
+const KEYS_SCRIPT = `how=$1 name=$2 keys=$3
 user=$(getent passwd "$name")
 case $? in 0) ;; 2) echo none; exit ;; *) exit 3 ;; esac
 home=\${user%:*}
@@ -50,16 +50,16 @@ export const keysFact: Fact<'same' | 'other'> = {
   about:
     "Whether the lines args {keys} stand in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', KEYS, NAME, 'look', textArg(args, 'name'), textArg(args, 'keys')] }),
+  probe: args => ({ argv: ['sh', '-c', KEYS_SCRIPT, KEYS_SCRIPT_NAME, 'look', textArg(args, 'name'), textArg(args, 'keys')] }),
   parse: parseComparison,
 }
 
 /** Returns the check and the operation that install SSH keys for a user. @throws StepError if a line is not a public key */
-export function authorizedKeys(
+export function draftAuthorizedKeys(
   host: string,
   name: string,
   lines: readonly string[],
-  at: Mistake['path'],
+  at: StepError['path'],
 ): { readonly check: Check; readonly op: Op } {
   const trimmed = lines.map(entry => entry.trim())
   for (const [i, entry] of trimmed.entries())
@@ -72,15 +72,15 @@ export function authorizedKeys(
   const keys = trimmed.join('\n')
   return {
     check: { fact: keysFact.name, host, args: { name, keys }, is: 'same' },
-    op: scriptOp(KEYS, NAME, ['set', name, keys], 30),
+    op: scriptOp(KEYS_SCRIPT, KEYS_SCRIPT_NAME, ['set', name, keys], 30),
   }
 }
 
-export const answerKeys: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name !== NAME) return undefined
+export const simulateAuthorizedKeys: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== KEYS_SCRIPT_NAME) return undefined
   const [operation, name = '', keys = ''] = script.words
-  const user = pretended(estate, host).users[name]
+  const user = readStepState(estate, host).users[name]
   if (user === undefined) return exit(0, 'none\n')
   const files = estate.hosts[host]?.files ?? {}
   const path = `${user.home}/.ssh/authorized_keys`

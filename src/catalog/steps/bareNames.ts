@@ -1,28 +1,28 @@
 import type { Topology } from '../../playbook/topology.ts'
-import { type Entry, sameFile } from './entries.ts'
-import { varsOf } from './make.ts'
-import { Mistake } from './mistake.ts'
-import { hostTypes, machineTypes } from './scope.ts'
-import { type Piece, piecesOf } from './words.ts'
+import { type StepEntry, groupsInSameFile } from './entries.ts'
+import { listVarSets } from './make.ts'
+import { StepError } from './mistake.ts'
+import { HOST_TYPES, MACHINE_TYPES } from './scope.ts'
+import { type TextPiece, splitExpressions } from './words.ts'
 
 /** A reference written without `$`, such as `{{ port }}`, and the expression that was probably intended, `vars.port`. */
-interface Bare {
+interface BareReference {
   readonly words: string
   readonly meant: string
 }
 
 /** Returns the expression for an Ansible-style name, or undefined if the playbook has no such name. */
-type Meaning = (name: string) => string | undefined
+type NameResolver = (name: string) => string | undefined
 
 /** Returns a resolver for the names that are in scope at a step. */
-export function meaningAt({ spec, groups }: Entry, topology: Topology): Meaning {
+export function createNameResolver({ spec, groups }: StepEntry, topology: Topology): NameResolver {
   const used = groups.findLast(({ uses }) => uses !== undefined)?.uses
-  const vars = used === undefined ? varsOf(topology) : [used.vars]
-  const isLooped = [...sameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
+  const vars = used === undefined ? listVarSets(topology) : [used.vars]
+  const isLooped = [...groupsInSameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
   const sections: { readonly [section: string]: readonly object[] } = {
     vars,
-    host: [hostTypes],
-    machine: [machineTypes],
+    host: [HOST_TYPES],
+    machine: [MACHINE_TYPES],
     facts: used === undefined ? [topology.facts ?? {}] : [],
   }
   const has = (all: readonly object[] = [], name = ''): boolean =>
@@ -36,8 +36,8 @@ export function meaningAt({ spec, groups }: Entry, topology: Topology): Meaning 
 }
 
 /** Finds the first `{{ name }}` that refers to a playbook value but lacks the leading `$`. */
-export function bareIn(text: string, resolveName: Meaning): Bare | undefined {
-  for (const piece of text.includes('{{') ? piecesIn(text) : []) {
+export function findBareReference(text: string, resolveName: NameResolver): BareReference | undefined {
+  for (const piece of text.includes('{{') ? trySplitExpressions(text) : []) {
     if (typeof piece !== 'string') continue
     for (const [words, name = ''] of piece.matchAll(/\{\{ *([A-Za-z_]\w*(?:\.\w+)*) *\}\}/g)) {
       const meant = resolveName(name)
@@ -48,11 +48,11 @@ export function bareIn(text: string, resolveName: Meaning): Bare | undefined {
 }
 
 /** Returns no pieces if an expression is unterminated. Another rule reports that error. */
-function piecesIn(text: string): readonly Piece[] {
+function trySplitExpressions(text: string): readonly TextPiece[] {
   try {
-    return piecesOf(text, [])
+    return splitExpressions(text, [])
   } catch (error) {
-    if (error instanceof Mistake) return []
+    if (error instanceof StepError) return []
     throw error
   }
 }

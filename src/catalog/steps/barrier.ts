@@ -1,10 +1,10 @@
 import type { Step, StepId } from '../../plan/step.ts'
-import type { MadeSteps } from './make.ts'
+import type { ExpandedEntry } from './make.ts'
 
 /** Creates a step that only waits for `needs`. Many later steps can depend on it instead of on every earlier step. */
-export function barrier(
+export function createBarrierStep(
   side: 'before' | 'after',
-  { spec, slug, steps }: MadeSteps,
+  { spec, slug, steps }: ExpandedEntry,
   needs: readonly StepId[],
 ): Step {
   const [first] = steps

@@ -1,20 +1,20 @@
-import { commandsOf, textOf } from '../../plan/effects.ts'
+import { listStepCommands, commandText } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { forget, nothingOwed, once } from '../../plan/owed.ts'
-import { plainPaths, runsForeign } from '../../plan/plainCommand.ts'
+import { clearNotesOp, noNotePendingCheck, clearNotesOnSuccess } from '../../plan/owed.ts'
+import { findAccessedPaths, runsUnknownCode } from '../../plan/plainCommand.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
-import { asUser, withExits } from '../../plan/wrapped.ts'
-import { asItIs, isObject, member } from '../os/text.ts'
-import type { Action, Deed, Site } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
-import { readAccountName, readPath, thereFact } from './paths.ts'
-import { wantedFact } from './reboot.ts'
-import { commandTells } from './tells.ts'
+import { runAsUser, acceptExitCodes } from '../../plan/wrapped.ts'
+import { noMasking, isObject, getProperty } from '../os/text.ts'
+import type { StepKind, StepDraft, HostContext } from './action.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
+import { readAccountName, readPath, existsFact } from './paths.ts'
+import { rebootNeededFact } from './reboot.ts'
+import { commandShellCheck } from './tells.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
 /** Longer output is truncated, because it is shown in plans and reports. */
-const OUTPUT_MAX = 2_000
+const MAX_OUTPUT_CHARS = 2_000
 
 /**
  * The exit code of a playbook's check command, plus its trimmed output if the check expects one. The playbook's author promises
@@ -27,27 +27,27 @@ export const commandFact: Fact = {
     "How the playbook's own read-only command ends, args {argv, env?, output?}: {exit}, and {exit, output} if an output is expected.",
   scope: 'cluster',
   probe(args) {
-    const argv = member(args, 'argv')
-    const env = member(args, 'env')
+    const argv = getProperty(args, 'argv')
+    const env = getProperty(args, 'env')
     if (!Array.isArray(argv)) throw new Error('a look needs the argument argv')
     return {
       argv: argv as readonly string[],
       ...(isObject(env) && { env: env as unknown as { readonly [name: string]: Value } }),
     }
   },
-  parse(result: Exit, args, masked = asItIs) {
+  parse(result: Exit, args, masked = noMasking) {
     if (result.code === undefined || result.timedOut || result.code === 124) return undefined
-    const wanted = member(args, 'output')
+    const wanted = getProperty(args, 'output')
     const actual = result.stdout.trim()
     // The expected output is already public in the playbook, so it needs no masking.
-    const output = actual === wanted ? actual : masked(actual).slice(0, OUTPUT_MAX)
+    const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
-  shellCheck: commandTells,
+  shellCheck: commandShellCheck,
 }
 
 /** Without `goal`, `creates`, `unless` or `onChange`, the command runs on every apply. */
-function commandDeed(spec: CommandSpec, context: Site, at: Mistake['path']): Deed {
+function draftCommandStep(spec: CommandSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read, due } = context
   const env = Object.fromEntries(
     Object.entries(spec.env ?? {}).map(([name, words]) => [name, read.value(words, [...at, 'env', name])]),
@@ -65,32 +65,32 @@ function commandDeed(spec: CommandSpec, context: Site, at: Mistake['path']): Dee
   }
   const user = spec.user === undefined ? undefined : readAccountName(read, spec.user, [...at, 'user'])
   const goal: Check[] = []
-  if (spec.goal !== undefined) goal.push(lookIs(spec.goal, env, context, [...at, 'goal'], user))
-  if (spec.unless !== undefined) goal.push(lookIs(spec.unless, env, context, [...at, 'unless'], user))
+  if (spec.goal !== undefined) goal.push(buildCommandCheck(spec.goal, env, context, [...at, 'goal'], user))
+  if (spec.unless !== undefined) goal.push(buildCommandCheck(spec.unless, env, context, [...at, 'unless'], user))
   if (spec.creates !== undefined) {
     const here = [...at, 'creates']
     goal.push({
-      fact: thereFact.name,
+      fact: existsFact.name,
       host,
       args: { path: readPath(read, spec.creates, here) },
       is: true,
     })
   }
   const stdin = spec.stdin === undefined ? undefined : read.value(spec.stdin, [...at, 'stdin'])
-  const { argv, ...line } = commandOf(spec, env, context, at, user)
+  const { argv, ...line } = buildCommand(spec, env, context, at, user)
   const exec: Command = {
-    argv: spec.exits === undefined ? argv : withExits(argv, spec.exits),
+    argv: spec.exits === undefined ? argv : acceptExitCodes(argv, spec.exits),
     ...line,
     ...(stdin !== undefined && { stdin }),
   }
   const { timeoutSeconds } = spec
-  const undo = spec.undo && commandOf(spec.undo, env, context, [...at, 'undo'], user)
+  const undo = spec.undo && buildCommand(spec.undo, env, context, [...at, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
   if (due !== undefined) {
-    const settled = due.on.map(noteHost => nothingOwed(noteHost, due.step))
+    const settled = due.on.map(noteHost => noNotePendingCheck(noteHost, due.step))
     const runAndClearNotes = (command: Command): readonly Op[] => [
-      { exec: once(command, due.step), timeoutSeconds },
-      ...due.on.filter(noteHost => noteHost !== host).map(noteHost => forget(noteHost, due.step)),
+      { exec: clearNotesOnSuccess(command, due.step), timeoutSeconds },
+      ...due.on.filter(noteHost => noteHost !== host).map(noteHost => clearNotesOp(noteHost, due.step)),
     ]
     return {
       goal: [...goal, ...settled],
@@ -113,29 +113,29 @@ function commandDeed(spec: CommandSpec, context: Site, at: Mistake['path']): Dee
 const UPGRADE_COMMAND = /\b(?:upgrade|autoremove)\b|\b(?:yum|dnf)\b.*\bupdate\b/
 
 /** Returns undefined (may change anything) for a script or custom program, whose effects cannot be read from the command line. */
-function touchedByCommand(draft: Deed): Touches | undefined {
-  const complex = commandsOf(draft).filter(({ argv }) => plainPaths(argv) === undefined)
+function listCommandTouches(draft: StepDraft): Touches | undefined {
+  const complex = listStepCommands(draft).filter(({ argv }) => findAccessedPaths(argv) === undefined)
   if (complex.length === 0) return { commands: true }
-  if (complex.some(({ argv }) => runsForeign(argv))) return undefined
-  const upgrades = complex.some(complexCommand => UPGRADE_COMMAND.test(textOf(complexCommand)))
+  if (complex.some(({ argv }) => runsUnknownCode(argv))) return undefined
+  const upgrades = complex.some(complexCommand => UPGRADE_COMMAND.test(commandText(complexCommand)))
   return {
     commands: true,
     programs: { spare: [] },
-    facts: [wantedFact.name, ...(upgrades ? ['os.package', upgradesFact.name, versionsFact.name] : [])],
+    facts: [rebootNeededFact.name, ...(upgrades ? ['os.package', upgradesFact.name, versionsFact.name] : [])],
   }
 }
 
 /** Returns a check that the command exits with 0 and, if `output` is given, prints that output. */
-export function lookIs(
+export function buildCommandCheck(
   check: LookSpec,
   env: { readonly [name: string]: Value },
-  context: Site,
-  at: Mistake['path'],
+  context: HostContext,
+  at: StepError['path'],
   user?: string,
 ): Check {
   const output =
     check.output === undefined ? undefined : context.read.text(check.output, [...at, 'output']).trim()
-  const { argv } = commandOf(check, {}, context, at, user)
+  const { argv } = buildCommand(check, {}, context, at, user)
   return {
     fact: commandFact.name,
     host: context.host,
@@ -149,11 +149,11 @@ export function lookIs(
 }
 
 /** Builds a command from `argv` or `shell`, optionally run as another user. @throws StepError */
-export function commandOf(
+export function buildCommand(
   line: CommandLine,
   env: { readonly [name: string]: Value },
-  { read }: Pick<Site, 'read'>,
-  at: Mistake['path'],
+  { read }: Pick<HostContext, 'read'>,
+  at: StepError['path'],
   user?: string,
 ): Command {
   if ((line.argv === undefined) === (line.shell === undefined))
@@ -169,16 +169,16 @@ export function commandOf(
   if (argv.length === 0 || argv[0] === '')
     throw invalidKeys([...at, 'argv'], "'argv' needs at least the name of a program")
   return {
-    argv: user === undefined ? argv : asUser(argv, user),
+    argv: user === undefined ? argv : runAsUser(argv, user),
     ...(Object.keys(env).length > 0 && { env }),
   }
 }
 
-export const command: Action<CommandSpec> = {
+export const commandKind: StepKind<CommandSpec> = {
   title: 'Run a command',
   does: 'Runs a list of arguments or a shell line. `goal:` (a command and its expected output) or `creates:` (a path) checks whether the command is needed. With neither, it runs on every apply, unless `onChange` names the steps that trigger it.',
   care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
   facts: [commandFact],
-  draft: commandDeed,
-  touches: touchedByCommand,
+  draft: draftCommandStep,
+  touches: listCommandTouches,
 }

@@ -1,13 +1,13 @@
 import type { Exit } from '../../plan/fact.ts'
 import { exit } from '../os/model.ts'
-import { osOf } from '../os/bareHost.ts'
-import type { Answer } from './action.ts'
+import { getOsState } from '../os/bareHost.ts'
+import type { CommandSimulator } from './action.ts'
 
 /**
  * Simulates a few common programs in user-written commands, including `&&`, `;`, `>` and `>>` in a shell line. Returns
  * undefined for anything else.
  */
-export const answerCommands: Answer = ({ argv, env, stdin }, host, estate) => {
+export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, estate) => {
   const [program, ...words] = argv
   const files = estate.hosts[host]?.files ?? {}
   const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined
@@ -23,7 +23,7 @@ export const answerCommands: Answer = ({ argv, env, stdin }, host, estate) => {
       case 'echo':
         return exit(0, `${rest.join(' ')}\n`)
       case 'hostname':
-        return exit(0, `${osOf(estate, host).hostname}\n`)
+        return exit(0, `${getOsState(estate, host).hostname}\n`)
       case 'touch':
         files[last] ??= { content: '', mode: '0644' }
         return exit(0)
@@ -64,7 +64,7 @@ export const answerCommands: Answer = ({ argv, env, stdin }, host, estate) => {
     .map(part => part.trim())
     .filter(part => part !== '')) {
     const [, text = '', redirect, target = ''] = /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part) ?? []
-    const [name, ...rest] = wordsOf(text, env)
+    const [name, ...rest] = splitShellWords(text, env)
     const result = runProgram(name, rest)
     if (result === undefined) return undefined
     if (redirect === undefined) output += result.stdout
@@ -78,7 +78,7 @@ export const answerCommands: Answer = ({ argv, env, stdin }, host, estate) => {
 }
 
 /** Splits a simple shell command into words, removes quotes and expands `$NAME`. */
-function wordsOf(text: string, env: { readonly [name: string]: string }): readonly string[] {
+function splitShellWords(text: string, env: { readonly [name: string]: string }): readonly string[] {
   return [...text.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, single, double, bare]) => {
     if (single !== undefined) return single
     return (double ?? bare ?? '').replaceAll(/\$([A-Za-z_]\w*)/g, (_, name: string) => env[name] ?? '')

@@ -1,10 +1,10 @@
 import { isObject } from '../../plan/check.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
-import { member } from '../os/text.ts'
+import { getProperty } from '../os/text.ts'
 import { CONDITION_FACT, LATER_FACT } from './data.ts'
-import { looseLanguage } from './expression.ts'
-import type { Later } from './later.ts'
+import { getUntypedLanguage } from './expression.ts'
+import type { DeferredCondition } from './later.ts'
 import type { Scope } from './scope.ts'
 
 type LateValue = Extract<Value, { readonly fact: FactRef }>
@@ -15,7 +15,7 @@ function isLateValue(value: unknown): value is LateValue {
 }
 
 /** Serializes JSON into a value whose late references are filled in at run time. */
-function filledIn(args: Json): Value {
+function toJsonWithLateValues(args: Json): Value {
   const late: LateValue[] = []
   const text = JSON.stringify(args, (_, value: unknown) =>
     isLateValue(value) ? `\0${late.push(value) - 1}\0` : value,
@@ -34,13 +34,13 @@ export const conditionFact: Fact = {
   about:
     'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
   scope: 'cluster',
-  probe: args => ({ argv: ['cat'], stdin: filledIn(member(args, 'all') ?? []) }),
+  probe: args => ({ argv: ['cat'], stdin: toJsonWithLateValues(getProperty(args, 'all') ?? []) }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
-    const conditions = JSON.parse(stdout) as readonly Later[]
+    const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
     return conditions.every(({ when, seen }) => {
       const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
-      const holds = looseLanguage().looped.evaluate(when, { ...emptyScope, ...seen } as unknown as Scope)
+      const holds = getUntypedLanguage().looped.evaluate(when, { ...emptyScope, ...seen } as unknown as Scope)
       if (typeof holds !== 'boolean') throw new Error(`'${when}' gives neither true nor false`)
       return holds
     })
@@ -48,10 +48,10 @@ export const conditionFact: Fact = {
 }
 
 /** Returns a copy of the step that runs only if all conditions hold at run time. */
-export function onlyIf(step: Step, conditions: readonly Later[]): Step {
+export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
   const { host } = step
   const condition = conditions.map(({ when }) => when).join(' && ')
-  const [firstQuery] = conditions.flatMap(({ seen }) => questionsIn(seen))
+  const [firstQuery] = conditions.flatMap(({ seen }) => collectLateQueries(seen))
   return {
     ...step,
     onlyFor: [{ fact: conditionFact.name, host, args: { all: conditions }, is: false }],
@@ -59,8 +59,8 @@ export function onlyIf(step: Step, conditions: readonly Later[]): Step {
   }
 }
 
-function questionsIn(value: Json): readonly FactRef[] {
+function collectLateQueries(value: Json): readonly FactRef[] {
   if (isLateValue(value)) return [value.fact]
-  if (Array.isArray(value)) return (value as readonly Json[]).flatMap(questionsIn)
-  return isObject(value) ? Object.values(value).flatMap(questionsIn) : []
+  if (Array.isArray(value)) return (value as readonly Json[]).flatMap(collectLateQueries)
+  return isObject(value) ? Object.values(value).flatMap(collectLateQueries) : []
 }

@@ -1,11 +1,11 @@
 import type { CronSpec } from '../../playbook/steps.ts'
-import type { Action, Deed, Site } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
-import { fileSays, pathFact, readAccountName } from './paths.ts'
+import type { StepKind, StepDraft, HostContext } from './action.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
+import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
 
 const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/
 
-interface Field {
+interface ScheduleField {
   readonly name: string
   readonly from: number
   readonly to: number
@@ -14,7 +14,7 @@ interface Field {
 }
 
 /** The five fields of a cron schedule, in order [man 5 crontab]. */
-const fields: readonly Field[] = [
+const SCHEDULE_FIELDS: readonly ScheduleField[] = [
   { name: 'minute', from: 0, to: 59 },
   { name: 'hour', from: 0, to: 23 },
   { name: 'day of the month', from: 1, to: 31 },
@@ -28,38 +28,38 @@ const fields: readonly Field[] = [
 ]
 
 /** Parses a number or a name such as `jan`. Returns NaN for anything else. */
-function numberOf(text: string, { from, words = [] }: Field): number {
+function parseFieldValue(text: string, { from, words = [] }: ScheduleField): number {
   const index = words.indexOf(text.toLowerCase())
   if (index >= 0) return from + index
   return /^\d+$/.test(text) ? Number(text) : Number.NaN
 }
 
 /** True if the item is a number, a range or `*`, with an optional step such as `/5`. */
-function isItem(item: string, field: Field): boolean {
+function isValidListItem(item: string, field: ScheduleField): boolean {
   const { from, to } = field
   const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
   if (step !== undefined && Number(step) < 1) return false
   if (range === '*') return true
-  const [first = Number.NaN, last, ...more] = range.split('-').map(end => numberOf(end, field))
+  const [first = Number.NaN, last, ...more] = range.split('-').map(end => parseFieldValue(end, field))
   // Some cron versions accept '5/10' as short for '5-59/10'.
   if (last === undefined) return first >= from && first <= to
   return more.length === 0 && from <= first && first <= last && last <= to
 }
 
 /** @throws StepError if cron would reject or misread the schedule */
-function checkSchedule(schedule: string, at: Mistake['path']): void {
+function validateSchedule(schedule: string, at: StepError['path']): void {
   if (SHORTHAND.test(schedule)) return
   const texts = schedule.split(' ')
-  if (texts.length !== fields.length)
+  if (texts.length !== SCHEDULE_FIELDS.length)
     throw invalidValue(
       at,
       `'${schedule}' is not a cron schedule`,
       "minute, hour, day, month and weekday, as in '30 3 * * *', or '@daily'",
     )
-  for (const [i, field] of fields.entries()) {
+  for (const [i, field] of SCHEDULE_FIELDS.entries()) {
     const { name, from, to, words } = field
     const text = texts[i] ?? ''
-    if (text.split(',').every(item => isItem(item, field))) continue
+    if (text.split(',').every(item => isValidListItem(item, field))) continue
     const names = words === undefined ? '' : ` or ${words.join(', ')}`
     throw invalidValue(
       at,
@@ -77,7 +77,7 @@ function escapePercent(command: string): string {
   return command.replaceAll(/\\.|%/g, found => (found === '%' ? String.raw`\%` : found))
 }
 
-function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): Deed {
+function draftCronStep(spec: CronSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[A-Za-z0-9_-]+$/.test(name))
     throw invalidValue(
@@ -104,7 +104,7 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
     .text(spec.schedule, [...at, 'schedule'])
     .trim()
     .replaceAll(/\s+/g, ' ')
-  checkSchedule(schedule, [...at, 'schedule'])
+  validateSchedule(schedule, [...at, 'schedule'])
   const command = read.text(spec.command, [...at, 'command'])
   if (!/^[^\r\n]+$/.test(command))
     throw invalidValue(
@@ -122,18 +122,18 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
     )
   const content = `${schedule} ${user} ${escaped}\n`
   return {
-    goal: [fileSays({ path, mode: '0644' }, content, host)],
+    goal: [buildFileContentCheck({ path, mode: '0644' }, content, host)],
     run: [{ write: path, content, mode: '0644' }],
     withinSeconds: 5,
     takes,
   }
 }
 
-export const cron: Action<CronSpec> = {
+export const cronKind: StepKind<CronSpec> = {
   title: 'Run a command at set times',
   does: 'Writes the cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. Both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
-  draft: cronDeed,
+  draft: draftCronStep,
   touches: () => ({ goalPaths: true }),
   deletesData: spec => spec.state === 'absent',
 }

@@ -1,18 +1,18 @@
 import type { Op } from '../../plan/step.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { scriptOf, scriptOp, type Action, type Answer, type Deed, type Site } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
-import { absolute, absoluteFile, fileSays, handOver, pathFact, placing, placingIs } from './paths.ts'
-import { answerUnpacked, memberOf, unpacked, unpackedFact } from './unpack.ts'
+import { parseScriptCall, scriptOp, type StepKind, type CommandSimulator, type StepDraft, type HostContext } from './action.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
+import { validateAbsolutePath, validateFilePath, buildFileContentCheck, buildChownOps, pathFact, readFileTarget, expectedAttributes } from './paths.ts'
+import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
 
-const NAME = 'runbook-step-download'
+const FETCH_SCRIPT_NAME = 'runbook-step-download'
 
 /**
  * Downloads and verifies a file. Arguments: URL, temporary path, sha256 (optional), mode, destination. Without a destination
  * the file stays at the temporary path.
  */
-const FETCH = `url=$1 part=$2 sha256=$3 mode=$4 path=$5
+const FETCH_SCRIPT = `url=$1 part=$2 sha256=$3 mode=$4 path=$5
 mkdir -p -- "\${part%/*}/" && rm -f -- "$part" || exit
 if command -v curl >/dev/null; then
   curl -fsSL --proto-redir =http,https --connect-timeout 30 --speed-time 60 --speed-limit 1 --retry 3 -o "$part" --url "$url"
@@ -33,7 +33,7 @@ fi
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 chmod "$mode" "$part" && mv -f -- "$part" "$path"`
 
-function downloadDeed(spec: DownloadSpec, context: Site, at: Mistake['path']): Deed {
+function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read } = context
   const url = read.text(spec.url, [...at, 'url'])
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
@@ -45,21 +45,21 @@ function downloadDeed(spec: DownloadSpec, context: Site, at: Mistake['path']): D
       `'${sha256}' is not a sha256 digest`,
       '64 hex digits, as sha256sum prints them',
     )
-  const target = placing(spec, '0644', context, at, spec.extract === undefined ? absoluteFile : absolute)
+  const target = readFileTarget(spec, '0644', context, at, spec.extract === undefined ? validateFilePath : validateAbsolutePath)
   const { path } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
   const fetch = (mode: string, to: string): Op =>
-    scriptOp(FETCH, NAME, [url, tempPath, sha256, mode, to], 3_600)
+    scriptOp(FETCH_SCRIPT, FETCH_SCRIPT_NAME, [url, tempPath, sha256, mode, to], 3_600)
   const takes = { p50Seconds: 5, p90Seconds: 60 }
   if (spec.extract !== undefined) {
-    const member = memberOf(read.text(spec.extract, [...at, 'extract']), [...at, 'extract'])
+    const member = validateArchiveMember(read.text(spec.extract, [...at, 'extract']), [...at, 'extract'])
     if (sha256 === '')
       throw invalidKeys(
         at,
         "'extract' needs 'sha256'",
         'the digest identifies the archive that the extracted files came from',
       )
-    const { goal, op } = unpacked(
+    const { goal, op } = draftExtraction(
       target,
       spec.mode === undefined ? '' : target.mode,
       { part: tempPath, sha256, member },
@@ -70,19 +70,19 @@ function downloadDeed(spec: DownloadSpec, context: Site, at: Mistake['path']): D
   return {
     goal: [
       sha256 === ''
-        ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...placingIs(target) } }
-        : fileSays(target, { file: url, sha256 }, host),
+        ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...expectedAttributes(target) } }
+        : buildFileContentCheck(target, { file: url, sha256 }, host),
     ],
-    run: [fetch(target.mode, path), ...handOver(target)],
+    run: [fetch(target.mode, path), ...buildChownOps(target)],
     withinSeconds: 30,
     takes,
   }
 }
 
 /** Simulates a download that always succeeds with the expected digest. */
-const answerDownload: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name !== NAME) return answerUnpacked(line, host, estate)
+const simulateDownload: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, estate)
   const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.words
   const files = estate.hosts[host]?.files ?? {}
   files[path === '' ? tempPath : path] = {
@@ -92,12 +92,12 @@ const answerDownload: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-export const download: Action<DownloadSpec> = {
+export const downloadKind: StepKind<DownloadSpec> = {
   title: 'Download a file, or part of an archive',
   does: 'The host downloads the file with curl or wget to a temporary name, checks its sha256, and then replaces the old file. With `extract`, a file or folder of the archive is put at the path.',
   care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
   facts: [unpackedFact],
-  draft: downloadDeed,
+  draft: draftDownloadStep,
   touches: () => ({ goalPaths: true }),
-  simulate: answerDownload,
+  simulate: simulateDownload,
 }

@@ -14,8 +14,8 @@ export interface LineEdit {
 export function editLines(before: string, edit: LineEdit): string {
   const { state, name, text, section, match = () => false, after = () => false } = edit
   const lines = before === '' ? [] : before.replace(/\n$/, '').split('\n')
-  const isNewSection = section !== undefined && !lines.some(line => headOf(line) === section)
-  const [first, last] = section === undefined ? [0, lines.length] : rangeOf(lines, section)
+  const isNewSection = section !== undefined && !lines.some(line => parseSectionHeader(line) === section)
+  const [first, last] = section === undefined ? [0, lines.length] : findSectionRange(lines, section)
   const inside = lines.slice(first, last)
   const isBlock = text.includes('\n')
   const wanted = isBlock ? [`# BEGIN ${name}`, ...text.split('\n'), `# END ${name}`] : [text]
@@ -35,7 +35,7 @@ export function editLines(before: string, edit: LineEdit): string {
   }
   if (insertAt < 0) insertAt = inside.findLastIndex(after) + 1 || inside.length
   const inserted =
-    state === 'absent' ? [] : isNewSection ? [...gapAfter(lines), `[${section}]`, ...wanted] : wanted
+    state === 'absent' ? [] : isNewSection ? [...blankLineIfNeeded(lines), `[${section}]`, ...wanted] : wanted
   const kept = (from: number, to?: number): readonly string[] =>
     inside.slice(from, to).filter((_, i) => !dropped.has(from + i))
   const result = [
@@ -51,19 +51,19 @@ export function editLines(before: string, edit: LineEdit): string {
 }
 
 /** Returns the line range of a section, without trailing blank lines. A missing section is an empty range at the end of the file. */
-function rangeOf(lines: readonly string[], section: string): readonly [number, number] {
-  const first = lines.findIndex(line => headOf(line) === section) + 1
+function findSectionRange(lines: readonly string[], section: string): readonly [number, number] {
+  const first = lines.findIndex(line => parseSectionHeader(line) === section) + 1
   if (first === 0) return [lines.length, lines.length]
-  const next = lines.findIndex((line, i) => i >= first && headOf(line) !== '')
+  const next = lines.findIndex((line, i) => i >= first && parseSectionHeader(line) !== '')
   let last = next < 0 ? lines.length : next
   while (last > first && /^[ \t]*$/.test(lines[last - 1] ?? '')) last -= 1
   return [first, last]
 }
 
-function headOf(line: string): string {
+function parseSectionHeader(line: string): string {
   return /^[ \t]*\[([^\]]*)\]/.exec(line)?.[1] ?? ''
 }
 
-function gapAfter(lines: readonly string[]): readonly string[] {
+function blankLineIfNeeded(lines: readonly string[]): readonly string[] {
   return (lines.at(-1) ?? '') === '' ? [] : ['']
 }

@@ -7,7 +7,7 @@
  * - set: edits the file (or a symlink's target) and keeps its owner and mode.
  * A multi-line text is wrapped in comments that name the step. awk exits with 10 if nothing changes.
  */
-export const EDIT = `how=$1 path=$2 part=$3 state=$4 create=$5 name=$6 section=$7 match=$8 behind=$9
+export const EDIT_SCRIPT = `how=$1 path=$2 part=$3 state=$4 create=$5 name=$6 section=$7 match=$8 behind=$9
 shift 9
 text=$1
 shift

@@ -3,7 +3,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 
 /** A step or group of the playbook, with its position. */
-export interface Entry {
+export interface StepEntry {
   readonly spec: StepSpec
   /** Key path from the playbook's root, such as ['steps', 3] or ['steps', 3, 'steps', 0]. */
   readonly path: Finding['path']
@@ -12,25 +12,25 @@ export interface Entry {
 }
 
 /** Lists all steps except groups, in playbook order. */
-export function entriesOf(specs: readonly StepSpec[]): readonly Entry[] {
-  return read(specs).entries
+export function listStepEntries(specs: readonly StepSpec[]): readonly StepEntry[] {
+  return indexEntries(specs).entries
 }
 
 /** Lists all groups, parents before their children. */
-export function groupsOf(specs: readonly StepSpec[]): readonly Entry[] {
-  return read(specs).groups
+export function listGroupEntries(specs: readonly StepSpec[]): readonly StepEntry[] {
+  return indexEntries(specs).groups
 }
 
-interface Read {
-  readonly entries: readonly Entry[]
-  readonly groups: readonly Entry[]
+interface EntryIndex {
+  readonly entries: readonly StepEntry[]
+  readonly groups: readonly StepEntry[]
 }
 
-const known = new WeakMap<readonly StepSpec[], Read>()
+const indexCache = new WeakMap<readonly StepSpec[], EntryIndex>()
 
-function read(specs: readonly StepSpec[]): Read {
-  return getOrCompute(known, specs, () => {
-    const found = all(specs)
+function indexEntries(specs: readonly StepSpec[]): EntryIndex {
+  return getOrCompute(indexCache, specs, () => {
+    const found = flattenEntries(specs)
     return {
       entries: found.filter(({ spec }) => spec.steps === undefined),
       groups: found.filter(({ spec }) => spec.steps !== undefined),
@@ -38,25 +38,25 @@ function read(specs: readonly StepSpec[]): Read {
   })
 }
 
-function all(
+function flattenEntries(
   specs: readonly StepSpec[],
   parentPath: Finding['path'] = [],
   groups: readonly StepSpec[] = [],
-): readonly Entry[] {
-  return specs.flatMap((spec, i): readonly Entry[] => {
+): readonly StepEntry[] {
+  return specs.flatMap((spec, i): readonly StepEntry[] => {
     const path = [...parentPath, 'steps', i]
-    return [{ spec, path, groups }, ...all(spec.steps ?? [], path, [...groups, spec])]
+    return [{ spec, path, groups }, ...flattenEntries(spec.steps ?? [], path, [...groups, spec])]
   })
 }
 
 /** Returns the enclosing groups inside the innermost `uses` file. Names, loop items and conditions do not cross that boundary. */
-export function sameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
+export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
   return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
 }
 
 /** True if `name`, written in the step `from`, refers to `other` or to a group around it. Names are visible only within one file. */
-export function isCalled(other: Entry, name: string, from: Pick<Entry, 'groups'>): boolean {
-  const depth = from.groups.length - sameFile(from.groups).length
+export function isReferredToAs(other: StepEntry, name: string, from: Pick<StepEntry, 'groups'>): boolean {
+  const depth = from.groups.length - groupsInSameFile(from.groups).length
   if (from.groups.slice(0, depth).some((group, i) => other.groups[i] !== group)) return false
   const chain = [...other.groups, other.spec].slice(depth)
   const fileBoundary = chain.findIndex(({ uses }) => uses !== undefined)

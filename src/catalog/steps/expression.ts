@@ -1,69 +1,69 @@
 import type { ASTNode, Environment } from '@marcbachmann/cel-js'
 import { getOrCompute } from '../../plan/cached.ts'
-import { suggestion } from '../../plan/nearest.ts'
-import { common, type Named, SecretMark, shown, toCel, typeOfData } from './data.ts'
-import { Mistake, Undecided } from './mistake.ts'
-import { aloneIn, type Later, latesIn, seenBy } from './later.ts'
-import { hostTypes, machineTypes, type Scope } from './scope.ts'
-import { stepTool } from './tools.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import { findCommonType, type DataMap, DeferredValue, abbreviateSource, toCel, inferCelType } from './data.ts'
+import { StepError, UndecidedError } from './mistake.ts'
+import { resolveLateReference, type DeferredCondition, findLateInputs, snapshotInputs } from './later.ts'
+import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
+import { getStepTool } from './tools.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
-export interface Language {
+export interface ExpressionLanguage {
   /** Returns the CEL type of an expression. @throws StepError on a syntax or type error */
   typeOf(source: string): string
   /** The language inside a `forEach`, where `item` is defined as well. */
-  readonly looped: Language
+  readonly looped: ExpressionLanguage
   /** Returns the names under `vars` that the expression reads. */
   reads(source: string): readonly string[]
   /** @throws StepError, or UndecidedError if the expression needs a fact that is not known yet */
   evaluate(source: string, scope: Scope): unknown
   /** Returns the expression with its inputs if it must be evaluated at run time, else undefined. Throws like `evaluate`. */
-  later(source: string, scope: Scope): Later | undefined
+  later(source: string, scope: Scope): DeferredCondition | undefined
 }
 
-const LONGEST = 2_000
-const secretForm = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
+const MAX_EXPRESSION_CHARS = 2_000
+const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
 /** Name of the RE2-based replacement for `matches`. cel-js does not allow overriding its built-in, which uses a backtracking RegExp. */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
 /** @param varSets the playbook's `vars` and each host's `vars`, from which the types are inferred */
-export function languageOf(...varSets: readonly Named[]): Language {
-  return languageWith({ vars: typesOf(varSets) })
+export function createLanguage(...varSets: readonly DataMap[]): ExpressionLanguage {
+  return buildLanguage({ vars: inferVariableTypes(varSets) })
 }
 
-export function languageAsking(facts: Types, ...varSets: readonly Named[]): Language {
-  return languageWith({ vars: typesOf(varSets), facts })
+export function createLanguageWithFacts(facts: CelTypes, ...varSets: readonly DataMap[]): ExpressionLanguage {
+  return buildLanguage({ vars: inferVariableTypes(varSets), facts })
 }
 
-let loose: Language | undefined
+let untypedLanguage: ExpressionLanguage | undefined
 
 /** Returns a language that accepts any name under `vars` and `facts`, for values whose types are not known yet. */
-export function looseLanguage(): Language {
-  return (loose ??= languageWith({}))
+export function getUntypedLanguage(): ExpressionLanguage {
+  return (untypedLanguage ??= buildLanguage({}))
 }
 
 /** The types of `vars` and `facts`. If `vars` is absent, both accept any member. */
-interface Words {
-  readonly vars?: Types
-  readonly facts?: Types
+interface Declarations {
+  readonly vars?: CelTypes
+  readonly facts?: CelTypes
 }
 
-function languageWith(declarations: Words, hasItem = false): Language {
-  let looped: Language | undefined
+function buildLanguage(declarations: Declarations, hasItem = false): ExpressionLanguage {
+  let looped: ExpressionLanguage | undefined
   let environment: Environment | undefined
-  const known = new Map<string, Parsed>()
-  const parsed = (source: string): Parsed => {
+  const known = new Map<string, ParsedExpression>()
+  const parsed = (source: string): ParsedExpression => {
     return getOrCompute(known, source, () =>
-      parse(source, (environment ??= environmentOf(declarations, hasItem)), declarations),
+      parseExpression(source, (environment ??= createCelEnvironment(declarations, hasItem)), declarations),
     )
   }
   /** @throws StepError or UndecidedError if the expression is invalid or one of its inputs has no value */
-  const parseAndCheckInputs = (source: string, scope: Scope): Parsed => {
+  const parseAndCheckInputs = (source: string, scope: Scope): ParsedExpression => {
     const expression = parsed(source)
     const { problem, help, names, reads, asks } = expression
-    if (problem !== undefined) throw new Mistake('RB0904', [], problem, help)
+    if (problem !== undefined) throw new StepError('RB0904', [], problem, help)
     if (names.has('machine') && scope.machine === undefined)
-      throw new Undecided(`'${shown(source)}' asks what ${scope.host.name} is`)
+      throw new UndecidedError(`'${abbreviateSource(source)}' asks what ${scope.host.name} is`)
     for (const name of reads) {
       const failed = scope.failed?.get(name)
       if (failed !== undefined) throw failed
@@ -77,47 +77,47 @@ function languageWith(declarations: Words, hasItem = false): Language {
   return {
     typeOf(source) {
       const { type, problem, help } = parsed(source)
-      if (problem !== undefined) throw new Mistake('RB0904', [], problem, help)
+      if (problem !== undefined) throw new StepError('RB0904', [], problem, help)
       return type
     },
     get looped() {
-      return (looped ??= hasItem ? this : languageWith(declarations, true))
+      return (looped ??= hasItem ? this : buildLanguage(declarations, true))
     },
     reads: source => parsed(source).reads,
     evaluate(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
       const { run, type, asks } = expression
-      const late = latesIn(expression, scope)
-      if (late.size > 0) return aloneIn(source, late)
+      const late = findLateInputs(expression, scope)
+      if (late.size > 0) return resolveLateReference(source, late)
       try {
-        return run(contextOf(scope))
+        return run(toCelContext(scope))
       } catch (error) {
-        if (error instanceof Mistake) throw error
+        if (error instanceof StepError) throw error
         if (asks.length > 0 && scope.facts === undefined)
-          throw new Mistake(
+          throw new StepError(
             'RB0904',
             [],
             `'${['facts', ...asks.slice(0, 1)].filter(name => name !== '').join('.')}' is not known here`,
             "a fact is not made of others, and the steps of a file are given what they need by 'with'",
           )
-        throw new Mistake(
+        throw new StepError(
           'RB0905',
           [],
-          `'${shown(source)}' (${type}) gives nothing on ${scope.host.name}: ${reason(error)}`,
+          `'${abbreviateSource(source)}' (${type}) gives nothing on ${scope.host.name}: ${summarizeError(error)}`,
           'what may be missing is asked with has(), as in has(host.site) && host.site == "east"',
         )
       }
     },
     later(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
-      return latesIn(expression, scope).size === 0
+      return findLateInputs(expression, scope).size === 0
         ? undefined
-        : { when: source.trim(), seen: seenBy(expression, scope) }
+        : { when: source.trim(), seen: snapshotInputs(expression, scope) }
     },
   }
 }
 
-interface Parsed {
+interface ParsedExpression {
   readonly type: string
   /** Top-level identifiers in the expression, such as 'machine' and 'vars'. */
   readonly names: ReadonlySet<string>
@@ -129,8 +129,8 @@ interface Parsed {
   readonly help?: string
 }
 
-function parse(source: string, environment: Environment, { vars, facts = {} }: Words): Parsed {
-  const invalid = (problem: string, help = vocabulary(vars, facts)): Parsed => ({
+function parseExpression(source: string, environment: Environment, { vars, facts = {} }: Declarations): ParsedExpression {
+  const invalid = (problem: string, help = describeAvailableNames(vars, facts)): ParsedExpression => ({
     type: '',
     names: new Set(),
     reads: [],
@@ -140,20 +140,20 @@ function parse(source: string, environment: Environment, { vars, facts = {} }: W
     help,
   })
   if (source.trim() === '') return invalid('an empty expression')
-  if (source.length > LONGEST)
-    return invalid(`an expression of ${source.length} characters; ${LONGEST} at most`)
+  if (source.length > MAX_EXPRESSION_CHARS)
+    return invalid(`an expression of ${source.length} characters; ${MAX_EXPRESSION_CHARS} at most`)
   try {
     const expression = environment.parse(source)
     const names = new Set<string>()
     const reads = new Set<string>()
     const asks: string[] = []
     let mentions = 0
-    walk(expression.ast, node => {
+    walkAst(expression.ast, node => {
       if (node.op === 'id') names.add(node.args)
       if (node.op === 'id' && node.args === 'facts') mentions += 1
       const [of, name] = node.op === '.' || node.op === '[]' ? node.args : []
-      if (of?.op === 'id' && of.args === 'facts') asks.push(typeof name === 'string' ? name : textOf(name))
-      if (of?.op === 'id' && of.args === 'vars') reads.add(typeof name === 'string' ? name : textOf(name))
+      if (of?.op === 'id' && of.args === 'facts') asks.push(typeof name === 'string' ? name : literalText(name))
+      if (of?.op === 'id' && of.args === 'vars') reads.add(typeof name === 'string' ? name : literalText(name))
       if (node.op === 'rcall' && node.args[0] === 'matches') node.args[0] = SAFE_MATCHES
     })
     if (mentions > asks.length) asks.push('')
@@ -162,18 +162,18 @@ function parse(source: string, environment: Environment, { vars, facts = {} }: W
     const known = Object.keys(facts)
     const unknown = asks.find(name => name !== '' && !known.includes(name))
     if (unknown === undefined)
-      return invalid(`'${shown(source)}' does not fit together: ${reason(error)}`, speltOut(source))
-    const help = known.length === 0 ? "write it under 'facts'" : suggestion(unknown, known, 'facts')
+      return invalid(`'${abbreviateSource(source)}' does not fit together: ${summarizeError(error)}`, suggestOperatorSymbols(source))
+    const help = known.length === 0 ? "write it under 'facts'" : suggestName(unknown, known, 'facts')
     return invalid(`no fact is called '${unknown}'`, help)
   } catch (error) {
-    const operatorHelp = speltOut(source)
+    const operatorHelp = suggestOperatorSymbols(source)
     return operatorHelp === undefined
-      ? invalid(`'${shown(source)}' is no expression: ${reason(error)}`)
-      : invalid(`'${shown(source)}' is no expression: operators are signs`, operatorHelp)
+      ? invalid(`'${abbreviateSource(source)}' is no expression: ${summarizeError(error)}`)
+      : invalid(`'${abbreviateSource(source)}' is no expression: operators are signs`, operatorHelp)
   }
 }
 
-const signs: { readonly [word: string]: string } = {
+const OPERATOR_SYMBOLS: { readonly [word: string]: string } = {
   and: '&&',
   or: '||',
   not: '!(…)',
@@ -181,56 +181,56 @@ const signs: { readonly [word: string]: string } = {
 }
 
 /** Suggests symbols for Ansible-style operators such as `and`. Returns undefined if the source has none. */
-function speltOut(source: string): string | undefined {
+function suggestOperatorSymbols(source: string): string | undefined {
   const withoutTexts = source.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g, '""')
   const words = withoutTexts.match(/(?<![\w.])(?:not in|and|or|not)(?![\w.])/g) ?? []
-  const help = [...new Set(words)].map(word => `${signs[word] ?? ''} for '${word}'`)
+  const help = [...new Set(words)].map(word => `${OPERATOR_SYMBOLS[word] ?? ''} for '${word}'`)
   return help.length === 0 ? undefined : `write ${help.join(', ')}`
 }
 
-function textOf(node: ASTNode | undefined): string {
+function literalText(node: ASTNode | undefined): string {
   return node?.op === 'value' ? String(node.args) : ''
 }
 
 /** Visits every node. Operands are nodes, lists of nodes, or lists of pairs. */
-function walk(node: unknown, visit: (node: ASTNode) => void): void {
-  if (Array.isArray(node)) node.forEach(child => walk(child, visit))
+function walkAst(node: unknown, visit: (node: ASTNode) => void): void {
+  if (Array.isArray(node)) node.forEach(child => walkAst(child, visit))
   else if (typeof node === 'object' && node !== null && 'op' in node && 'args' in node) {
     visit(node as ASTNode)
-    walk(node.args, visit)
+    walkAst(node.args, visit)
   }
 }
 
 /** A variable whose type differs between hosts gets the type `dyn`. */
-function typesOf(varSets: readonly Named[]): Types {
+function inferVariableTypes(varSets: readonly DataMap[]): CelTypes {
   const types = new Map<string, Set<string>>()
   for (const vars of varSets)
     for (const [name, value] of Object.entries(vars))
-      types.set(name, (types.get(name) ?? new Set()).add(typeOfData(value)))
-  return Object.fromEntries([...types].map(([name, candidates]) => [name, common([...candidates])]))
+      types.set(name, (types.get(name) ?? new Set()).add(inferCelType(value)))
+  return Object.fromEntries([...types].map(([name, candidates]) => [name, findCommonType([...candidates])]))
 }
 
-type Types = { readonly [name: string]: string }
+type CelTypes = { readonly [name: string]: string }
 
-function environmentOf({ vars, facts }: Words, hasItem: boolean): Environment {
-  const { Environment } = stepTool('cel')
+function createCelEnvironment({ vars, facts }: Declarations, hasItem: boolean): Environment {
+  const { Environment } = getStepTool('cel')
   const environment = new Environment({
     enableOptionalTypes: true,
     limits: { maxAstNodes: 500, maxDepth: 40, maxListElements: 200, maxMapEntries: 50 },
   })
-    .registerType('Secret', { ctor: SecretMark, fields: {} })
+    .registerType('Secret', { ctor: DeferredValue, fields: {} })
     .registerFunction('secret(string): Secret', (reference: string) => {
-      if (secretForm.test(reference)) return new SecretMark(reference)
-      throw new Mistake(
+      if (SECRET_REFERENCE.test(reference)) return new DeferredValue(reference)
+      throw new StepError(
         'RB0906',
         [],
         'secret() takes a reference, not the secret itself',
         'write secret("env:NAME") or secret("file:PATH"); when this was the real secret, change it',
       )
     })
-    .registerFunction(`string.${SAFE_MATCHES}(string): bool`, occurs)
-    .registerVariable({ name: 'host', schema: { ...hostTypes } })
-    .registerVariable({ name: 'machine', schema: { ...machineTypes } })
+    .registerFunction(`string.${SAFE_MATCHES}(string): bool`, matchesPattern)
+    .registerVariable({ name: 'host', schema: { ...HOST_TYPES } })
+    .registerVariable({ name: 'machine', schema: { ...MACHINE_TYPES } })
     .registerVariable('hosts', 'list<map<string, dyn>>')
     .registerVariable('roles', 'map<string, list<string>>')
   if (hasItem) environment.registerVariable('item', 'dyn')
@@ -242,34 +242,34 @@ function environmentOf({ vars, facts }: Words, hasItem: boolean): Environment {
 }
 
 /** True if the RE2 pattern matches anywhere in the text. @throws StepError if the pattern is invalid */
-function occurs(text: string, pattern: string): boolean {
-  const { RE2JS, RE2JSException, RE2JSSyntaxException } = stepTool('re2js')
+function matchesPattern(text: string, pattern: string): boolean {
+  const { RE2JS, RE2JSException, RE2JSSyntaxException } = getStepTool('re2js')
   try {
     return RE2JS.compile(pattern).matcher(text).find()
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error
     const { error: problem, input } =
       error instanceof RE2JSSyntaxException ? error : { error: error.message, input: null }
-    const location = input === null || input === pattern ? '' : ` at '${shown(input)}'`
-    throw new Mistake(
+    const location = input === null || input === pattern ? '' : ` at '${abbreviateSource(input)}'`
+    throw new StepError(
       'RB0905',
       [],
-      `'${shown(pattern)}' is no pattern: ${problem}${location}`,
+      `'${abbreviateSource(pattern)}' is no pattern: ${problem}${location}`,
       'patterns are those of RE2: no look-around, no back references',
     )
   }
 }
 
-const contexts = new WeakMap<Scope, object>()
+const contextCache = new WeakMap<Scope, object>()
 
-function contextOf(scope: Scope): object {
-  return getOrCompute(contexts, scope, () => {
+function toCelContext(scope: Scope): object {
+  return getOrCompute(contextCache, scope, () => {
     const { host, machine, vars, facts, hosts, roles, item } = scope
     return {
       host: { ...host, port: BigInt(host.port) },
       ...(machine !== undefined && {
         machine: Object.fromEntries(
-          Object.entries(machineTypes).flatMap(([name, type]) => {
+          Object.entries(MACHINE_TYPES).flatMap(([name, type]) => {
             const value = machine[name]
             return value === undefined ? [] : [[name, type === 'int' ? BigInt(Number(value)) : value]]
           }),
@@ -277,17 +277,17 @@ function contextOf(scope: Scope): object {
       }),
       vars: toCel(vars),
       ...(facts !== undefined && { facts: toCel(facts) }),
-      hosts: hostsOf(hosts),
+      hosts: toCelHosts(hosts),
       roles,
       ...(item !== undefined && { item: toCel(item) }),
     }
   })
 }
 
-const hostLists = new WeakMap<Scope['hosts'], readonly object[]>()
+const hostListCache = new WeakMap<Scope['hosts'], readonly object[]>()
 
-function hostsOf(hosts: Scope['hosts']): readonly object[] {
-  return getOrCompute(hostLists, hosts, () =>
+function toCelHosts(hosts: Scope['hosts']): readonly object[] {
+  return getOrCompute(hostListCache, hosts, () =>
     hosts.map(host => ({
       ...host,
       port: BigInt(host.port),
@@ -296,17 +296,17 @@ function hostsOf(hosts: Scope['hosts']): readonly object[] {
   )
 }
 
-function reason(error: unknown): string {
+function summarizeError(error: unknown): string {
   if (error instanceof Error && 'summary' in error) return String(error.summary)
   return error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error)
 }
 
-function vocabulary(vars: Types = {}, facts: Types = {}): string {
+function describeAvailableNames(vars: CelTypes = {}, facts: CelTypes = {}): string {
   const names = Object.keys(vars)
   const factNames = Object.keys(facts)
   return [
-    `host: ${Object.keys(hostTypes).join(', ')}`,
-    `machine: ${Object.keys(machineTypes).join(', ')}`,
+    `host: ${Object.keys(HOST_TYPES).join(', ')}`,
+    `machine: ${Object.keys(MACHINE_TYPES).join(', ')}`,
     ...(names.length === 0 ? [] : [`vars: ${names.slice(0, 12).join(', ')}`]),
     ...(factNames.length === 0 ? [] : [`facts: ${factNames.slice(0, 12).join(', ')}`]),
     'hosts, roles, secret("env:NAME")',

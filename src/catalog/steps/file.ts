@@ -1,17 +1,17 @@
 import type { Value } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
-import type { Action, Deed, Site } from './action.ts'
-import { isLater } from './data.ts'
-import { answerLinks, linkDeed, linkFact } from './link.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
-import { sent } from './sent.ts'
-import { answerOthers, othersFact, pruneDeed, touchedByPrune } from './prune.ts'
-import { memberOf, unpacked } from './unpack.ts'
-import { testedWrite } from './tested.ts'
-import { absoluteFile, fileSays, handOver, pathFact, placing, placingIs } from './paths.ts'
+import type { StepKind, StepDraft, HostContext } from './action.ts'
+import { isKnownOnlyAtRunTime } from './data.ts'
+import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
+import { draftUploadStep } from './sent.ts'
+import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPruneTouches } from './prune.ts'
+import { validateArchiveMember, draftExtraction } from './unpack.ts'
+import { buildValidatedWrite } from './tested.ts'
+import { validateFilePath, buildFileContentCheck, buildChownOps, pathFact, readFileTarget, expectedAttributes } from './paths.ts'
 
 /** System folders that `state: absent` refuses to delete. */
-const kept = [
+const PROTECTED_FOLDERS = [
   '/var/lib',
   '/var/log',
   '/var/run',
@@ -23,11 +23,11 @@ const kept = [
   '/etc/systemd',
 ]
 
-function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
+function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read } = context
-  if (rawSpec.keep !== undefined) return pruneDeed(rawSpec, context, at)
-  const spec = withSource(rawSpec, context, at)
-  if (spec.extract !== undefined) return extractDeed(spec, spec.extract, context, at)
+  if (rawSpec.keep !== undefined) return draftPruneStep(rawSpec, context, at)
+  const spec = resolveSourceFile(rawSpec, context, at)
+  if (spec.extract !== undefined) return draftExtractStep(spec, spec.extract, context, at)
   if (spec.state !== 'file' && (spec.content !== undefined || spec.source !== undefined))
     throw invalidKeys(
       [...at, 'state'],
@@ -42,11 +42,11 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
         : `a path that is '${spec.state}' has no text to test`,
       "delete 'validate'",
     )
-  if (spec.state === 'link') return linkDeed(spec, context, at)
+  if (spec.state === 'link') return draftLinkStep(spec, context, at)
   if (spec.target !== undefined)
     throw invalidKeys([...at, 'target'], "only a link has a 'target'", "add 'state: link'")
   if (spec.state === 'directory') {
-    const target = placing(spec, '0755', context, at)
+    const target = readFileTarget(spec, '0755', context, at)
     const { path, mode } = target
     return {
       // The trailing slash follows a symlink to a folder, which /var/lib/docker often is.
@@ -55,21 +55,21 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
           fact: pathFact.name,
           host,
           args: { path: `${path}/` },
-          is: { kind: 'directory', ...placingIs(target) },
+          is: { kind: 'directory', ...expectedAttributes(target) },
         },
       ],
       // Use five digits. With fewer, the folder keeps a setgid bit inherited from its parent.
       run: [
         { exec: { argv: ['install', '-d', '-m', `0${mode}`, path] }, timeoutSeconds: 30 },
-        ...handOver(target),
+        ...buildChownOps(target),
       ],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 2 },
     }
   }
   if (spec.state === 'absent') {
-    const { path } = placing(spec, '0644', context, at)
-    if (/^\/[^/]*$/.test(path) || kept.includes(path))
+    const { path } = readFileTarget(spec, '0644', context, at)
+    if (/^\/[^/]*$/.test(path) || PROTECTED_FOLDERS.includes(path))
       throw invalidValue(
         [...at, 'path'],
         `'${path}' is protected and cannot be removed`,
@@ -88,14 +88,14 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
       "a file has either 'content' or 'source'",
       "write its text under 'content', or name a file beside the playbook under 'source'",
     )
-  if (spec.source?.bytes !== undefined) return sent(spec.source, spec.source.bytes, spec, context, at)
+  if (spec.source?.bytes !== undefined) return draftUploadStep(spec.source, spec.source.bytes, spec, context, at)
   const content: Value = spec.source ?? read.value(spec.content ?? '', [...at, 'content'])
-  return written(content, spec, context, at)
+  return draftWriteStep(content, spec, context, at)
 }
 
 /** Builds a step that uploads a local archive and extracts a member. @throws StepError, UndecidedError */
-function extractDeed(spec: FileSpec, extract: string, context: Site, at: Mistake['path']): Deed {
-  const member = memberOf(context.read.text(extract, [...at, 'extract']), [...at, 'extract'])
+function draftExtractStep(spec: FileSpec, extract: string, context: HostContext, at: StepError['path']): StepDraft {
+  const member = validateArchiveMember(context.read.text(extract, [...at, 'extract']), [...at, 'extract'])
   const { source } = spec
   if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
     throw invalidKeys(
@@ -103,19 +103,19 @@ function extractDeed(spec: FileSpec, extract: string, context: Site, at: Mistake
       "'extract' goes with an archive under 'source'",
       'a tar or zip beside the playbook; one from the web is a `download`',
     )
-  const target = placing(spec, '0644', context, at)
+  const target = readFileTarget(spec, '0644', context, at)
   const archive = { ...spec, path: target.path }
-  const [send] = sent(source, source.bytes, archive, context, at).run.flatMap(op =>
+  const [send] = draftUploadStep(source, source.bytes, archive, context, at).run.flatMap(op =>
     'send' in op ? [op] : [],
   )
   if (send === undefined) throw new Error(`${source.file} is not sent`)
   const mode = spec.mode === undefined ? '' : target.mode
-  const { goal, op } = unpacked(target, mode, { part: send.to, sha256: source.sha256, member }, context.host)
+  const { goal, op } = draftExtraction(target, mode, { part: send.to, sha256: source.sha256, member }, context.host)
   return { goal, run: [send, op], withinSeconds: 30, takes: { p50Seconds: 5, p90Seconds: 60 } }
 }
 
 /** Selects the source file for this host when `source` contains an expression. @throws StepError, UndecidedError */
-function withSource({ sourceOf, ...spec }: FileSpec, { read }: Site, at: Mistake['path']): FileSpec {
+function resolveSourceFile({ sourceOf, ...spec }: FileSpec, { read }: HostContext, at: StepError['path']): FileSpec {
   if (sourceOf === undefined) return spec
   const here = [...at, 'source']
   const name = read.text(sourceOf.name, here)
@@ -132,34 +132,34 @@ function withSource({ sourceOf, ...spec }: FileSpec, { read }: Site, at: Mistake
 }
 
 /** Builds a step that writes a text file. The default mode is 0600 if the text contains a secret, else 0644. */
-export function written(
+export function draftWriteStep(
   content: Value,
-  spec: Parameters<typeof placing>[0] & Pick<FileSpec, 'validate'>,
-  context: Site,
-  at: Mistake['path'],
-): Deed {
-  const isPublic = typeof content === 'string' || 'file' in content || isLater(content)
-  const target = placing(spec, isPublic ? '0644' : '0600', context, at, absoluteFile)
+  spec: Parameters<typeof readFileTarget>[0] & Pick<FileSpec, 'validate'>,
+  context: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const isPublic = typeof content === 'string' || 'file' in content || isKnownOnlyAtRunTime(content)
+  const target = readFileTarget(spec, isPublic ? '0644' : '0600', context, at, validateFilePath)
   return {
-    goal: [fileSays(target, content, context.host)],
+    goal: [buildFileContentCheck(target, content, context.host)],
     run: [
       ...(spec.validate === undefined
         ? [{ write: target.path, content, mode: target.mode }]
-        : testedWrite(target, content, spec.validate, context, [...at, 'validate'])),
-      ...handOver(target),
+        : buildValidatedWrite(target, content, spec.validate, context, [...at, 'validate'])),
+      ...buildChownOps(target),
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 3 },
   }
 }
 
-export const file: Action<FileSpec> = {
+export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
   does: 'Writes a file from inline content or a local source file, and sets mode, owner and group. A source folder becomes one step per file, and `extract` unpacks an archive. `state: link` makes a symbolic link, `state: absent` deletes the path.',
   care: 'An existing file is replaced atomically.',
-  facts: [linkFact, othersFact],
-  draft: fileDeed,
-  touches: draft => touchedByPrune(draft) ?? { goalPaths: true },
+  facts: [linkFact, extraFilesFact],
+  draft: draftFileStep,
+  touches: draft => listPruneTouches(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
-  simulate: (line, host, estate) => answerLinks(line, host, estate) ?? answerOthers(line, host, estate),
+  simulate: (line, host, estate) => simulateLinks(line, host, estate) ?? simulateExtraFiles(line, host, estate),
 }

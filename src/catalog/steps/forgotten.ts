@@ -1,53 +1,53 @@
-import { answerTo, ask, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts, type Question } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { forget, nothingOwed } from '../../plan/owed.ts'
+import { clearNotesOp, noNotePendingCheck } from '../../plan/owed.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { entriesOf } from './entries.ts'
-import { makeSteps } from './make.ts'
-import { type Notes, notesFact, oldNotesFact } from './owed.ts'
-import { find } from './pages.ts'
+import { listStepEntries } from './entries.ts'
+import { expandSteps } from './make.ts'
+import { type PendingNotes, notesFact, leftoverNotesFact } from './owed.ts'
+import { stepFinding } from './pages.ts'
 
 /**
  * Returns the queries for pending `onChange` notes. A playbook without `onChange` uses the volatile fact, which stays out of
  * the plan's digest.
  */
-export function askNotes({ name, steps = [] }: Topology): readonly Question<Notes>[] {
-  const usesOnChange = entriesOf(steps).some(({ spec }) => spec.onChange !== undefined)
+export function listNoteQueries({ name, steps = [] }: Topology): readonly Question<PendingNotes>[] {
+  const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
   const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
-  return [...hosts].sort().map(host => ask(usesOnChange ? notesFact : oldNotesFact, host, { playbook: name }))
+  return [...hosts].sort().map(host => factQuery(usesOnChange ? notesFact : leftoverNotesFact, host, { playbook: name }))
 }
 
 /** Finds pending `onChange` notes whose step is no longer in the playbook. */
-function forgotten(
+function findOrphanedNotes(
   topology: Topology,
   facts: Facts,
 ): readonly { readonly host: HostName; readonly step: string; readonly run: string }[] {
-  const questions = askNotes(topology)
+  const questions = listNoteQueries(topology)
   if (questions.length === 0) return []
   const expectedNotes = new Set(
-    makeSteps(topology, facts).made.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
+    expandSteps(topology, facts).made.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
       onChange === undefined && drain === undefined
         ? []
         : hosts.flatMap(host => ['', '+boot'].map(end => `${slug}@${host}${end}`)),
     ),
   )
   return questions.flatMap(question =>
-    Object.entries(answerTo(question, facts) ?? {})
+    Object.entries(lookUpAnswer(question, facts) ?? {})
       .filter(([step]) => !expectedNotes.has(step))
       .map(([step, run]) => ({ host: question.host, step, run })),
   )
 }
 
-export function forgottenFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  return forgotten(topology, facts).map(({ host, step, run }) => {
+export function reportOrphanedNotes(topology: Topology, facts: Facts): readonly Finding[] {
+  return findOrphanedNotes(topology, facts).map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} is owed since run ${run}, and no step of that name follows a change any more`
-    return { ...find('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
+    return { ...stepFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }
 
-export function forgetSteps(topology: Topology, facts: Facts): readonly Step[] {
-  return forgotten(topology, facts).map(({ host, step }): Step => {
+export function buildNoteCleanupSteps(topology: Topology, facts: Facts): readonly Step[] {
+  return findOrphanedNotes(topology, facts).map(({ host, step }): Step => {
     const owed = `${topology.name}/${step}`
     return {
       id: `steps.forget@${host}:${step.replace('@', '-')}`,
@@ -58,8 +58,8 @@ export function forgetSteps(topology: Topology, facts: Facts): readonly Step[] {
       needs: [],
       requires: [],
       during: [],
-      goal: [nothingOwed(host, owed)],
-      run: [forget(host, owed)],
+      goal: [noNotePendingCheck(host, owed)],
+      run: [clearNotesOp(host, owed)],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 1 },
       risk: 'none',

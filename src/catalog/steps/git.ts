@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { answerTo, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Check, FactRef } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
@@ -7,33 +7,33 @@ import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import {
   parseComparison,
-  scriptOf,
+  parseScriptCall,
   scriptOp,
-  type Action,
-  type Answer,
-  type Deed,
-  type Site,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
 } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake, Undecided } from './mistake.ts'
-import { find } from './pages.ts'
+import { invalidKeys, invalidValue, type StepError, UndecidedError } from './mistake.ts'
+import { stepFinding } from './pages.ts'
 import { readAccountName, readPath } from './paths.ts'
 
-const LOOK_NAME = 'runbook-step-git'
+const CHECK_SCRIPT_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'
-const SET_NAME = 'runbook-step-git-set'
+const CHECKOUT_SCRIPT_NAME = 'runbook-step-git-set'
 
 /** Defines `as`, which runs a command as the checkout's owner. git refuses repositories that belong to another user. */
-const AS = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
+const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
 as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
 
 /** Compares a checkout with the wanted revision. Arguments: path, URL, commit or tag. */
-const LOOK = `path=$1 url=$2 version=$3
+const CHECK_SCRIPT = `path=$1 url=$2 version=$3
 if ! said=$(LC_ALL=C stat -c %F -- "$path" 2>&1); then
   case $said in *'No such file or directory'*) echo none; exit ;; *) echo "$said" >&2; exit 3 ;; esac
 fi
 [ -d "$path/.git" ] || { echo other; exit; }
 command -v git >/dev/null || { echo other; exit; }
-${AS}
+${RUN_AS_OWNER}
 now=$(as git -C "$path" rev-parse HEAD) || { echo other; exit; }
 wanted=$(as git -C "$path" rev-parse -q --verify "$version^{commit}") || wanted=none
 changed=$(as git -C "$path" status --porcelain --untracked-files=no) || exit
@@ -41,14 +41,14 @@ from=$(as git -C "$path" config remote.origin.url)
 if [ "$now" = "$wanted" ] && [ "$from" = "$url" ] && [ -z "$changed" ]; then echo same; else echo other; fi`
 
 /** Checks out a revision, and fails rather than discard local changes. Arguments: path, URL, commit or tag, owner (optional). */
-const SET = `path=$1 url=$2 version=$3 new=$4
+const CHECKOUT_SCRIPT = `path=$1 url=$2 version=$3 new=$4
 command -v git >/dev/null || { echo 'git is not on this host' >&2; exit 3; }
 export GIT_TERMINAL_PROMPT=0
 if [ ! -e "$path" ]; then
   mkdir -p -- "$path" || exit
   [ -z "$new" ] || chown "$new" "$path" || exit
 fi
-${AS}
+${RUN_AS_OWNER}
 if [ ! -d "$path/.git" ]; then
   if [ -n "$(ls -A "$path")" ]; then echo "$path has other files in it, and stays" >&2; exit 1; fi
   as git -C "$path" init -q || exit
@@ -71,16 +71,16 @@ as git -C "$path" -c advice.detachedHead=false checkout -q --detach "$version"`
  * Prints the newest commit of a branch. Arguments: URL, branch, path, owner (optional). Runs as the user that will fetch. If
  * git is not installed yet, queries an HTTP remote with curl [git-scm.com: gitprotocol-http].
  */
-const BRANCH = `url=$1 branch=$2 path=$3 new=$4
+const BRANCH_SCRIPT = `url=$1 branch=$2 path=$3 new=$4
 case $branch in HEAD) ref=HEAD ;; *) ref=refs/heads/$branch ;; esac
 export GIT_TERMINAL_PROMPT=0
-${AS}
+${RUN_AS_OWNER}
 if [ -z "$owner" ] && [ -n "$new" ] && id -u -- "$new" >/dev/null 2>&1; then owner=$new; fi
 if command -v git >/dev/null; then cd / && as git ls-remote -- "$url" "$ref"; exit; fi
 case $url in http*) command -v curl >/dev/null ;; *) false ;; esac || { echo no-git; exit; }
 said=$(curl -fsSL --max-time 20 --url "$url/info/refs?service=git-upload-pack" | tr '\\000' '\\n') && [ -n "$said" ] || exit 3
 printf '%s\\n' "$said" | sed -n "s|^[0-9a-f]*\\([0-9a-f]\\{40\\}\\) $ref$|\\1|p"`
-const BRANCH_NAME = 'runbook-step-git-branch'
+const BRANCH_SCRIPT_NAME = 'runbook-step-git-branch'
 
 type Branch = { readonly commit: string; readonly lacksGit?: true }
 
@@ -92,7 +92,7 @@ export const branchFact: Fact<Branch> = {
   scope: 'host',
   probe: args => ({
     argv: [
-      ...['sh', '-c', BRANCH, BRANCH_NAME],
+      ...['sh', '-c', BRANCH_SCRIPT, BRANCH_SCRIPT_NAME],
       ...['url', 'branch', 'path', 'owner'].map(name => textArg(args, name)),
     ],
   }),
@@ -111,12 +111,12 @@ export const gitFact: Fact<'same' | 'other'> = {
     "Whether the git checkout at args {path} comes from args {url} and is at args {version}, without changes: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', LOOK, LOOK_NAME, ...['path', 'url', 'version'].map(name => textArg(args, name))],
+    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, ...['path', 'url', 'version'].map(name => textArg(args, name))],
   }),
   parse: parseComparison,
 }
 
-function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mistake['path']): Deed {
+function draftGitStep(spec: GitSpec, { host, read, facts = new Map() }: HostContext, at: StepError['path']): StepDraft {
   const path = readPath(read, spec.path, [...at, 'path'])
   const url = read.text(spec.url, [...at, 'url'])
   if (
@@ -131,7 +131,7 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
   const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...at, 'owner'])
   const [version, branch] = (['version', 'branch'] as const).map(key => {
     const words = spec[key]
-    return words === undefined ? undefined : refName(read.text(words, [...at, key]), [...at, key])
+    return words === undefined ? undefined : validateRefName(read.text(words, [...at, key]), [...at, key])
   })
   if ((version === undefined) === (branch === undefined))
     throw invalidKeys(
@@ -141,7 +141,7 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
     )
   const revision =
     branch !== undefined
-      ? newestOf(
+      ? resolveBranch(
           branch,
           { fact: branchFact.name, host, args: { url, branch, path, owner } },
           facts,
@@ -158,14 +158,14 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
     ],
     // The script ignores the branch argument, which is only there for readers of the plan.
     run: [
-      scriptOp(SET, SET_NAME, [path, url, revision, owner, ...(branch === undefined ? [] : [branch])], 1_200),
+      scriptOp(CHECKOUT_SCRIPT, CHECKOUT_SCRIPT_NAME, [path, url, revision, owner, ...(branch === undefined ? [] : [branch])], 1_200),
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 5, p90Seconds: 60 },
   }
 }
 
-function refName(name: string, at: Mistake['path']): string {
+function validateRefName(name: string, at: StepError['path']): string {
   if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
     return name
   const isBranch = at.at(-1) === 'branch'
@@ -177,16 +177,16 @@ function refName(name: string, at: Mistake['path']): string {
  * @param isDisplayOnly return the branch as well if the repository was not queried
  * @throws StepError, UndecidedError
  */
-function newestOf(
+function resolveBranch(
   branch: string,
   ref: FactRef,
   facts: Facts,
   isDisplayOnly: boolean,
-  at: Mistake['path'],
+  at: StepError['path'],
 ): string {
-  const answer = answerTo<Branch>(ref, facts)
+  const answer = lookUpAnswer<Branch>(ref, facts)
   if (answer ? answer.lacksGit : isDisplayOnly) return REMOTE_BRANCH + branch
-  if (!answer) throw new Undecided(`${ref.host} has to ask the repository where '${branch}' is`, ref)
+  if (!answer) throw new UndecidedError(`${ref.host} has to ask the repository where '${branch}' is`, ref)
   if (answer.commit !== '') return answer.commit
   throw invalidValue([...at, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
 }
@@ -199,7 +199,7 @@ export function findUnpinnedBranch(check: Check, path: Finding['path']): readonl
   const message = `git is not on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
   return [
     {
-      ...find(
+      ...stepFinding(
         'RB0961',
         path,
         message,
@@ -211,19 +211,19 @@ export function findUnpinnedBranch(check: Check, path: Finding['path']): readonl
 }
 
 /** Simulates a checkout as a `.git/HEAD` file that holds the URL and the revision. */
-const answerGit: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name === BRANCH_NAME)
+const simulateGit: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === BRANCH_SCRIPT_NAME)
     return exit(
       0,
       `${createHash('sha1').update(script.words.slice(0, 2).join(' ')).digest('hex')}\trefs/heads/x\n`,
     )
-  if (script?.name !== LOOK_NAME && script?.name !== SET_NAME) return undefined
+  if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== CHECKOUT_SCRIPT_NAME) return undefined
   const files = estate.hosts[host]?.files ?? {}
   const [path = '', url = '', version = ''] = script.words
   const head = `${path}/.git/HEAD`
   const content = `${url} ${version}\n`
-  if (script.name === LOOK_NAME)
+  if (script.name === CHECK_SCRIPT_NAME)
     return exit(
       0,
       files[head] === undefined ? 'none\n' : files[head].content === content ? 'same\n' : 'other\n',
@@ -233,12 +233,12 @@ const answerGit: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-export const git: Action<GitSpec> = {
+export const gitKind: StepKind<GitSpec> = {
   title: 'Check out a git repository',
   does: 'Fetches the repository and checks out one commit or tag. For a branch, the plan pins the newest commit; if the branch moves before the apply, the apply stops with exit code 13. Local changes in the checkout make the step fail and are never discarded.',
   care: 'The host needs git, and its own access to the repository. If an earlier step installs git, the plan cannot name the commit of a branch yet (RB0961).',
   facts: [gitFact, branchFact],
-  draft: gitDeed,
+  draft: draftGitStep,
   touches: () => ({ goalPaths: true }),
-  simulate: answerGit,
+  simulate: simulateGit,
 }

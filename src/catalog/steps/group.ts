@@ -3,20 +3,20 @@ import type { GroupSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import {
-  goalArguments,
-  scriptOf,
+  listGoalArguments,
+  parseScriptCall,
   scriptOp,
-  type Action,
-  type Answer,
-  type Deed,
-  type Site,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
 } from './action.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
+import { invalidValue, type StepError } from './mistake.ts'
 import { readAccountName } from './paths.ts'
-import { pretend, pretended } from './pretend.ts'
+import { editStepState, readStepState } from './pretend.ts'
 
 /** Creates a group or changes its id. Arguments: name, group id (optional), options of groupadd. */
-const SET = `name=$1 gid=$2
+const SET_GROUP_SCRIPT = `name=$1 gid=$2
 shift 2
 if ! getent group "$name" >/dev/null; then groupadd "$@" "$name"
 elif [ -n "$gid" ]; then groupmod --gid "$gid" "$name"
@@ -36,7 +36,7 @@ export const groupFact: Fact<{ readonly gid: number }> = {
   },
 }
 
-function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): Deed {
+function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
   const name = readAccountName(read, spec.name, [...at, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 2 }
   const check = { fact: groupFact.name, host, args: { name } }
@@ -50,7 +50,7 @@ function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): 
   const words = [name, gid === undefined ? '' : String(gid), ...options]
   return {
     goal: [{ ...check, is: { ...(gid !== undefined && { gid }) } }],
-    run: [scriptOp(SET, 'runbook-step-group', words, 30)],
+    run: [scriptOp(SET_GROUP_SCRIPT, 'runbook-step-group', words, 30)],
     withinSeconds: 5,
     takes,
     // No undo if a gid is given, because the group may have existed before with another id.
@@ -61,9 +61,9 @@ function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): 
 }
 
 /** Simulates groups. Every simulated user also has a group of the same name. */
-const answerGroups: Answer = (line, host, estate) => {
-  const { groups = {}, users } = pretended(estate, host)
-  const script = scriptOf(line)
+const simulateGroups: CommandSimulator = (line, host, estate) => {
+  const { groups = {}, users } = readStepState(estate, host)
+  const script = parseScriptCall(line)
   const [program, ...words] = line.argv
   if (program === 'getent' && words[0] === 'group') {
     const name = words[1] ?? ''
@@ -73,24 +73,24 @@ const answerGroups: Answer = (line, host, estate) => {
   if (program === 'groupdel') {
     const name = words.at(-1) ?? ''
     if (groups[name] === undefined) return exit(6, '', `groupdel: group '${name}' does not exist\n`)
-    Reflect.deleteProperty(pretend(estate, host).groups ?? {}, name)
+    Reflect.deleteProperty(editStepState(estate, host).groups ?? {}, name)
     return exit(0)
   }
   if (script?.name !== 'runbook-step-group') return undefined
   const [name = '', gid = ''] = script.words
-  const simulated = pretend(estate, host)
+  const simulated = editStepState(estate, host)
   const nextGid = 1000 + Object.keys(groups).length
   simulated.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? nextGid) : Number(gid) }
   return exit(0)
 }
 
-export const group: Action<GroupSpec> = {
+export const groupKind: StepKind<GroupSpec> = {
   title: 'Create or remove a group',
   does: 'Manages the group with groupadd, groupmod and groupdel. To add members, list the group under `groups` in a `user` step.',
   care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
   facts: [groupFact],
-  draft: groupDeed,
-  touches: draft => ({ names: goalArguments(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
+  draft: draftGroupStep,
+  touches: draft => ({ names: listGoalArguments(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
   deletesData: spec => spec.state === 'absent',
-  simulate: answerGroups,
+  simulate: simulateGroups,
 }

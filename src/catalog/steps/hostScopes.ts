@@ -2,9 +2,9 @@ import { getOrCompute } from '../../plan/cached.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Named } from './data.ts'
-import { type HostView, machineOf, type Scope, viewOf } from './scope.ts'
-import { type HostValues, valuesOf } from './values.ts'
+import type { DataMap } from './data.ts'
+import { type HostView, readMachineFacts, type Scope, toHostView } from './scope.ts'
+import { type HostValues, evaluateHostVars } from './values.ts'
 
 export type FactValues = Pick<Scope, 'facts' | 'failedFacts'>
 
@@ -22,7 +22,7 @@ export class HostScopes {
     this.#topology = topology
     this.#facts = facts
     this.#factsOn = factsOn
-    const plain = plainViews(topology.hosts)
+    const plain = listHostViews(topology.hosts)
     const { vars = {}, hostVars } = topology
     const hasValues = Object.keys(vars).length > 0 || hostVars !== undefined
     this.#hosts = hasValues ? plain.map(view => this.#withValues(view)) : plain
@@ -33,9 +33,9 @@ export class HostScopes {
       const definition = this.#topology.hosts[host]
       if (definition === undefined) throw new Error(`no host is called ${host}`)
       const { roles } = this.#topology
-      const machine = machineOf(host, this.#facts)
+      const machine = readMachineFacts(host, this.#facts)
       return {
-        host: viewOf(definition),
+        host: toHostView(definition),
         machine,
         ...this.#valuesOn(host),
         ...this.#factsOn(host),
@@ -50,11 +50,11 @@ export class HostScopes {
       const { hosts, roles, hostVars } = this.#topology
       const definition = hosts[host]
       if (definition === undefined) throw new Error(`no host is called ${host}`)
-      return valuesOf(this.#topology.vars ?? {}, hostVars?.[host], {
-        host: viewOf(definition),
-        machine: machineOf(host, this.#facts),
+      return evaluateHostVars(this.#topology.vars ?? {}, hostVars?.[host], {
+        host: toHostView(definition),
+        machine: readMachineFacts(host, this.#facts),
         ...this.#factsOn(host),
-        hosts: plainViews(hosts),
+        hosts: listHostViews(hosts),
         roles,
       })
     })
@@ -62,22 +62,22 @@ export class HostScopes {
 
   /** Adds a lazy `vars` property. The property is not enumerable, so a template that prints a whole host omits it. */
   #withValues(view: HostView): HostView {
-    const get = (): Named => this.#valuesOn(view.name).vars
+    const get = (): DataMap => this.#valuesOn(view.name).vars
     return Object.defineProperty({ ...view }, 'vars', { get, enumerable: false })
   }
 }
 
-export function scopeOf(topology: Topology, host: HostName, facts: Facts): Scope {
+export function buildHostScope(topology: Topology, host: HostName, facts: Facts): Scope {
   return new HostScopes(topology, facts).of(host)
 }
 
-const views = new WeakMap<Topology['hosts'], readonly HostView[]>()
+const hostViewCache = new WeakMap<Topology['hosts'], readonly HostView[]>()
 
-function plainViews(hosts: Topology['hosts']): readonly HostView[] {
-  return getOrCompute(views, hosts, () =>
+function listHostViews(hosts: Topology['hosts']): readonly HostView[] {
+  return getOrCompute(hostViewCache, hosts, () =>
     Object.keys(hosts)
       .sort()
       .flatMap(name => hosts[name] ?? [])
-      .map(viewOf),
+      .map(toHostView),
   )
 }

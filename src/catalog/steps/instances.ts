@@ -1,19 +1,19 @@
 import type { HostName, Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import { type Data, isLater, isList, isMap, isSecret, kindOf } from './data.ts'
-import { type Entry, sameFile } from './entries.ts'
-import { type Language, looseLanguage } from './expression.ts'
-import { Mistake, Undecided } from './mistake.ts'
+import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
+import { type StepEntry, groupsInSameFile } from './entries.ts'
+import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
+import { StepError, UndecidedError } from './mistake.ts'
 import type { Scope } from './scope.ts'
-import { slugsOf } from './slug.ts'
-import { fill } from './values.ts'
-import { type Reader, readerOf } from './words.ts'
+import { buildSlugs } from './slug.ts'
+import { evaluateFileVars } from './values.ts'
+import { type ValueReader, createValueReader } from './words.ts'
 
-type Path = Mistake['path']
+type Path = StepError['path']
 
 /** A playbook step for one combination of items of its enclosing loops. */
-export interface Instance {
-  readonly entry: Entry
+export interface StepInstance {
+  readonly entry: StepEntry
   /** The step's name including its loop items, such as 'Account ann'. */
   readonly name: string
   /** The label of the current item of each enclosing loop, outermost first. */
@@ -24,18 +24,18 @@ export interface Instance {
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
 
-export interface Looping {
-  readonly language: Language
+export interface LoopContext {
+  readonly language: ExpressionLanguage
   readonly scopeOf: (host: HostName) => Scope
   /** Returns the playbook path at which a host's variable is defined. */
   readonly pathOf: (host: HostName, name: string) => Path
-  readonly mistaken: (path: Path, error: Mistake) => void
+  readonly mistaken: (path: Path, error: StepError) => void
   /** Reports a list or condition that cannot be evaluated until a host has answered. */
-  readonly open: (path: Path, host: HostName, why: Undecided) => void
+  readonly open: (path: Path, host: HostName, why: UndecidedError) => void
 }
 
 /** The current loop items: their labels for step names, and the variables in scope on each host. */
-interface Frame {
+interface LoopFrame {
   readonly labels: readonly string[]
   readonly prefix: string
   /** Like `labels`, but including loops outside the current `uses` file. */
@@ -44,50 +44,50 @@ interface Frame {
 }
 
 /** Expands `forEach` and `uses`, in playbook order. A looped group runs all its steps for one item before the next item. */
-export function instancesOf(specs: readonly StepSpec[], loopContext: Looping): readonly Instance[] {
+export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext): readonly StepInstance[] {
   const hosts = [...new Set(specs.flatMap(spec => spec.hosts))]
   const scopes = new Map(hosts.map(host => [host, loopContext.scopeOf(host)]))
-  return within(specs, [], [], { labels: [], items: [], prefix: '', scopes }, loopContext)
+  return expandSpecs(specs, [], [], { labels: [], items: [], prefix: '', scopes }, loopContext)
 }
 
-function within(
+function expandSpecs(
   specs: readonly StepSpec[],
   parentPath: Path,
   groups: readonly StepSpec[],
-  frame: Frame,
-  loopContext: Looping,
-): readonly Instance[] {
-  return specs.flatMap((spec, i): readonly Instance[] => {
-    const entry: Entry = { spec, path: [...parentPath, 'steps', i], groups }
+  frame: LoopFrame,
+  loopContext: LoopContext,
+): readonly StepInstance[] {
+  return specs.flatMap((spec, i): readonly StepInstance[] => {
+    const entry: StepEntry = { spec, path: [...parentPath, 'steps', i], groups }
     const frames =
-      spec.forEach === undefined ? [here(spec, frame)] : framesOf(entry, spec.forEach, frame, loopContext)
-    return frames.flatMap((itemFrame): readonly Instance[] =>
+      spec.forEach === undefined ? [restrictToHosts(spec, frame)] : buildItemFrames(entry, spec.forEach, frame, loopContext)
+    return frames.flatMap((itemFrame): readonly StepInstance[] =>
       spec.steps === undefined
-        ? named(entry, itemFrame)
-        : within(spec.steps, entry.path, [...groups, spec], used(entry, itemFrame, loopContext), loopContext),
+        ? createInstance(entry, itemFrame)
+        : expandSpecs(spec.steps, entry.path, [...groups, spec], enterUsedFile(entry, itemFrame, loopContext), loopContext),
     )
   })
 }
 
 /** Returns the frame for the steps of a `uses` file, which see only that file's variables and no loop item. */
-function used(entry: Entry, frame: Frame, loopContext: Looping): Frame {
+function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopContext): LoopFrame {
   const { spec, path, groups } = entry
   const { uses } = spec
   if (uses === undefined) return frame
-  const name = nameOf(entry, frame)
+  const name = buildInstanceName(entry, frame)
   const scopes = new Map<HostName, Scope>()
   for (const [host, scope] of frame.scopes) {
-    const read = readerOf(languageIn(scope, loopContext.language), scope)
+    const read = createValueReader(selectLanguage(scope, loopContext.language), scope)
     const open = [...(scope.open ?? [])]
     const later = [...(scope.later ?? [])]
     try {
-      const holds = [...sameFile(groups), spec].every(({ when }) => {
+      const holds = [...groupsInSameFile(groups), spec].every(({ when }) => {
         if (when === undefined) return true
         try {
           const deferred = read.later(when, ['when'])
           return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
         } catch (error) {
-          if (!(error instanceof Undecided)) throw error
+          if (!(error instanceof UndecidedError)) throw error
           loopContext.open(path, host, error)
           return open.push(when.trim()) > 0
         }
@@ -95,22 +95,22 @@ function used(entry: Entry, frame: Frame, loopContext: Looping): Frame {
       if (!holds) continue
       const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...around } = scope
       const given = Object.fromEntries(
-        Object.entries(uses.with).map(([key, value]) => [key, filled(value, read, ['with', key])]),
+        Object.entries(uses.with).map(([key, value]) => [key, evaluateDeep(value, read, ['with', key])]),
       )
       const pathOf = (key: string): Path => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
-      const values = fill(uses.vars, given, around, pathOf)
+      const values = evaluateFileVars(uses.vars, given, around, pathOf)
       scopes.set(host, { ...around, ...values, open, later, pathOf })
     } catch (error) {
-      if (error instanceof Undecided) loopContext.open(path, host, error)
-      else if (error instanceof Mistake) loopContext.mistaken([...path, ...error.path], error)
+      if (error instanceof UndecidedError) loopContext.open(path, host, error)
+      else if (error instanceof StepError) loopContext.mistaken([...path, ...error.path], error)
       else throw error
     }
   }
-  const slug = slugsOf([name]).get(name) ?? ''
+  const slug = buildSlugs([name]).get(name) ?? ''
   return { labels: [], items: frame.items, prefix: `${frame.prefix}${slug}.`, scopes }
 }
 
-function here({ hosts }: StepSpec, frame: Frame): Frame {
+function restrictToHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFrame {
   const scopes = new Map<HostName, Scope>()
   for (const host of hosts) {
     const scope = frame.scopes.get(host)
@@ -120,31 +120,31 @@ function here({ hosts }: StepSpec, frame: Frame): Frame {
 }
 
 /** Returns one frame per distinct loop item across all hosts, in order of first appearance. */
-function framesOf(entry: Entry, forEach: Json, frame: Frame, loopContext: Looping): readonly Frame[] {
+function buildItemFrames(entry: StepEntry, forEach: Json, frame: LoopFrame, loopContext: LoopContext): readonly LoopFrame[] {
   const { spec, path } = entry
   const frames = new Map<string, Map<HostName, Scope>>()
-  for (const [host, scope] of here(spec, frame).scopes) {
+  for (const [host, scope] of restrictToHosts(spec, frame).scopes) {
     const usedLabels = new Set<string>()
     const fail = (error: unknown, where?: Path): void => {
-      if (error instanceof Undecided) {
+      if (error instanceof UndecidedError) {
         loopContext.open(path, host, error)
         // The list is unknown, so a single placeholder step represents all its items.
         const itemsOf = typeof forEach === 'string' ? forEach : JSON.stringify(forEach)
         frames.set('', (frames.get('') ?? new Map<HostName, Scope>()).set(host, { ...scope, itemsOf }))
-      } else if (error instanceof Mistake) loopContext.mistaken(where ?? [...path, ...error.path], error)
+      } else if (error instanceof StepError) loopContext.mistaken(where ?? [...path, ...error.path], error)
       else throw error
     }
     try {
-      if (!applies(entry, scope, loopContext)) continue
-      for (const { item, at } of itemsOf(forEach, scope, loopContext)) {
+      if (!holdsBeforeLoop(entry, scope, loopContext)) continue
+      for (const { item, at } of evaluateLoopItems(forEach, scope, loopContext)) {
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
-        const where = placeOf(forEach, at, path, pathOf)
+        const where = locateItem(forEach, at, path, pathOf)
         try {
           const inner: Scope = { ...scope, item, itemAt: where }
-          const label = labelOf(entry, inner, loopContext)
+          const label = buildItemLabel(entry, inner, loopContext)
           if (usedLabels.has(label)) {
             const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
-            throw new Mistake(
+            throw new StepError(
               'RB0931',
               [],
               message,
@@ -171,54 +171,54 @@ function framesOf(entry: Entry, forEach: Json, frame: Frame, loopContext: Loopin
 }
 
 /** Evaluates a `when` that does not use `item` before the loop, so that excluded hosts do not need the list. */
-function applies({ spec: { when } }: Entry, scope: Scope, { language }: Looping): boolean {
-  if (when === undefined || asksItem(when)) return true
-  const read = readerOf(languageIn(scope, language), scope)
+function holdsBeforeLoop({ spec: { when } }: StepEntry, scope: Scope, { language }: LoopContext): boolean {
+  if (when === undefined || mentionsItem(when)) return true
+  const read = createValueReader(selectLanguage(scope, language), scope)
   return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
 /** Selects the language for a scope: with `item` inside a loop, and untyped inside a `uses` file. */
-export function languageIn({ item, itemsOf, pathOf }: Scope, language: Language): Language {
-  const base = pathOf === undefined ? language : looseLanguage()
+export function selectLanguage({ item, itemsOf, pathOf }: Scope, language: ExpressionLanguage): ExpressionLanguage {
+  const base = pathOf === undefined ? language : getUntypedLanguage()
   return item === undefined && itemsOf === undefined ? base : base.looped
 }
 
-export function asksItem(text: string): boolean {
+export function mentionsItem(text: string): boolean {
   return /\bitem\b/.test(text)
 }
 
 /** Evaluates every `${{ … }}` in a nested value. */
-function filled(value: Json, read: Reader, path: Path): Data {
+function evaluateDeep(value: Json, read: ValueReader, path: Path): Data {
   if (typeof value !== 'object' || value === null) return read.plain(value, path)
   if (Array.isArray(value))
-    return (value as readonly Json[]).map((child, i) => filled(child, read, [...path, i]))
+    return (value as readonly Json[]).map((child, i) => evaluateDeep(child, read, [...path, i]))
   return Object.fromEntries(
-    Object.entries(value).map(([name, child]) => [name, filled(child, read, [...path, name])]),
+    Object.entries(value).map(([name, child]) => [name, evaluateDeep(child, read, [...path, name])]),
   )
 }
 
-function itemsOf(
+function evaluateLoopItems(
   forEach: Json,
   scope: Scope,
-  { language }: Looping,
+  { language }: LoopContext,
 ): readonly { readonly item: Data; readonly at: string | number }[] {
-  const read = readerOf(languageIn(scope, language), scope)
-  const list = filled(forEach, read, ['forEach'])
+  const read = createValueReader(selectLanguage(scope, language), scope)
+  const list = evaluateDeep(forEach, read, ['forEach'])
   if (isList(list)) return list.map((item, at) => ({ item, at }))
   if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, at: key }))
-  if (isSecret(list) && isLater(list.value))
-    throw new Mistake(
+  if (isDeferred(list) && isKnownOnlyAtRunTime(list.value))
+    throw new StepError(
       'RB0921',
       ['forEach'],
       `'${list.reference}' is known only later, and a plan has to know its steps`,
       'loop over something in vars',
     )
-  const message = `'forEach' takes a list or a map, and this is ${kindOf(list)}`
-  throw new Mistake('RB0905', ['forEach'], message, 'as in ${{ vars.users }}')
+  const message = `'forEach' takes a list or a map, and this is ${describeType(list)}`
+  throw new StepError('RB0905', ['forEach'], message, 'as in ${{ vars.users }}')
 }
 
 /** Returns the playbook path of a loop item for error messages. The item is often defined under `vars`. */
-function placeOf(forEach: Json, at: string | number, path: Path, pathOf: (name: string) => Path): Path {
+function locateItem(forEach: Json, at: string | number, path: Path, pathOf: (name: string) => Path): Path {
   const [, name, more = ''] =
     typeof forEach === 'string' ? (/^\$\{\{\s*vars\.(\w+)((?:\.\w+)*)\s*\}\}$/.exec(forEach) ?? []) : []
   if (name !== undefined) return [...pathOf(name), ...more.split('.').slice(1), at]
@@ -226,23 +226,23 @@ function placeOf(forEach: Json, at: string | number, path: Path, pathOf: (name: 
 }
 
 /** Returns the label that distinguishes an item in step names. If the step's name uses `item`, the label is that evaluated name. */
-function labelOf({ spec }: Entry, scope: Scope, { language }: Looping): string {
+function buildItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
   const { item = null } = scope
-  if (asksItem(spec.name)) return readerOf(languageIn(scope, language), scope).text(spec.name, ['name'])
+  if (mentionsItem(spec.name)) return createValueReader(selectLanguage(scope, language), scope).text(spec.name, ['name'])
   const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
   if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean')
     return String(label)
   const help = `say in its name what does, as in '${spec.name} \${{ item.id }}'`
-  throw new Mistake('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
+  throw new StepError('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
 }
 
-function named(entry: Entry, frame: Frame): readonly Instance[] {
+function createInstance(entry: StepEntry, frame: LoopFrame): readonly StepInstance[] {
   const { prefix, items, scopes } = frame
-  return [{ entry, name: nameOf(entry, frame), items, prefix, scopes }]
+  return [{ entry, name: buildInstanceName(entry, frame), items, prefix, scopes }]
 }
 
-function nameOf({ spec }: Entry, { labels }: Frame): string {
-  const nameIncludesItem = spec.forEach !== undefined && asksItem(spec.name) && labels.length > 0
+function buildInstanceName({ spec }: StepEntry, { labels }: LoopFrame): string {
+  const nameIncludesItem = spec.forEach !== undefined && mentionsItem(spec.name) && labels.length > 0
   const [last = '', ...outer] = [...labels].reverse()
   return nameIncludesItem ? [last, ...outer.reverse()].join(' ') : [spec.name, ...labels].join(' ')
 }

@@ -1,18 +1,18 @@
 import { factKey } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { suggestion } from '../../plan/nearest.ts'
+import { suggestName } from '../../plan/nearest.ts'
 import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ProductSteps } from '../product.ts'
-import { questionsOf } from './askedFacts.ts'
-import { entriesOf, groupsOf, isCalled } from './entries.ts'
-import type { MadeSteps } from './make.ts'
-import { Mistake } from './mistake.ts'
-import { find } from './pages.ts'
-import { reached, type Placement } from './place.ts'
+import { listFactQueries } from './askedFacts.ts'
+import { listStepEntries, listGroupEntries, isReferredToAs } from './entries.ts'
+import type { ExpandedEntry } from './make.ts'
+import { StepError } from './mistake.ts'
+import { stepFinding } from './pages.ts'
+import { findReachable, type Placement } from './place.ts'
 
 /** A playbook fact with `after`, which has a value only once certain steps have run. */
-interface Late {
+interface LateFact {
   readonly name: string
   readonly after: string
   /** The steps that must finish before the fact can be read on this host. */
@@ -23,20 +23,20 @@ interface Late {
  * Sets `knownAfter` on steps that use a fact with `after`, and reports steps that use such a fact too early.
  * @param kinds returns every step kind that a plan of this playbook can contain
  */
-export function withAnswers(
+export function linkLateFacts(
   allSteps: readonly Step[],
-  expanded: readonly MadeSteps[],
+  expanded: readonly ExpandedEntry[],
   products: readonly ProductSteps[],
   topology: Topology,
   kinds: () => ReadonlySet<string>,
 ): Placement {
   if (Object.values(topology.facts ?? {}).every(({ after }) => after === undefined))
     return { steps: allSteps, findings: [] }
-  const late = latesOf(allSteps, expanded, products, topology)
+  const late = indexLateFacts(allSteps, expanded, products, topology)
   const byId = new Map(allSteps.map(step => [step.id, step]))
-  const used = new Map<StepId, readonly Late[]>()
+  const used = new Map<StepId, readonly LateFact[]>()
   for (const step of allSteps) {
-    const lateFacts = [...new Set(questionsIn([step.goal, step.run, step.onlyFor, step.undo]))].flatMap(
+    const lateFacts = [...new Set(collectFactKeys([step.goal, step.run, step.onlyFor, step.undo]))].flatMap(
       key => late.get(key) ?? [],
     )
     if (lateFacts.length > 0) used.set(step.id, lateFacts)
@@ -45,69 +45,69 @@ export function withAnswers(
     const wrong = steps.flatMap(({ id }) => {
       const lateFacts = used.get(id) ?? []
       const ancestors =
-        lateFacts.length === 0 ? new Set<StepId>() : reached([id], next => byId.get(next)?.needs ?? [])
+        lateFacts.length === 0 ? new Set<StepId>() : findReachable([id], next => byId.get(next)?.needs ?? [])
       return lateFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
     })
     return wrong.slice(0, 1).map(fact => {
       const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
-      return find('RB0921', path, message, `put it after '${fact.after}'`)
+      return stepFinding('RB0921', path, message, `put it after '${fact.after}'`)
     })
   })
   const steps = allSteps.map(step => {
     const knownAfter = [...new Set((used.get(step.id) ?? []).flatMap(fact => fact.steps))]
     return knownAfter.length === 0 ? step : { ...step, knownAfter }
   })
-  return { steps, findings: [...unknownNames(topology, products, kinds()), ...tooEarly] }
+  return { steps, findings: [...findUnknownAfterNames(topology, products, kinds()), ...tooEarly] }
 }
 
-function unknownNames(
+function findUnknownAfterNames(
   { facts = {}, steps = [] }: Topology,
   products: readonly ProductSteps[],
   kinds: ReadonlySet<string>,
 ): readonly Finding[] {
-  const stepNames = [...groupsOf(steps), ...entriesOf(steps)].map(({ spec }) => spec.name)
+  const stepNames = [...listGroupEntries(steps), ...listStepEntries(steps)].map(({ spec }) => spec.name)
   const names = [...new Set([...stepNames, ...products.map(({ name }) => name), ...kinds])]
   return Object.entries(facts).flatMap(([fact, { after }]) => {
     if (after === undefined || names.includes(after)) return []
     const message = `no step, group or product is called '${after}'`
-    const help = suggestion(after, names, 'names here')
-    return [find('RB0921', ['facts', fact, 'after'], message, help)]
+    const help = suggestName(after, names, 'names here')
+    return [stepFinding('RB0921', ['facts', fact, 'after'], message, help)]
   })
 }
 
 /** Indexes the facts with `after` by `factKey`. */
-function latesOf(
+function indexLateFacts(
   allSteps: readonly Step[],
-  expanded: readonly MadeSteps[],
+  expanded: readonly ExpandedEntry[],
   products: readonly ProductSteps[],
   topology: Topology,
-): ReadonlyMap<string, Late> {
-  const found = new Map<string, Late>()
+): ReadonlyMap<string, LateFact> {
+  const found = new Map<string, LateFact>()
   for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
     if (after === undefined) continue
-    const producers = stepsCalled(after, allSteps, expanded, products)
-    for (const ref of questionsOf(topology).get(name)?.values() ?? [])
-      if (!(ref instanceof Mistake))
-        found.set(factKey(ref), { name, after, steps: idsFor(ref.host, producers) })
+    const producers = findStepsByName(after, allSteps, expanded, products)
+    for (const ref of listFactQueries(topology).get(name)?.values() ?? [])
+      if (!(ref instanceof StepError))
+        found.set(factKey(ref), { name, after, steps: selectProducerIds(ref.host, producers) })
   }
   return found
 }
 
 /** Returns the producing steps on the given host, or all producing steps if that host has none. */
-function idsFor(host: HostName, producers: readonly Step[]): readonly StepId[] {
+function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
   const onHost = producers.filter(step => step.host === host)
   return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
 }
 
 /** Resolves the name of a playbook step, a group, a product or a step kind to its steps. */
-function stepsCalled(
+function findStepsByName(
   name: string,
   allSteps: readonly Step[],
-  expanded: readonly MadeSteps[],
+  expanded: readonly ExpandedEntry[],
   products: readonly ProductSteps[],
 ): readonly Step[] {
   const matching = expanded
-    .filter(entry => isCalled(entry, name, { groups: [] }))
+    .filter(entry => isReferredToAs(entry, name, { groups: [] }))
     .flatMap(({ steps }) => steps)
   if (matching.length > 0) return matching
   return (
@@ -115,9 +115,9 @@ function stepsCalled(
   )
 }
 
-function questionsIn(value: unknown): readonly string[] {
+function collectFactKeys(value: unknown): readonly string[] {
   if (typeof value !== 'object' || value === null) return []
   const { fact, host } = value as Partial<FactRef>
   const keys = typeof fact === 'string' && typeof host === 'string' ? [factKey(value as FactRef)] : []
-  return [...keys, ...Object.values(value).flatMap(questionsIn)]
+  return [...keys, ...Object.values(value).flatMap(collectFactKeys)]
 }

@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
-import { member, textArg } from '../os/text.ts'
-import { answerFact } from './askedFacts.ts'
+import { getProperty, textArg } from '../os/text.ts'
+import { playbookFact } from './askedFacts.ts'
 import { LATER_FACT } from './data.ts'
 
 /** The output of a playbook fact with `after`, read at run time just before it is used. */
@@ -12,12 +12,12 @@ export const laterFact: Fact = {
     "What the playbook's own question with `after` prints, args {name, argv, format, default?}: {facts: {NAME: value}, json}, the value as JSON.",
   scope: 'cluster',
   picks: { json: 'cat' },
-  probe: args => answerFact.probe(args),
+  probe: args => playbookFact.probe(args),
   parse(result, args, masked) {
-    const answer = answerFact.parse(result, args, masked) ?? undefined
+    const answer = playbookFact.parse(result, args, masked) ?? undefined
     if (answer === undefined) return undefined
     const value: Json | undefined =
-      'value' in answer ? answer.value : answer.exit === 0 ? undefined : member(args, 'default')
+      'value' in answer ? answer.value : answer.exit === 0 ? undefined : getProperty(args, 'default')
     if (value === undefined) return undefined
     return { facts: { [textArg(args, 'name')]: value }, json: JSON.stringify(value) }
   },

@@ -2,24 +2,24 @@ import type { Exit, Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { LineSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { member, textArg } from '../os/text.ts'
+import { getProperty, textArg } from '../os/text.ts'
 import {
   parseComparison,
-  scriptOf,
+  parseScriptCall,
   scriptOp,
-  type Action,
-  type Answer,
-  type Deed,
-  type Site,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
 } from './action.ts'
 import { editLines } from './editLines.ts'
-import { EDIT } from './editScript.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
+import { EDIT_SCRIPT } from './editScript.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
 import { readPath } from './paths.ts'
-import { linePattern } from './pattern.ts'
-import { partOf, TEST_SECONDS, testWords, TRY_NAME } from './tested.ts'
+import { compileLinePattern } from './pattern.ts'
+import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './tested.ts'
 
-const NAME = 'runbook-step-line'
+const EDIT_SCRIPT_NAME = 'runbook-step-line'
 
 /** Reports whether a file already has the wanted lines. The comparison runs on the host, so the file is not transferred. */
 export const lineFact: Fact<'same' | 'other'> = {
@@ -27,7 +27,7 @@ export const lineFact: Fact<'same' | 'other'> = {
   about:
     "Whether a file has lines as wanted, args {path, text, state?, create?, name?, section?, match?, after?}: 'same' or 'other'; null if there is no file.",
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', EDIT, NAME, 'look', ...wordsOf(args)] }),
+  probe: args => ({ argv: ['sh', '-c', EDIT_SCRIPT, EDIT_SCRIPT_NAME, 'look', ...buildEditArguments(args)] }),
   parse: parseComparison,
   shellCheck: (_, is) =>
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
@@ -40,7 +40,7 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
     'What a file would be with lines as wanted, args as of step.line: {mode, text}, up to 64 KiB. Used only to show what will change.',
   scope: 'host',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', EDIT, NAME, 'show', ...wordsOf(args)] }),
+  probe: args => ({ argv: ['sh', '-c', EDIT_SCRIPT, EDIT_SCRIPT_NAME, 'show', ...buildEditArguments(args)] }),
   parse({ code, stdout }: Exit) {
     const [, mode, text] = /^([0-7]{1,4})\n([^]*)$/.exec(stdout) ?? []
     return code === 0 && mode !== undefined && text !== undefined
@@ -50,19 +50,19 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
 }
 
 /** Returns the arguments of the edit script that follow the operation. */
-function wordsOf(args: Json | undefined): readonly string[] {
+function buildEditArguments(args: Json | undefined): readonly string[] {
   const path = textArg(args, 'path')
   const stringArg = (name: string, fallback = ''): string => {
-    const value = member(args, name)
+    const value = getProperty(args, name)
     return typeof value === 'string' ? value : fallback
   }
   return [
-    ...[path, partOf(path), stringArg('state', 'present'), member(args, 'create') === true ? 'yes' : 'no'],
+    ...[path, tempPathFor(path), stringArg('state', 'present'), getProperty(args, 'create') === true ? 'yes' : 'no'],
     ...['name', 'section', 'match', 'after', 'text'].map(name => stringArg(name)),
   ]
 }
 
-function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
+function draftLineStep(spec: LineSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read, slug } = context
   const path = readPath(read, spec.path, [...at, 'path'])
   const text = read.text(spec.line, [...at, 'line']).replace(/\n$/, '')
@@ -78,7 +78,7 @@ function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
     const words = spec[key]
     if (words === undefined) return undefined
     const found = read.text(words, [...at, key])
-    linePattern(found, [...at, key])
+    compileLinePattern(found, [...at, key])
     return found
   }
   const match = pattern('match')
@@ -100,25 +100,25 @@ function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
     ...(match !== undefined && { match }),
     ...(after !== undefined && { after }),
   }
-  const words = wordsOf(args)
+  const words = buildEditArguments(args)
   const test =
     spec.validate === undefined
       ? undefined
-      : testWords(spec.validate, partOf(path), context, [...at, 'validate'])
+      : buildValidateArgv(spec.validate, tempPathFor(path), context, [...at, 'validate'])
   return {
     goal: [{ fact: lineFact.name, host, args, is: 'same' }],
     run: [
-      ...(test === undefined ? [] : [scriptOp(EDIT, TRY_NAME, ['try', ...words, ...test], TEST_SECONDS)]),
-      scriptOp(EDIT, NAME, ['set', ...words], 30),
+      ...(test === undefined ? [] : [scriptOp(EDIT_SCRIPT, VALIDATE_SCRIPT_NAME, ['try', ...words, ...test], VALIDATE_SECONDS)]),
+      scriptOp(EDIT_SCRIPT, EDIT_SCRIPT_NAME, ['set', ...words], 30),
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 2 },
   }
 }
 
-const answerLines: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name !== NAME) return undefined
+const simulateLineEdit: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== EDIT_SCRIPT_NAME) return undefined
   const [operation, path = '', , state, , name = '', section = '', match = '', after = '', text = ''] =
     script.words
   const files = estate.hosts[host]?.files ?? {}
@@ -131,8 +131,8 @@ const answerLines: Answer = (line, host, estate) => {
     name,
     text,
     ...(section !== '' && { section }),
-    ...(match !== '' && { match: linePattern(match, []) }),
-    ...(after !== '' && { after: linePattern(after, []) }),
+    ...(match !== '' && { match: compileLinePattern(match, []) }),
+    ...(after !== '' && { after: compileLinePattern(after, []) }),
   })
   if (operation === 'look') return exit(0, edited === before ? 'same\n' : 'other\n')
   const mode = file?.mode ?? '0644'
@@ -141,12 +141,12 @@ const answerLines: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-export const line: Action<LineSpec> = {
+export const lineKind: StepKind<LineSpec> = {
   title: 'Edit lines of a file',
   does: 'Ensures that the file contains the line exactly once. The line replaces the first line that `match` finds, and further matches are removed. A multi-line block is wrapped in two comments that name the step. The host edits a copy, tests it with `validate`, and then replaces the file, which keeps owner and mode.',
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
-  draft: lineDeed,
+  draft: draftLineStep,
   touches: () => ({ goalPaths: true }),
-  simulate: answerLines,
+  simulate: simulateLineEdit,
 }

@@ -1,13 +1,13 @@
 import type { Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { MadeSteps } from './make.ts'
+import type { ExpandedEntry } from './make.ts'
 
 /** Sets on each step how many hosts may fail, from the playbook-wide limit or else from the innermost group with `mayFail`. */
-export function tolerant(expanded: readonly MadeSteps[], { mayFail }: Topology): readonly MadeSteps[] {
+export function applyFailureLimits(expanded: readonly ExpandedEntry[], { mayFail }: Topology): readonly ExpandedEntry[] {
   return expanded.map(entry => {
     const group = entry.groups.findLast(enclosing => enclosing.mayFail !== undefined)
-    const limit: Step['mayFail'] = mayFail === undefined ? limitOf(group) : { group: '', hosts: mayFail }
+    const limit: Step['mayFail'] = mayFail === undefined ? readFailureLimit(group) : { group: '', hosts: mayFail }
     return limit === undefined
       ? entry
       : { ...entry, steps: entry.steps.map(step => ({ ...step, mayFail: limit })) }
@@ -15,7 +15,7 @@ export function tolerant(expanded: readonly MadeSteps[], { mayFail }: Topology):
 }
 
 /** A percentage of hosts is rounded down. */
-function limitOf(group: StepSpec | undefined): Step['mayFail'] {
+function readFailureLimit(group: StepSpec | undefined): Step['mayFail'] {
   if (group?.mayFail === undefined) return undefined
   const { name, hosts, mayFail } = group
   const maxHosts = typeof mayFail === 'number' ? mayFail : (hosts.length * Number.parseInt(mayFail, 10)) / 100

@@ -1,25 +1,25 @@
-import { canonical } from '../../plan/canonical.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import {
-  goalArguments,
-  scriptOf,
+  listGoalArguments,
+  parseScriptCall,
   scriptOp,
-  type Action,
-  type Answer,
-  type Deed,
-  type Site,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
 } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
 import { readPath } from './paths.ts'
-import { pretend, pretended } from './pretend.ts'
+import { editStepState, readStepState } from './pretend.ts'
 
-const LOOK =
+const LIST_MOUNTS_SCRIPT =
   'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
 
 /** The current mount (`now`) and the /etc/fstab entry (`boot`) of a path. Each is null if there is none. */
@@ -29,16 +29,16 @@ export const mountFact: Fact = {
     'What is mounted at args {path}: {now: null|{source, type, flags, nfs?}, boot: null|{source, type, options}} (boot: /etc/fstab; nfs: the cache options in force).',
   scope: 'host',
   // The command does not contain the path, so one call per host answers the queries for all paths.
-  probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-step-mounts'] }),
+  probe: () => ({ argv: ['sh', '-c', LIST_MOUNTS_SCRIPT, 'runbook-step-mounts'] }),
   parse({ code, stdout }, args) {
     if (code !== 0 || !stdout.trimEnd().endsWith('# end')) return undefined
     const path = textArg(args, 'path')
     const [mounts = '', table = ''] = stdout.split('\n# fstab\n')
-    const [now] = entries(mounts, path).slice(-1)
-    const [boot] = entries(table, path).slice(-1)
-    const describe = (entry: Entry): { readonly [name: string]: Json } => ({
+    const [now] = parseMountTable(mounts, path).slice(-1)
+    const [boot] = parseMountTable(table, path).slice(-1)
+    const describe = (entry: MountEntry): { readonly [name: string]: Json } => ({
       source: entry.source,
-      type: kindOf(entry.type),
+      type: normalizeFsType(entry.type),
     })
     return {
       now:
@@ -47,7 +47,7 @@ export const mountFact: Fact = {
           : {
               ...describe(now),
               flags: { ...DEFAULT_FLAGS, ...parseFlags(now.options) },
-              ...(kindOf(now.type) === 'nfs' && {
+              ...(normalizeFsType(now.type) === 'nfs' && {
                 // The kernel does not know the options of a FUSE NFS client, so take them from /etc/fstab.
                 nfs: {
                   ...NFS_DEFAULTS,
@@ -60,39 +60,39 @@ export const mountFact: Fact = {
   },
 }
 
-interface Entry {
+interface MountEntry {
   readonly source: string
   readonly type: string
   readonly options: string
 }
 
-function entries(text: string, path: string): readonly Entry[] {
+function parseMountTable(text: string, path: string): readonly MountEntry[] {
   return text
     .split('\n')
     .filter(line => !/^\s*(#|$)/.test(line))
-    .map(line => line.trim().split(/\s+/).map(unescape))
+    .map(line => line.trim().split(/\s+/).map(decodeOctalEscapes))
     .filter(fields => fields[1] === path)
     .map(([source = '', , type = '', options = '']) => ({ source, type, options }))
 }
 
 /** Mount tables write whitespace and backslashes as octal escapes. */
-function unescape(field: string): string {
+function decodeOctalEscapes(field: string): string {
   return field.replaceAll(/\\(040|011|012|134)/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   )
 }
 
 /** The kernel reports NFS version 4 as `nfs4`, and `glusterfs` as `fuse.glusterfs`. */
-function kindOf(type: string): string {
+function normalizeFsType(type: string): string {
   return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
 }
 
 /** True for a UUID, label, device symlink, folder or image file. For these the kernel reports the underlying device and its type. */
-function isNamedOtherwise(source: string): boolean {
+function isReportedUnderOtherName(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }
 
-function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): Deed {
+function draftMountStep(spec: MountSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
   const path = readPath(read, spec.path, [...at, 'path'])
   if (path === '/' || /\s/.test(path))
     throw invalidValue([...at, 'path'], `'${path}' cannot be mounted on by a step`)
@@ -113,14 +113,14 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
         `a mount needs '${key}'`,
         key === 'type' ? "as mount -t has it, as in 'nfs'" : "what is mounted, as in 'nas:/export/data'",
       )
-    return word(read.text(words, [...at, key]), [...at, key])
+    return validateFstabField(read.text(words, [...at, key]), [...at, key])
   }) as [string, string]
-  const options = word(read.text(spec.options, [...at, 'options']), [...at, 'options'])
-  return mounted(host, { path, source, type, options })
+  const options = validateFstabField(read.text(spec.options, [...at, 'options']), [...at, 'options'])
+  return draftMount(host, { path, source, type, options })
 }
 
 /** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
-export function mounted(
+export function draftMount(
   host: HostName,
   mountSpec: {
     readonly path: string
@@ -128,9 +128,9 @@ export function mounted(
     readonly type: string
     readonly options: string
   },
-): Deed {
+): StepDraft {
   const { path, source, type, options } = mountSpec
-  const nfs = kindOf(type) === 'nfs' ? parseNfsSettings(options) : {}
+  const nfs = normalizeFsType(type) === 'nfs' ? parseNfsSettings(options) : {}
   return {
     goal: [
       {
@@ -139,11 +139,11 @@ export function mounted(
         args: { path },
         is: {
           now: {
-            ...(!isNamedOtherwise(source) && { source, type: kindOf(type) }),
+            ...(!isReportedUnderOtherName(source) && { source, type: normalizeFsType(type) }),
             flags: parseFlags(options),
             ...(Object.keys(nfs).length > 0 && { nfs }),
           },
-          boot: { source, type: kindOf(type), options },
+          boot: { source, type: normalizeFsType(type), options },
         },
       },
     ],
@@ -153,17 +153,17 @@ export function mounted(
   }
 }
 
-function word(text: string, at: Mistake['path']): string {
+function validateFstabField(text: string, at: StepError['path']): string {
   if (/^[^\s#]+$/.test(text)) return text
   throw invalidValue(at, `'${text}' is not a valid field of /etc/fstab`, "one word without blanks and '#'")
 }
 
-const answerMounts: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
+const simulateMounts: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
   const files = estate.hosts[host]?.files ?? {}
   const table = files['/etc/fstab']?.content ?? ''
   if (script?.name === 'runbook-step-mounts') {
-    const mounted = Object.entries(pretended(estate, host).mounts).map(
+    const mounted = Object.entries(readStepState(estate, host).mounts).map(
       ([path, entry]) => `${entry.source} ${path} ${entry.type} ${entry.options ?? 'rw'},relatime 0 0\n`,
     )
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
@@ -172,7 +172,7 @@ const answerMounts: Answer = (line, host, estate) => {
   const [path = '', source = '', type = '', options = ''] = script.words
   const others = table.split('\n').filter(entry => entry !== '' && entry.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
-  const { mounts } = pretend(estate, host)
+  const { mounts } = editStepState(estate, host)
   const now = mounts[path]
   if (source === '') Reflect.deleteProperty(mounts, path)
   else if (now !== undefined && now.source !== source)
@@ -185,18 +185,18 @@ const answerMounts: Answer = (line, host, estate) => {
 }
 
 function changesNfsSettings(type: string, before: string, after: string): boolean {
-  const inForce = (options: string): string => canonical({ ...NFS_DEFAULTS, ...parseNfsSettings(options) })
-  return kindOf(type) === 'nfs' && inForce(before) !== inForce(after)
+  const inForce = (options: string): string => canonicalJson({ ...NFS_DEFAULTS, ...parseNfsSettings(options) })
+  return normalizeFsType(type) === 'nfs' && inForce(before) !== inForce(after)
 }
 
-export const mount: Action<MountSpec> = {
+export const mountKind: StepKind<MountSpec> = {
   title: 'Mount or unmount a file system, now and at boot',
   does: 'Mounts or unmounts first and updates /etc/fstab afterwards, so that a failed mount cannot block the next boot. Then reloads systemd. New options are applied by a remount.',
   care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
-  draft: mountDeed,
+  draft: draftMountStep,
   touches: draft => ({
-    paths: [...goalArguments(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
+    paths: [...listGoalArguments(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
   }),
-  simulate: answerMounts,
+  simulate: simulateMounts,
 }

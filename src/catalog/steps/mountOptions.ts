@@ -1,6 +1,6 @@
 import type { Json } from '../../plan/step.ts'
 
-type Settings = { readonly [name: string]: Json }
+type MountSettings = { readonly [name: string]: Json }
 
 /** Flags that every file system has, that the kernel reports, and that a remount can change. */
 export const DEFAULT_FLAGS = { ro: false, nosuid: false, nodev: false, noexec: false }
@@ -13,7 +13,7 @@ const OPPOSITE_FLAGS: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Returns the flags that the options name. The last mention of a flag counts. */
-export function parseFlags(options: string): Settings {
+export function parseFlags(options: string): MountSettings {
   return mergeOptions(options, name => {
     if (name === 'defaults') return DEFAULT_FLAGS
     const opposite = OPPOSITE_FLAGS.get(name)
@@ -37,8 +37,8 @@ export const NFS_DEFAULTS = {
 const CACHE_TIMES = ['acregmin', 'acregmax', 'acdirmin', 'acdirmax']
 
 /** Returns the named NFS options that decide whether clients see each other's writes, as the kernel spells them. */
-export function parseNfsSettings(options: string): Settings {
-  const cacheTimes = (seconds: number): Settings =>
+export function parseNfsSettings(options: string): MountSettings {
+  const cacheTimes = (seconds: number): MountSettings =>
     Object.fromEntries(CACHE_TIMES.map(name => [name, seconds]))
   const settings = mergeOptions(options, (name, value) => {
     if (name === 'lookupcache') return { lookupcache: value === 'positive' ? 'pos' : value }
@@ -51,7 +51,7 @@ export function parseNfsSettings(options: string): Settings {
   return settings['ac'] === false ? { ...settings, ...cacheTimes(0) } : settings
 }
 
-function mergeOptions(options: string, parse: (name: string, value: string) => Settings): Settings {
+function mergeOptions(options: string, parse: (name: string, value: string) => MountSettings): MountSettings {
   return Object.fromEntries(
     options.split(',').flatMap(option => {
       const [name = '', value = ''] = option.split('=')

@@ -1,23 +1,23 @@
 import type { HostName } from '../../plan/step.ts'
-import type { Choice } from '../../playbook/topology.ts'
-import type { Entry } from './entries.ts'
-import type { MadeSteps } from './make.ts'
+import type { SelectedScope } from '../../playbook/topology.ts'
+import type { StepEntry } from './entries.ts'
+import type { ExpandedEntry } from './make.ts'
 
 /** True if `--only` names the step or an enclosing group, or names no steps at all. */
-export function isNamed({ spec, groups }: Entry, { steps }: Choice): boolean {
+export function isSelectedByName({ spec, groups }: StepEntry, { steps }: SelectedScope): boolean {
   return steps === undefined || [...groups, spec].some(({ name }) => steps.includes(name))
 }
 
 /** Splits the steps into those that `--only` selects and the rest. */
-export function parted(
-  expanded: readonly MadeSteps[],
-  only: Choice | undefined,
-): { readonly chosen: readonly MadeSteps[]; readonly others: readonly MadeSteps[] } {
+export function partitionBySelection(
+  expanded: readonly ExpandedEntry[],
+  only: SelectedScope | undefined,
+): { readonly chosen: readonly ExpandedEntry[]; readonly others: readonly ExpandedEntry[] } {
   if (only === undefined) return { chosen: expanded, others: [] }
-  const filterSteps = (isSelected: boolean): readonly MadeSteps[] =>
+  const filterSteps = (isSelected: boolean): readonly ExpandedEntry[] =>
     expanded.flatMap(entry => {
       const steps = entry.steps.filter(
-        ({ host }) => (isNamed(entry, only) && only.hosts.includes(host)) === isSelected,
+        ({ host }) => (isSelectedByName(entry, only) && only.hosts.includes(host)) === isSelected,
       )
       return steps.length === 0 ? [] : [{ ...entry, steps }]
     })
@@ -25,15 +25,15 @@ export function parted(
 }
 
 /** True if a problem at this playbook path and host concerns a step that `--only` selects. */
-export function isAbout(
-  path: Entry['path'],
+export function affectsSelection(
+  path: StepEntry['path'],
   host: HostName,
-  entries: readonly Entry[],
-  only: Choice | undefined,
+  entries: readonly StepEntry[],
+  only: SelectedScope | undefined,
 ): boolean {
   if (only === undefined) return true
   if (!only.hosts.includes(host)) return false
   // A problem in a group concerns every step inside the group.
   const stepPath = path.slice(0, path.findLastIndex((_, i) => path[i - 1] === 'steps') + 1)
-  return entries.some(entry => isNamed(entry, only) && stepPath.every((key, i) => key === entry.path[i]))
+  return entries.some(entry => isSelectedByName(entry, only) && stepPath.every((key, i) => key === entry.path[i]))
 }

@@ -1,16 +1,16 @@
 import type { Touches } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
 import { APT } from '../os/apt.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { member } from '../os/text.ts'
-import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
-import { answerUpgrades, upgradeDeed, upgradesFact, versionsFact } from './upgrade.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
-import { wantedFact } from './reboot.ts'
+import { getProperty } from '../os/text.ts'
+import { type StepKind, type CommandSimulator, type StepDraft, listGoalArguments, parseScriptCall, type HostContext } from './action.ts'
+import { simulateUpgrades, draftUpgrade, upgradesFact, versionsFact } from './upgrade.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
+import { rebootNeededFact } from './reboot.ts'
 
 /** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
-const INSTALL = `${APT}
+const INSTALL_SCRIPT = `${APT}
 if command -v apt-get >/dev/null; then
   export DEBIAN_FRONTEND=noninteractive
   install() { apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@"; }
@@ -24,7 +24,7 @@ else echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; fi`
  * Replaces packages. Arguments: new packages, `--`, old packages. Fails if any other package would be removed. apt does both in
  * one transaction. With dnf the old packages are removed first.
  */
-const REPLACE = `${APT}
+const REPLACE_SCRIPT = `${APT}
 new=''
 while [ "$1" != -- ]; do new="$new $1"; shift; done
 shift
@@ -55,7 +55,7 @@ fi`
  * Removes packages. Passes only installed ones, because apt fails on an unknown name. Refuses to remove dependents, such as a
  * Docker Engine.
  */
-const REMOVE = `${APT}
+const REMOVE_SCRIPT = `${APT}
 if command -v apt-get >/dev/null; then
   export DEBIAN_FRONTEND=noninteractive
   set -- $(dpkg-query -W -f='\${db:Status-Status} \${binary:Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p')
@@ -66,7 +66,7 @@ else
   if command -v dnf >/dev/null; then exec dnf -q -y remove "$@"; else exec yum -q -y remove "$@"; fi
 fi`
 
-function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site, at: Mistake['path']): Deed {
+function draftPackageStep(spec: PackageSpec, { host, read, facts = new Map() }: HostContext, at: StepError['path']): StepDraft {
   const names = read.list(spec.names, [...at, 'names'])
   for (const [i, name] of names.entries()) {
     if (!/^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/.test(name))
@@ -90,7 +90,7 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
   const takes = { p50Seconds: 15, p90Seconds: 120 }
   if (spec.upgrade !== undefined)
     return {
-      ...upgradeDeed(host, spec, [], facts),
+      ...draftUpgrade(host, spec, [], facts),
       withinSeconds: 10,
       takes: { p50Seconds: 60, p90Seconds: 600 },
     }
@@ -103,11 +103,11 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
         `'${name}' cannot be replaced`,
         'the name of a package, which goes when the others come',
       )
-  const upgrade = spec.state === 'latest' ? upgradeDeed(host, spec, names, facts) : { goal: [], run: [] }
+  const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
   const install =
     replaced.length === 0
-      ? ['sh', '-c', INSTALL, 'runbook-step-install', ...names]
-      : ['sh', '-c', REPLACE, 'runbook-step-replace', ...names, '--', ...replaced]
+      ? ['sh', '-c', INSTALL_SCRIPT, 'runbook-step-install', ...names]
+      : ['sh', '-c', REPLACE_SCRIPT, 'runbook-step-replace', ...names, '--', ...replaced]
   return {
     goal: [
       ...names.map(entry => {
@@ -126,7 +126,7 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
               argv: [
                 'sh',
                 '-c',
-                REMOVE,
+                REMOVE_SCRIPT,
                 'runbook-step-remove',
                 ...names.map(entry => entry.replace(/=.*/, '')),
               ],
@@ -141,35 +141,35 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
 }
 
 /** A package installs files, accounts and services that are usually named after it. */
-function touchedByPackages(draft: Deed): Touches {
-  const upgraded = draft.goal.flatMap(({ args }) => (member(args, 'packages') ?? []) as readonly string[])
+function listPackageTouches(draft: StepDraft): Touches {
+  const upgraded = draft.goal.flatMap(({ args }) => (getProperty(args, 'packages') ?? []) as readonly string[])
   return {
     names: [
-      ...new Set([...goalArguments(draft, 'name'), ...upgraded.map(entry => entry.replace(/[:=].*/, ''))]),
+      ...new Set([...listGoalArguments(draft, 'name'), ...upgraded.map(entry => entry.replace(/[:=].*/, ''))]),
     ],
-    facts: [upgradesFact.name, versionsFact.name, wantedFact.name],
+    facts: [upgradesFact.name, versionsFact.name, rebootNeededFact.name],
     addsUnknown: true,
     programs: { spare: [] },
   }
 }
 
-const answerPackages: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
+const simulatePackages: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
   if (script?.name === 'runbook-step-replace') {
     const at = script.words.indexOf('--')
     for (const name of script.words.slice(at + 1)) {
-      Reflect.deleteProperty(osOf(estate, host).packages, name)
-      Reflect.deleteProperty(osOf(estate, host).services, name)
+      Reflect.deleteProperty(getOsState(estate, host).packages, name)
+      Reflect.deleteProperty(getOsState(estate, host).services, name)
     }
-    return answerPackages(
+    return simulatePackages(
       { ...line, argv: ['sh', '-c', '', 'runbook-step-install', ...script.words.slice(0, at)] },
       host,
       estate,
     )
   }
   if (script?.name !== 'runbook-step-install' && script?.name !== 'runbook-step-remove')
-    return answerUpgrades(line, host, estate)
-  const os = osOf(estate, host)
+    return simulateUpgrades(line, host, estate)
+  const os = getOsState(estate, host)
   for (const word of script.words) {
     const [name = '', version] = word.split('=')
     if (script.name === 'runbook-step-remove') {
@@ -186,13 +186,13 @@ const answerPackages: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-export const packages: Action<PackageSpec> = {
+export const packageKind: StepKind<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
   does: 'Uses apt, dnf or yum, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades, the plan lists each package with its old and new version, without updating the package index of the host. Exactly those versions are installed.',
   care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. Upgrades with dnf and yum were written by their documentation, not tried.',
   facts: [upgradesFact, versionsFact],
-  draft: packageDeed,
-  touches: touchedByPackages,
+  draft: draftPackageStep,
+  touches: listPackageTouches,
   deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
-  simulate: answerPackages,
+  simulate: simulatePackages,
 }

@@ -2,19 +2,19 @@ import type { Check, Op } from '../../plan/step.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { APT } from '../os/apt.ts'
 import { exit } from '../os/model.ts'
-import { shown } from '../os/text.ts'
-import { scriptOf, scriptOp, type Action, type Answer, type Deed, type Site } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake, Undecided } from './mistake.ts'
-import { fileSays, pathFact } from './paths.ts'
+import { formatJsonValue } from '../os/text.ts'
+import { parseScriptCall, scriptOp, type StepKind, type CommandSimulator, type StepDraft, type HostContext } from './action.ts'
+import { invalidKeys, invalidValue, type StepError, UndecidedError } from './mistake.ts'
+import { buildFileContentCheck, pathFact } from './paths.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
-const NAME = 'runbook-step-source'
+const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 
 /**
  * Fetches the index of a package source. Arguments: source file, name. Deletes the file on failure, so that the step does not
  * count as done.
  */
-const READ = `${APT}
+const REFRESH_SCRIPT = `${APT}
 file=$1 name=$2
 if command -v apt-get >/dev/null; then
   apt -q -o Dir::Etc::sourcelist="$file" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 -o APT::Update::Error-Mode=any update
@@ -27,11 +27,11 @@ exit 1`
 
 const RED_HAT = /^(rhel|centos|rocky|almalinux|ol|fedora|amzn)$/
 
-function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mistake['path']): Deed {
+function draftPackageSourceStep(spec: PackageSourceSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
   const { machine } = read.scope
   if (machine === undefined)
-    throw new Undecided(`where a package source is written depends on what ${host} is`)
-  const isRedHat = RED_HAT.test(shown(machine['distribution']))
+    throw new UndecidedError(`where a package source is written depends on what ${host} is`)
+  const isRedHat = RED_HAT.test(formatJsonValue(machine['distribution']))
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9][a-z0-9-]*$/.test(name))
     throw invalidValue([...at, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
@@ -79,10 +79,10 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
     { path: file, content: text.map(line => `${line}\n`).join('') },
   ]
   return {
-    goal: files.map(({ path, content }): Check => fileSays({ path, mode: '0644' }, content, host)),
+    goal: files.map(({ path, content }): Check => buildFileContentCheck({ path, mode: '0644' }, content, host)),
     run: [
       ...files.map(({ path, content }): Op => ({ write: path, content, mode: '0644' })),
-      scriptOp(READ, NAME, [file, name], 600),
+      scriptOp(REFRESH_SCRIPT, REFRESH_SCRIPT_NAME, [file, name], 600),
     ],
     withinSeconds: 5,
     takes,
@@ -90,18 +90,18 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
 }
 
 /** Always succeeds, because simulated hosts can already install every package. */
-const answerSources: Answer = line => (scriptOf(line)?.name === NAME ? exit(0) : undefined)
+const simulateSourceRefresh: CommandSimulator = line => (parseScriptCall(line)?.name === REFRESH_SCRIPT_NAME ? exit(0) : undefined)
 
-export const packageSource: Action<PackageSourceSpec> = {
+export const packageSourceKind: StepKind<PackageSourceSpec> = {
   title: 'Add or remove a package source',
   does: 'Writes the repository definition and its signing key for apt, dnf or yum, and fetches its index. If that fails, the definition is removed again.',
   care: 'Without `key`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
-  draft: packageSourceDeed,
+  draft: draftPackageSourceStep,
   touches: () => ({
     goalPaths: true,
     facts: [upgradesFact.name, versionsFact.name],
     paths: ['/var/lib/apt/lists', '/var/cache/dnf', '/var/cache/yum'],
   }),
   deletesData: spec => spec.state === 'absent',
-  simulate: answerSources,
+  simulate: simulateSourceRefresh,
 }

@@ -1,9 +1,9 @@
 import { ACTION_KINDS } from '../../plan/actionKinds.ts'
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { RulePage } from '../../plan/finding.ts'
 
 /** Explain pages for findings about playbook steps: RB0901 to RB0939 and RB0960 to RB0979. */
-export const pages: readonly RulePage[] = [
+export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0901',
     severity: 'error',
@@ -190,4 +190,4 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-export const find = finder(pages)
+export const stepFinding = createFindingFactory(playbookStepPages)

@@ -2,16 +2,16 @@ import { createHash } from 'node:crypto'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
-import { member, textArg } from '../os/text.ts'
-import { parseComparison, scriptOf, type Answer } from './action.ts'
-import { Mistake } from './mistake.ts'
-import { pretend, pretended } from './pretend.ts'
+import { getProperty, textArg } from '../os/text.ts'
+import { parseComparison, parseScriptCall, type CommandSimulator } from './action.ts'
+import { StepError } from './mistake.ts'
+import { editStepState, readStepState } from './pretend.ts'
 
-const LOOK_NAME = 'runbook-step-password'
-const SET_NAME = 'runbook-step-password-set'
+const CHECK_SCRIPT_NAME = 'runbook-step-password'
+const SET_SCRIPT_NAME = 'runbook-step-password-set'
 
 /** Compares the hash on standard input with the user's entry in /etc/shadow. */
-const LOOK = `read -r hash || [ -n "$hash" ] || exit 3
+const CHECK_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
 line=$(getent shadow "$1")
 case $? in
 0) ;;
@@ -27,7 +27,7 @@ esac
 line=\${line#*:}
 if [ "\${line%%:*}" = "$hash" ]; then echo same; else echo other; fi`
 
-const SET = `read -r hash || [ -n "$hash" ] || exit 3
+const SET_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
 case $hash in
 *:*) ;;
 \\$*\\$* | '!'* | '*') printf '%s:%s\\n' "$1" "$hash" | chpasswd -e; exit ;;
@@ -42,23 +42,23 @@ export const passwordFact: Fact<'same' | 'other'> = {
     "Whether the password of the user args {name} has the hash args {hash}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', LOOK, LOOK_NAME, textArg(args, 'name')],
-    stdin: (member(args, 'hash') ?? '') as unknown as Value,
+    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, textArg(args, 'name')],
+    stdin: (getProperty(args, 'hash') ?? '') as unknown as Value,
   }),
   parse: parseComparison,
 }
 
 /** Returns the check and the operation that set a password hash. @throws StepError unless `value` is a secret or a reference to one */
-export function passwordHash(
+export function draftPasswordHash(
   host: string,
   name: string,
   value: Value,
-  at: Mistake['path'],
+  at: StepError['path'],
 ): { readonly check: Check; readonly op: Op } {
   const isReference = typeof value === 'string' && /^(env:[A-Za-z_]\w*|(file|age|cmd|prompt):.+)$/.test(value)
   const hash = isReference ? { secret: value } : value
   if (typeof hash !== 'object' || !('secret' in hash || 'fact' in hash))
-    throw new Mistake(
+    throw new StepError(
       'RB0906',
       at,
       'the hash of a password is a secret, and would be seen by others here',
@@ -71,23 +71,23 @@ export function passwordHash(
       args: { name, hash: hash as unknown as Json },
       is: 'same',
     },
-    op: { exec: { argv: ['sh', '-c', SET, SET_NAME, name], stdin: hash }, timeoutSeconds: 30 },
+    op: { exec: { argv: ['sh', '-c', SET_SCRIPT, SET_SCRIPT_NAME, name], stdin: hash }, timeoutSeconds: 30 },
   }
 }
 
 /** Simulates passwords by storing a digest of each hash. */
-export const answerPasswords: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name !== LOOK_NAME && script?.name !== SET_NAME) return undefined
+export const simulatePasswords: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [name = ''] = script.words
-  const user = pretended(estate, host).users[name]
+  const user = readStepState(estate, host).users[name]
   const digest = createHash('sha256')
     .update(line.stdin ?? '')
     .digest('hex')
-  if (script.name === LOOK_NAME)
+  if (script.name === CHECK_SCRIPT_NAME)
     return exit(0, user === undefined ? 'none\n' : user.password === digest ? 'same\n' : 'other\n')
   if (user === undefined) return exit(1, '', `chpasswd: (user ${name}) pam_chauthtok() failed\n`)
-  const users = pretend(estate, host).users
+  const users = editStepState(estate, host).users
   users[name] = { ...user, password: digest }
   return exit(0)
 }

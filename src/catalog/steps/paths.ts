@@ -1,31 +1,31 @@
 import { createHash } from 'node:crypto'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { pathLook, pathLookOf } from '../../plan/pathLook.ts'
+import { buildPathProbe, parsePathProbe } from '../../plan/pathLook.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
-import { member, textArg } from '../os/text.ts'
-import { type Answer, scriptOf, type Site } from './action.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
-import { hasUser, pretend, pretended } from './pretend.ts'
-import { pathTells, thereTells } from './tells.ts'
-import type { Reader } from './words.ts'
+import { getProperty, textArg } from '../os/text.ts'
+import { type CommandSimulator, parseScriptCall, type HostContext } from './action.ts'
+import { invalidValue, type StepError } from './mistake.ts'
+import { hasUser, editStepState, readStepState } from './pretend.ts'
+import { pathShellCheck, existsShellCheck } from './tells.ts'
+import type { ValueReader } from './words.ts'
 
-const SAME =
+const COMPARE_SCRIPT =
   'stat -c "%F|%a|%U|%G" -- "$1" || exit; if [ "$(sha256sum)" = "$(sha256sum <"$1")" ]; then echo same; else echo other; fi'
 
 /** Identifies the script that moves an uploaded file into place, so that the simulator can recognize it. */
-export const PLACE_NAME = 'runbook-step-place'
+export const MOVE_UPLOAD_SCRIPT_NAME = 'runbook-step-place'
 
-export const thereFact: Fact = {
+export const existsFact: Fact = {
   name: 'step.there',
   about: 'Whether anything exists at args {path}: true or false.',
   scope: 'host',
-  probe: args => ({ argv: pathLook('there', textArg(args, 'path')) }),
+  probe: args => ({ argv: buildPathProbe('there', textArg(args, 'path')) }),
   parse({ code, stdout, stderr }) {
     if (code === 0) return stdout === 'there\n' ? true : undefined
-    return isAbsent(stderr) ? false : undefined
+    return isNotFoundError(stderr) ? false : undefined
   },
-  shellCheck: (_, is) => thereTells(is),
+  shellCheck: (_, is) => existsShellCheck(is),
 }
 
 /** The type, mode, owner and group of a path, or null if it does not exist. Does not read the content. */
@@ -33,9 +33,9 @@ export const pathFact: Fact = {
   name: 'step.path',
   about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0755', owner, group}.",
   scope: 'host',
-  probe: args => ({ argv: pathLook('path', textArg(args, 'path')) }),
-  parse: result => stat(result)?.seen,
-  shellCheck: (_, is) => pathTells(is, true),
+  probe: args => ({ argv: buildPathProbe('path', textArg(args, 'path')) }),
+  parse: result => parseStatOutput(result)?.seen,
+  shellCheck: (_, is) => pathShellCheck(is, true),
 }
 
 /** Like `pathFact`, plus the sha256 of the content ('' unless the path is a regular file). */
@@ -44,55 +44,55 @@ export const fileFact: Fact = {
   about:
     'What is at args {path}: null, or {kind, mode, owner, group, sha256}; sha256 is empty unless it is a file.',
   scope: 'host',
-  probe: args => ({ argv: pathLook('file', textArg(args, 'path')) }),
+  probe: args => ({ argv: buildPathProbe('file', textArg(args, 'path')) }),
   parse(result) {
-    const parsed = stat(result)
+    const parsed = parseStatOutput(result)
     if (!parsed?.seen) return parsed?.seen
     const sha256 = /^([0-9a-f]{64})\b/.exec(parsed.rest)?.[1] ?? ''
     return parsed.seen.kind === 'file' && sha256 === '' ? undefined : { ...parsed.seen, sha256 }
   },
-  shellCheck: (_, is) => pathTells(is, false),
+  shellCheck: (_, is) => pathShellCheck(is, false),
 }
 
 /**
  * Like `pathFact`, plus whether the file has the given content. Used for content with secrets, whose digest must stay out of
  * the plan. The content is sent on standard input and compared on the host.
  */
-export const sameFact: Fact = {
+export const sameContentFact: Fact = {
   name: 'step.same',
   about:
     'Whether the file at args {path} has the content args {content}: null, or {kind, mode, owner, group, same}.',
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', SAME, 'runbook-step-same', textArg(args, 'path')],
-    stdin: (member(args, 'content') ?? '') as unknown as Value,
+    argv: ['sh', '-c', COMPARE_SCRIPT, 'runbook-step-same', textArg(args, 'path')],
+    stdin: (getProperty(args, 'content') ?? '') as unknown as Value,
   }),
   parse(result) {
-    const parsed = stat(result)
+    const parsed = parseStatOutput(result)
     if (!parsed?.seen) return parsed?.seen
     const answer = parsed.rest.trim()
     if (parsed.seen.kind === 'file' && answer !== 'same' && answer !== 'other') return undefined
     return { ...parsed.seen, same: answer === 'same' }
   },
-  shellCheck: (_, is) => pathTells(is, false),
+  shellCheck: (_, is) => pathShellCheck(is, false),
 }
 
-interface Seen {
+interface PathStatus {
   readonly [name: string]: Json
   readonly kind: 'file' | 'directory' | 'other'
 }
 
-function isAbsent(stderr: string): boolean {
+function isNotFoundError(stderr: string): boolean {
   return /No such file or directory/.test(stderr)
 }
 
 /** Returns undefined if the output is inconclusive. `seen` is null if the path does not exist. */
-function stat({
+function parseStatOutput({
   code,
   stdout,
   stderr,
-}: Exit): { readonly seen: Seen | null; readonly rest: string } | undefined {
-  if (code !== 0) return isAbsent(stderr) ? { seen: null, rest: '' } : undefined
+}: Exit): { readonly seen: PathStatus | null; readonly rest: string } | undefined {
+  if (code !== 0) return isNotFoundError(stderr) ? { seen: null, rest: '' } : undefined
   const [line = '', ...rest] = stdout.split('\n')
   const [type = '', mode = '', owner = '', group = ''] = line.split('|')
   if (!/^[0-7]{1,4}$/.test(mode) || owner === '' || group === '') return undefined
@@ -101,14 +101,14 @@ function stat({
 }
 
 /** The path, mode and ownership of a file or folder on one host. */
-export interface Placing {
+export interface FileTarget {
   readonly path: string
   readonly mode: string
   readonly owner?: string
   readonly group?: string
 }
 
-export interface PlacingWords {
+export interface FileTargetSpec {
   readonly path: string
   readonly mode?: string
   readonly owner?: string
@@ -116,13 +116,13 @@ export interface PlacingWords {
 }
 
 /** Evaluates and validates the path, mode, owner and group of a step. @throws StepError */
-export function placing(
-  spec: PlacingWords,
+export function readFileTarget(
+  spec: FileTargetSpec,
   defaultMode: string,
-  { read }: Site,
-  at: Mistake['path'],
-  validatePath: typeof absolute = absolute,
-): Placing {
+  { read }: HostContext,
+  at: StepError['path'],
+  validatePath: typeof validateAbsolutePath = validateAbsolutePath,
+): FileTarget {
   const mode = spec.mode === undefined ? defaultMode : read.text(spec.mode, [...at, 'mode'])
   if (!/^[0-7]{3,4}$/.test(mode))
     throw invalidValue(
@@ -141,15 +141,15 @@ export function placing(
 }
 
 /** Returns the path without trailing slashes. @throws StepError unless it is absolute and free of `.`, `..` and `//` */
-export function absolute(path: string, at: Mistake['path']): string {
+export function validateAbsolutePath(path: string, at: StepError['path']): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
   if (/^\/[^\u0000-\u001f]*$/.test(trimmed) && !/(^|\/)\.{1,2}(\/|$)|\/\//.test(trimmed)) return trimmed
   throw invalidValue(at, `'${path}' is not a plain absolute path`, "begin at '/', without '..', '.' and '//'")
 }
 
 /** Like `validateAbsolutePath`, but rejects a trailing slash, which would name a folder. */
-export function absoluteFile(path: string, at: Mistake['path']): string {
-  if (!path.endsWith('/')) return absolute(path, at)
+export function validateFilePath(path: string, at: StepError['path']): string {
+  if (!path.endsWith('/')) return validateAbsolutePath(path, at)
   throw invalidValue(
     at,
     `'${path}' is the path of a folder, and not that of a file`,
@@ -157,15 +157,15 @@ export function absoluteFile(path: string, at: Mistake['path']): string {
   )
 }
 
-export function readPath(read: Reader, text: string, at: Mistake['path']): string {
-  return absolute(read.text(text, at), at)
+export function readPath(read: ValueReader, text: string, at: StepError['path']): string {
+  return validateAbsolutePath(read.text(text, at), at)
 }
 
-export function readAccountName(read: Reader, text: string, at: Mistake['path']): string {
-  return accountName(read.text(text, at), at)
+export function readAccountName(read: ValueReader, text: string, at: StepError['path']): string {
+  return validateAccountName(read.text(text, at), at)
 }
 
-export function accountName(name: string, at: Mistake['path']): string {
+export function validateAccountName(name: string, at: StepError['path']): string {
   if (/^[A-Za-z_][A-Za-z0-9_.-]{0,31}\$?$/.test(name)) return name
   throw invalidValue(
     at,
@@ -174,12 +174,12 @@ export function accountName(name: string, at: Mistake['path']): string {
   )
 }
 
-export function placingIs({ mode, owner, group }: Placing): { readonly [name: string]: Json } {
+export function expectedAttributes({ mode, owner, group }: FileTarget): { readonly [name: string]: Json } {
   return { mode, ...(owner !== undefined && { owner }), ...(group !== undefined && { group }) }
 }
 
 /** Returns the operations that set owner and group, or none if neither is given. */
-export function handOver({ path, mode, owner, group }: Placing): readonly Op[] {
+export function buildChownOps({ path, mode, owner, group }: FileTarget): readonly Op[] {
   if (owner === undefined && group === undefined) return []
   const ownership = group === undefined ? (owner ?? '') : `${owner ?? ''}:${group}`
   return [
@@ -190,8 +190,8 @@ export function handOver({ path, mode, owner, group }: Placing): readonly Op[] {
 }
 
 /** Returns a check that a file has the given content, mode and ownership. */
-export function fileSays(target: Placing, content: Value, host: string): Check {
-  const is = placingIs(target)
+export function buildFileContentCheck(target: FileTarget, content: Value, host: string): Check {
+  const is = expectedAttributes(target)
   const { path } = target
   if (typeof content === 'string') {
     const sha256 = createHash('sha256').update(content).digest('hex')
@@ -200,29 +200,29 @@ export function fileSays(target: Placing, content: Value, host: string): Check {
   if ('file' in content)
     return { fact: fileFact.name, host, args: { path }, is: { kind: 'file', ...is, sha256: content.sha256 } }
   return {
-    fact: sameFact.name,
+    fact: sameContentFact.name,
     host,
     args: { path, content: content as unknown as Json },
     is: { kind: 'file', ...is, same: true },
   }
 }
 
-export const answerPaths: Answer = (line, host, estate) => {
+export const simulateFileCommands: CommandSimulator = (line, host, estate) => {
   const files = estate.hosts[host]?.files ?? {}
   const statLine = (asked: string): string | undefined => {
     const path = asked.replace(/\/$/, '')
-    const [user = 'root', group = 'root'] = (pretended(estate, host).owners[path] ?? 'root:root').split(':')
+    const [user = 'root', group = 'root'] = (readStepState(estate, host).owners[path] ?? 'root:root').split(':')
     const file = files[path]
     if (file !== undefined)
-      return `${file.content === '' ? 'regular empty file' : 'regular file'}|${octal(file.mode)}|${user}|${group}\n`
+      return `${file.content === '' ? 'regular empty file' : 'regular file'}|${stripLeadingZeros(file.mode)}|${user}|${group}\n`
     const folder = files[`${path}/`]
-    return folder === undefined ? undefined : `directory|${octal(folder.mode)}|${user}|${group}\n`
+    return folder === undefined ? undefined : `directory|${stripLeadingZeros(folder.mode)}|${user}|${group}\n`
   }
   const missing = (path: string) => exit(1, '', `stat: cannot statx '${path}': No such file or directory\n`)
-  const script = scriptOf(line)
+  const script = parseScriptCall(line)
   const [program, ...words] = line.argv
   const last = words.at(-1) ?? ''
-  const asked = pathLookOf(line.argv)
+  const asked = parsePathProbe(line.argv)
   if (asked?.asks === 'there' || asked?.asks === 'path') {
     const status = statLine(last)
     return status === undefined ? missing(last) : exit(0, asked.asks === 'there' ? 'there\n' : status)
@@ -236,13 +236,13 @@ export const answerPaths: Answer = (line, host, estate) => {
       return exit(0, script.name === 'runbook-step-same' ? `${status}other\n` : status)
     if (script.name === 'runbook-step-same')
       return exit(0, `${status}${content === line.stdin ? 'same' : 'other'}\n`)
-    return exit(0, `${status}${sumOf(content)}  -\n`)
+    return exit(0, `${status}${simulatedDigest(content)}  -\n`)
   }
-  if (script?.name === PLACE_NAME) {
+  if (script?.name === MOVE_UPLOAD_SCRIPT_NAME) {
     const [part = '', sha256 = '', path = ''] = script.words
     const uploaded = files[part]
     Reflect.deleteProperty(files, part)
-    if (uploaded === undefined || sumOf(uploaded.content) !== sha256 || files[`${path}/`] !== undefined)
+    if (uploaded === undefined || simulatedDigest(uploaded.content) !== sha256 || files[`${path}/`] !== undefined)
       return exit(1, '', 'what came is not what was planned\n')
     files[path] = uploaded
     return exit(0)
@@ -260,11 +260,11 @@ export const answerPaths: Answer = (line, host, estate) => {
     const [ownership = '', path = ''] = words
     if (statLine(path) === undefined)
       return exit(1, '', `chown: cannot access '${path}': No such file or directory\n`)
-    const [user = 'root', group = 'root'] = (pretended(estate, host).owners[path] ?? 'root:root').split(':')
+    const [user = 'root', group = 'root'] = (readStepState(estate, host).owners[path] ?? 'root:root').split(':')
     const [newUser = '', newGroup = ''] = ownership.split(':')
     // An unknown user may come from a package, so leave the command unsimulated instead of failing.
     if (newUser !== '' && !hasUser(estate, host, newUser)) return undefined
-    const { owners } = pretend(estate, host)
+    const { owners } = editStepState(estate, host)
     owners[path] = `${newUser === '' ? user : newUser}:${newGroup === '' ? group : newGroup}`
     return exit(0)
   }
@@ -278,11 +278,11 @@ export const answerPaths: Answer = (line, host, estate) => {
 }
 
 /** A simulated host stores a large file as `sha256:DIGEST` instead of its content. */
-function sumOf(content: string): string {
+function simulatedDigest(content: string): string {
   const [, sum] = /^sha256:([0-9a-f]{64})$/.exec(content) ?? []
   return sum ?? createHash('sha256').update(content).digest('hex')
 }
 
-function octal(mode: string): string {
+function stripLeadingZeros(mode: string): string {
   return mode.replace(/^0+(?=\d)/, '')
 }

@@ -1,10 +1,10 @@
-import { shown } from './data.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
-import { stepTool } from './tools.ts'
+import { abbreviateSource } from './data.ts'
+import { invalidValue, type StepError } from './mistake.ts'
+import { getStepTool } from './tools.ts'
 
 /** Compiles an RE2 pattern into a test for one line. @throws StepError if the pattern is invalid or contains a line break */
-export function linePattern(pattern: string, at: Mistake['path']): (line: string) => boolean {
-  const { RE2JS, RE2JSException } = stepTool('re2js')
+export function compileLinePattern(pattern: string, at: StepError['path']): (line: string) => boolean {
+  const { RE2JS, RE2JSException } = getStepTool('re2js')
   try {
     if (/[\r\n]/.test(pattern))
       throw new RE2JSException('it has a line end, and one line is looked at after another')
@@ -14,7 +14,7 @@ export function linePattern(pattern: string, at: Mistake['path']): (line: string
     if (!(error instanceof RE2JSException)) throw error
     throw invalidValue(
       at,
-      `'${shown(pattern)}' is no pattern: ${error.message}`,
+      `'${abbreviateSource(pattern)}' is no pattern: ${error.message}`,
       'patterns are those of RE2: no look-around, no back references',
     )
   }

@@ -2,10 +2,10 @@ import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { ProductSteps } from '../product.ts'
-import { barrier } from './barrier.ts'
-import type { MadeSteps } from './make.ts'
-import { find } from './pages.ts'
-import { inWaves } from './waves.ts'
+import { createBarrierStep } from './barrier.ts'
+import type { ExpandedEntry } from './make.ts'
+import { stepFinding } from './pages.ts'
+import { orderByBatch } from './waves.ts'
 
 /** The products' and the playbook's steps combined, and the findings about their placement. */
 export interface Placement {
@@ -22,44 +22,44 @@ export interface Placement {
  * later step waits for all hosts.
  * @param kinds returns every step kind that a plan of this playbook can contain
  */
-export function place(
+export function insertPlaybookSteps(
   products: readonly ProductSteps[],
-  expanded: readonly MadeSteps[],
+  expanded: readonly ExpandedEntry[],
   kinds: () => ReadonlySet<string>,
 ): Placement {
   const findings: Finding[] = []
-  const graph = new Graph(products.flatMap(({ steps }) => steps))
+  const graph = new StepGraph(products.flatMap(({ steps }) => steps))
   const all = products.flatMap(({ steps }) => steps)
-  const windowOf = (key: 'after' | 'before', point: string): Window | 'unknown' | 'none' => {
+  const windowOf = (key: 'after' | 'before', point: string): InsertionWindow | 'unknown' | 'none' => {
     const index = products.findIndex(({ name }) => name === point)
-    if (index >= 0) return productWindow(key, index, products)
+    if (index >= 0) return findProductWindow(key, index, products)
     const ofKind = all.filter(step => step.kind === point)
     if (ofKind.length > 0) return { [key]: idsOf(ofKind) }
     return kinds().has(point) ? 'none' : 'unknown'
   }
-  const groups = new Map<string, MadeSteps[]>()
+  const groups = new Map<string, ExpandedEntry[]>()
   for (const entry of expanded) {
     const key = JSON.stringify([entry.spec.after ?? null, entry.spec.before ?? null])
     getOrCompute(groups, key, () => []).push(entry)
   }
   // Insert steps with `before` or `after` first, so that steps without a position also come after them.
-  const ordered = [...groups.values()].sort((a, b) => Number(isLast(a)) - Number(isLast(b)))
+  const ordered = [...groups.values()].sort((a, b) => Number(isPlacedLast(a)) - Number(isPlacedLast(b)))
   for (const group of ordered) {
     const [first] = group
     if (first === undefined) continue
-    const windows = { after: {} as Window, before: {} as Window }
+    const windows = { after: {} as InsertionWindow, before: {} as InsertionWindow }
     const problems = (['after', 'before'] as const).flatMap(key => {
       const point = first.spec[key]
       const window = point === undefined ? {} : windowOf(key, point)
       if (window === 'none')
-        return told('RB0912', group, key, `this plan has no step '${point ?? ''}', so the step is left out`)
+        return reportForGroup('RB0912', group, key, `this plan has no step '${point ?? ''}', so the step is left out`)
       if (window !== 'unknown') {
         windows[key] = window
         return []
       }
       const names = [...products.map(({ name }) => name), ...kinds()].sort()
       const help = `products and kinds of steps here: ${names.join(', ')}`
-      return told('RB0910', group, key, `nothing here is called '${point ?? ''}'`, help)
+      return reportForGroup('RB0910', group, key, `nothing here is called '${point ?? ''}'`, help)
     })
     findings.push(...problems)
     if (problems.length > 0) continue
@@ -69,26 +69,26 @@ export function place(
       const [earlier = '', later = ''] = [first.spec.before, first.spec.after]
       const message = `'${later}' itself comes after '${earlier}', so nothing can come after the one and before the other`
       findings.push(
-        ...told('RB0911', group, 'before', message, "delete one of 'before' and 'after', or swap them"),
+        ...reportForGroup('RB0911', group, 'before', message, "delete one of 'before' and 'after', or swap them"),
       )
       continue
     }
-    put(group, graph, after, before)
+    insertGroup(group, graph, after, before)
   }
   return { steps: graph.steps(), findings }
 }
 
 /** Above this number of dependency edges between two stages, a barrier step is inserted. Smaller plans read better without one. */
-const MOST_PAIRS = 1000
+const MAX_DIRECT_DEPENDENCIES = 1000
 
 /** The steps between which a playbook step is inserted. */
-interface Window {
+interface InsertionWindow {
   readonly after?: readonly StepId[]
   readonly before?: readonly StepId[]
 }
 
 /** A product without steps still marks a position, between the products before and after it. */
-function productWindow(key: 'after' | 'before', index: number, products: readonly ProductSteps[]): Window {
+function findProductWindow(key: 'after' | 'before', index: number, products: readonly ProductSteps[]): InsertionWindow {
   const ownSteps = products[index]?.steps ?? []
   if (ownSteps.length > 0) return { [key]: idsOf(ownSteps) }
   const earlier = products.slice(0, index).findLast(({ steps }) => steps.length > 0)
@@ -101,27 +101,27 @@ function idsOf(steps: readonly Step[]): readonly StepId[] {
   return steps.map(step => step.id)
 }
 
-function isLast([first]: readonly MadeSteps[]): boolean {
+function isPlacedLast([first]: readonly ExpandedEntry[]): boolean {
   return first?.spec.after === undefined && first?.spec.before === undefined
 }
 
-function told(
+function reportForGroup(
   code: string,
-  group: readonly MadeSteps[],
+  group: readonly ExpandedEntry[],
   key: 'before' | 'after',
   message: string,
   help?: string,
 ): readonly Finding[] {
-  return group.map(({ path }) => find(code, [...path, key], message, help))
+  return group.map(({ path }) => stepFinding(code, [...path, key], message, help))
 }
 
-function put(
-  expanded: readonly MadeSteps[],
-  graph: Graph,
+function insertGroup(
+  expanded: readonly ExpandedEntry[],
+  graph: StepGraph,
   after: readonly StepId[] | undefined,
   before: readonly StepId[] | undefined,
 ): void {
-  const group = inWaves(expanded).filter(({ steps }) => steps.length > 0)
+  const group = orderByBatch(expanded).filter(({ steps }) => steps.length > 0)
   const last = group.at(-1)
   if (last === undefined) return
   const entry =
@@ -134,13 +134,13 @@ function put(
     before !== undefined ? graph.firstOf(before) : after !== undefined ? graph.waitingFor(after) : []
   /** The most recently inserted step on each host. */
   let previous = new Map<HostName, Step>()
-  for (const stage of stagesOf(group)) {
+  for (const stage of mergeLoopItems(group)) {
     const hosts = new Set(stage.steps.map(({ host }) => host))
-    const sameHosts = isSame([...hosts], [...previous.keys()])
+    const sameHosts = isSameHostList([...hosts], [...previous.keys()])
     const predecessors = previous.size === 0 ? entry : idsOf([...previous.values()])
     const needs = sameHosts
       ? []
-      : graph.gathered(predecessors, hosts.size, () => barrier('before', stage, predecessors))
+      : graph.gathered(predecessors, hosts.size, () => createBarrierStep('before', stage, predecessors))
     const last = new Map<HostName, Step>()
     for (const step of stage.steps) {
       const predecessor = last.get(step.host) ?? (sameHosts ? previous.get(step.host) : undefined)
@@ -150,13 +150,13 @@ function put(
     previous = last
   }
   const exits = idsOf([...previous.values()])
-  const needs = graph.gathered(exits, followers.length, () => barrier('after', last, exits))
+  const needs = graph.gathered(exits, followers.length, () => createBarrierStep('after', last, exits))
   for (const follower of followers) graph.need(follower, needs)
 }
 
 /** Merges the items of a `forEach` step into one stage, so that each host works through its list independently. */
-function stagesOf(expanded: readonly MadeSteps[]): readonly MadeSteps[] {
-  const stages: MadeSteps[] = []
+function mergeLoopItems(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
+  const stages: ExpandedEntry[] = []
   for (const entry of expanded) {
     const last = stages.at(-1)
     if (last?.path.join() !== entry.path.join() || entry.spec.forEach === undefined) stages.push(entry)
@@ -165,12 +165,12 @@ function stagesOf(expanded: readonly MadeSteps[]): readonly MadeSteps[] {
   return stages
 }
 
-function isSame(hosts: readonly HostName[], others: readonly HostName[]): boolean {
+function isSameHostList(hosts: readonly HostName[], others: readonly HostName[]): boolean {
   return hosts.length === others.length && hosts.every((host, i) => host === others[i])
 }
 
 /** The dependency graph of a plan's steps. */
-class Graph {
+class StepGraph {
   readonly #steps: Map<StepId, Step>
   constructor(steps: readonly Step[]) {
     this.#steps = new Map(steps.map(step => [step.id, step]))
@@ -191,7 +191,7 @@ class Graph {
    * barrier keeps the plan from growing quadratically with the number of hosts.
    */
   gathered(ids: readonly StepId[], followers: number, createBarrier: () => Step): readonly StepId[] {
-    if (ids.length < 2 || followers < 2 || ids.length * followers <= MOST_PAIRS) return ids
+    if (ids.length < 2 || followers < 2 || ids.length * followers <= MAX_DIRECT_DEPENDENCIES) return ids
     const barrierStep = createBarrier()
     this.add(barrierStep)
     return [barrierStep.id]
@@ -238,18 +238,18 @@ class Graph {
   }
   /** Returns the transitive dependencies of the given steps. */
   #before(ids: readonly StepId[]): ReadonlySet<StepId> {
-    return reached(ids, id => this.#steps.get(id)?.needs ?? [])
+    return findReachable(ids, id => this.#steps.get(id)?.needs ?? [])
   }
   /** Returns the transitive dependents of the given steps. */
   #behind(ids: readonly StepId[]): ReadonlySet<StepId> {
     const followers = new Map<StepId, StepId[]>()
     for (const { id, needs } of this.#steps.values())
       for (const need of needs) getOrCompute(followers, need, () => []).push(id)
-    return reached(ids, id => followers.get(id) ?? [])
+    return findReachable(ids, id => followers.get(id) ?? [])
   }
 }
 
-export function reached(
+export function findReachable(
   ids: readonly StepId[],
   neighboursOf: (id: StepId) => readonly StepId[],
 ): ReadonlySet<StepId> {

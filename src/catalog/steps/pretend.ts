@@ -1,7 +1,7 @@
 import type { Estate } from '../../twin/estate.ts'
 
 /** The state that playbook steps keep on a simulated host, stored at `state.steps`. */
-export interface Pretended {
+export interface SimulatedStepState {
   /** 'user:group' by path. A path that is not listed belongs to root:root. */
   readonly owners: { [path: string]: string }
   readonly users: {
@@ -27,7 +27,7 @@ export interface Pretended {
   boots?: number
 }
 
-const fresh: Pretended = {
+const INITIAL_STATE: SimulatedStepState = {
   owners: {},
   users: { root: { uid: 0, group: 'root', groups: ['root'], shell: '/bin/bash', home: '/root' } },
   mounts: {},
@@ -40,23 +40,23 @@ const fresh: Pretended = {
 }
 
 /** Returns the state for reading. Does not create it, so that read-only commands leave the host unchanged. */
-export function pretended(estate: Estate, host: string): Pretended {
-  return (estate.hosts[host]?.state['steps'] as unknown as Pretended | undefined) ?? fresh
+export function readStepState(estate: Estate, host: string): SimulatedStepState {
+  return (estate.hosts[host]?.state['steps'] as unknown as SimulatedStepState | undefined) ?? INITIAL_STATE
 }
 
 /** Users that exist on every fresh installation. */
 const SYSTEM_USERS = ['bin', 'daemon', 'games', 'mail', 'man', 'nobody', 'sync', 'sys', 'www-data']
 
 export function hasUser(estate: Estate, host: string, name: string): boolean {
-  return pretended(estate, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
+  return readStepState(estate, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
 }
 
 /** Returns the state for modification, and creates it if needed. */
-export function pretend(estate: Estate, host: string): Pretended {
+export function editStepState(estate: Estate, host: string): SimulatedStepState {
   const simulatedHost = estate.hosts[host]
   if (simulatedHost === undefined) throw new Error(`the estate has no host ${host}`)
-  simulatedHost.state['steps'] ??= structuredClone(fresh) as unknown as NonNullable<
+  simulatedHost.state['steps'] ??= structuredClone(INITIAL_STATE) as unknown as NonNullable<
     (typeof simulatedHost.state)[string]
   >
-  return simulatedHost.state['steps'] as unknown as Pretended
+  return simulatedHost.state['steps'] as unknown as SimulatedStepState
 }

@@ -1,24 +1,24 @@
-import { commandsOf } from '../../plan/effects.ts'
-import { answerTo, type Fact } from '../../plan/fact.ts'
+import { listStepCommands } from '../../plan/effects.ts'
+import { lookUpAnswer, type Fact } from '../../plan/fact.ts'
 import type { Touches } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { member, textArg } from '../os/text.ts'
-import { type Answer, type Deed, scriptOf, type Site } from './action.ts'
-import { invalidValue, Mistake, Undecided } from './mistake.ts'
+import { getProperty, textArg } from '../os/text.ts'
+import { type CommandSimulator, type StepDraft, parseScriptCall, type HostContext } from './action.ts'
+import { invalidValue, StepError, UndecidedError } from './mistake.ts'
 import { readPath } from './paths.ts'
-import type { Put } from './puts.ts'
+import type { CreatedPath } from './puts.ts'
 
-const NAME = 'runbook-step-others'
+const LIST_SCRIPT_NAME = 'runbook-step-others'
 
 /** More extra files than this suggest that the playbook names the wrong folder. */
-const MOST = 200
+const MAX_PRUNED_FILES = 200
 
 /**
  * Lists the unexpected entries of the folder in $1. Standard input lists the allowed names, where a trailing slash allows a
  * whole subtree. An unexpected folder is listed without its content.
  */
-const LOOK = `if ! said=$(LC_ALL=C stat -L -c %F -- "$1" 2>&1); then
+const LIST_SCRIPT = `if ! said=$(LC_ALL=C stat -L -c %F -- "$1" 2>&1); then
   case $said in *'No such file or directory'*) echo end; exit ;; *) echo "$said" >&2; exit 3 ;; esac
 fi
 cd -- "$1" && all=$(find . -mindepth 1) || exit 3
@@ -26,19 +26,19 @@ cd -- "$1" && all=$(find . -mindepth 1) || exit 3
 !found { if ($0 == "") found = 1; else keep["./" $0] = 1; next }
 /^\\.\\// && !($0 in keep) && !(($0 "/") in keep) {
   above = $0; sub("/[^/]*$", "", above)
-  if ((above == "." || above in keep) && ++n <= ${MOST + 1}) print substr($0, 3)
+  if ((above == "." || above in keep) && ++n <= ${MAX_PRUNED_FILES + 1}) print substr($0, 3)
 }
 END { print "end" }'`
 
 /** The entries of a folder that are not in `keep`. A name with a trailing slash keeps its whole subtree. */
-export const othersFact: Fact<{ readonly others: readonly string[] }> = {
+export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   name: 'step.others',
-  about: `What is in the folder at args {path} besides args {keep}: {others}, at most ${MOST + 1} names.`,
+  about: `What is in the folder at args {path} besides args {keep}: {others}, at most ${MAX_PRUNED_FILES + 1} names.`,
   scope: 'host',
   probe(args) {
-    const keep = member(args, 'keep')
+    const keep = getProperty(args, 'keep')
     return {
-      argv: ['sh', '-c', LOOK, NAME, textArg(args, 'path')],
+      argv: ['sh', '-c', LIST_SCRIPT, LIST_SCRIPT_NAME, textArg(args, 'path')],
       stdin: Array.isArray(keep) ? keep.join('\n') : '',
     }
   },
@@ -49,11 +49,11 @@ export const othersFact: Fact<{ readonly others: readonly string[] }> = {
 }
 
 /** Returns the names that pruning keeps: the copied files, and everything that other steps create in the folder. @throws StepError */
-function allowedIn(
+function listAllowedNames(
   path: string,
   copiedNames: readonly string[],
-  puts: readonly Put[],
-  at: Mistake['path'],
+  puts: readonly CreatedPath[],
+  at: StepError['path'],
 ): readonly string[] {
   const below = puts.map(put => ({ ...put, name: `${put.path.replace(/\/+$/, '')}/` }))
   const copied = new Set(copiedNames)
@@ -62,7 +62,7 @@ function allowedIn(
     ({ name, isOpen }) => isOpen && (`${path}/`.startsWith(name) || copied.has(nameIn(name))),
   )
   if (conflict !== undefined)
-    throw new Mistake(
+    throw new StepError(
       'RB0916',
       [...at, 'prune'],
       `'${conflict.by}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
@@ -71,40 +71,40 @@ function allowedIn(
   const names = new Set(below.flatMap(({ name }) => (name.startsWith(`${path}/`) ? nameIn(name) : [])))
   const others = [...names].filter(name => name !== '' && !copied.has(name))
   const keptTrees = others.filter(
-    name => !foldersOf(name).some(folder => names.has(folder) && !copied.has(folder)),
+    name => !listParentFolders(name).some(folder => names.has(folder) && !copied.has(folder)),
   )
-  return [...new Set([...copiedNames, ...keptTrees.flatMap(foldersOf), ...keptTrees.map(name => `${name}/`)])]
+  return [...new Set([...copiedNames, ...keptTrees.flatMap(listParentFolders), ...keptTrees.map(name => `${name}/`)])]
 }
 
 /** Returns ['a', 'a/b'] for 'a/b/c'. */
-function foldersOf(name: string): readonly string[] {
+function listParentFolders(name: string): readonly string[] {
   const parts = name.split('/')
   return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join('/'))
 }
 
 /** Builds a step that deletes exactly the extra files found during planning. @throws StepError, UndecidedError */
-export function pruneDeed(
+export function draftPruneStep(
   { path: rawPath, keep: copiedNames = [] }: FileSpec,
-  { host, read, facts = new Map(), puts }: Site,
-  at: Mistake['path'],
-): Deed {
+  { host, read, facts = new Map(), puts }: HostContext,
+  at: StepError['path'],
+): StepDraft {
   const path = readPath(read, rawPath, [...at, 'path'])
   if (puts === undefined && read.unseen === undefined)
-    throw new Undecided(`what other steps put into ${path} is told by ${host}`)
-  const keep = allowedIn(path, copiedNames, puts ?? [], at)
-  const ref = { fact: othersFact.name, host, args: { path, keep } }
-  const answer = answerTo<{ readonly others: readonly string[] }>(ref, facts)
+    throw new UndecidedError(`what other steps put into ${path} is told by ${host}`)
+  const keep = listAllowedNames(path, copiedNames, puts ?? [], at)
+  const ref = { fact: extraFilesFact.name, host, args: { path, keep } }
+  const answer = lookUpAnswer<{ readonly others: readonly string[] }>(ref, facts)
   const takes = { p50Seconds: 1, p90Seconds: 5 }
   if (!answer && read.unseen !== undefined) {
     const ask = `By hand on ${host}: remove from ${path} what these steps did not put there.`
     return { goal: [], run: [{ ask, answer: { enum: ['yes'] } }], withinSeconds: 0, takes }
   }
-  if (!answer) throw new Undecided(`what else is in ${path} is told by ${host}`, ref)
+  if (!answer) throw new UndecidedError(`what else is in ${path} is told by ${host}`, ref)
   const { others } = answer
-  if (others.length > MOST)
+  if (others.length > MAX_PRUNED_FILES)
     throw invalidValue(
       [...at, 'prune'],
-      `more than ${MOST} other files are in ${path} on ${host}, and would be removed`,
+      `more than ${MAX_PRUNED_FILES} other files are in ${path} on ${host}, and would be removed`,
       'name a folder that has nothing but these files, or remove them by hand',
     )
   return {
@@ -126,15 +126,15 @@ export function pruneDeed(
 }
 
 /** Returns the paths that a prune step removes. Undefined for other steps. */
-export function touchedByPrune(draft: Deed): Touches | undefined {
-  if (draft.goal[0]?.fact !== othersFact.name) return undefined
-  const words = commandsOf(draft).flatMap(({ argv }) => argv)
+export function listPruneTouches(draft: StepDraft): Touches | undefined {
+  if (draft.goal[0]?.fact !== extraFilesFact.name) return undefined
+  const words = listStepCommands(draft).flatMap(({ argv }) => argv)
   return { paths: words.filter((word): word is string => typeof word === 'string' && word.startsWith('/')) }
 }
 
-export const answerOthers: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name !== NAME) return undefined
+export const simulateExtraFiles: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== LIST_SCRIPT_NAME) return undefined
   const [path = ''] = script.words
   const keep = new Set((line.stdin ?? '').split('\n'))
   const keptTrees = [...keep].filter(name => name.endsWith('/'))

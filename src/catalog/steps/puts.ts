@@ -1,9 +1,9 @@
 import type { HostName, Step } from '../../plan/step.ts'
-import { member } from '../os/text.ts'
-import type { MadeSteps } from './make.ts'
+import { getProperty } from '../os/text.ts'
+import type { ExpandedEntry } from './make.ts'
 
 /** A path that a step creates, or may create, on its host. */
-export interface Put {
+export interface CreatedPath {
   readonly path: string
   /** The step's name in the playbook. */
   readonly by: string
@@ -12,17 +12,17 @@ export interface Put {
 }
 
 /** Facts of steps that create a whole tree of files. */
-const open: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
+const TREE_FACTS: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
 
 /** Returns the paths that the steps create on a host, or undefined if a path depends on an unknown fact. */
-export function putsOn(host: HostName, expanded: readonly MadeSteps[]): readonly Put[] | undefined {
+export function listCreatedPaths(host: HostName, expanded: readonly ExpandedEntry[]): readonly CreatedPath[] | undefined {
   const pathsByStep = expanded.flatMap(entry =>
-    entry.steps.filter(step => step.host === host).map(step => putsOf(step, entry)),
+    entry.steps.filter(step => step.host === host).map(step => listPathsOfStep(step, entry)),
   )
   return pathsByStep.includes(undefined) ? undefined : pathsByStep.flatMap(paths => paths ?? [])
 }
 
-function putsOf(step: Step, { spec }: MadeSteps): readonly Put[] | undefined {
+function listPathsOfStep(step: Step, { spec }: ExpandedEntry): readonly CreatedPath[] | undefined {
   const stepName = spec.name
   if (step.goal.some(({ fact }) => fact === 'step.decided')) {
     const [action] = spec.actions
@@ -31,16 +31,16 @@ function putsOf(step: Step, { spec }: MadeSteps): readonly Put[] | undefined {
     if (action.path.includes('${{')) return undefined
     return [{ path: action.path, by: stepName, isOpen: action.kind === 'git' || 'extract' in action }]
   }
-  const fromGoal = step.goal.flatMap(({ fact, args, is }): readonly Put[] => {
-    const path = member(is, 'home') ?? member(args, 'path')
-    return typeof path === 'string' ? [{ path, by: stepName, isOpen: open.has(fact) }] : []
+  const fromGoal = step.goal.flatMap(({ fact, args, is }): readonly CreatedPath[] => {
+    const path = getProperty(is, 'home') ?? getProperty(args, 'path')
+    return typeof path === 'string' ? [{ path, by: stepName, isOpen: TREE_FACTS.has(fact) }] : []
   })
-  const fromOps = step.run.flatMap(pathsIn).map((path): Put => ({ path, by: stepName, isOpen: false }))
+  const fromOps = step.run.flatMap(findPathsInOp).map((path): CreatedPath => ({ path, by: stepName, isOpen: false }))
   return [...fromGoal, ...fromOps]
 }
 
 /** Returns every absolute path that an operation mentions, because a command may create any of them. */
-function pathsIn(op: Step['run'][number]): readonly string[] {
+function findPathsInOp(op: Step['run'][number]): readonly string[] {
   if ('write' in op) return [op.replaces ?? op.write]
   if (!('exec' in op)) return []
   return op.exec.argv.flatMap(word =>

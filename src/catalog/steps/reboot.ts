@@ -1,18 +1,18 @@
 import type { Fact, Facts } from '../../plan/fact.ts'
-import { holds } from '../../plan/check.ts'
-import { BOOT_PLACE, nothingOwed } from '../../plan/owed.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { REBOOT_NOTES_FOLDER, noNotePendingCheck } from '../../plan/owed.ts'
 import type { Check, Op, Quorum, Step } from '../../plan/step.ts'
 import type { RebootSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Model } from '../../twin/estate.ts'
-import { duringOf } from '../docker/upgrade.ts'
-import { swarmIn } from '../swarm/swarmIn.ts'
-import { osOf } from '../os/bareHost.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { engineRestartOutageChecks } from '../docker/upgrade.ts'
+import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { scriptOf, scriptOp, type Action, type Deed, type Site } from './action.ts'
+import { parseScriptCall, scriptOp, type StepKind, type StepDraft, type HostContext } from './action.ts'
 import { mountFact } from './mount.ts'
-import { noteOnTwin } from './owed.ts'
-import { pretend } from './pretend.ts'
+import { writeSimulatedNote } from './owed.ts'
+import { editStepState } from './pretend.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
 
@@ -20,7 +20,7 @@ import { systemFact } from './system.ts'
  * Prints `yes` if the host needs a reboot. Debian and Ubuntu signal this with /run/reboot-required, or by a kernel newer than
  * the last boot. On Red Hat, `needs-restarting -r` exits with 1 [needs-restarting(1)].
  */
-const WANTED = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
+const REBOOT_NEEDED_SCRIPT = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
 if command -v needs-restarting >/dev/null; then
   needs-restarting -r >/dev/null 2>&1
   case $? in 0) echo no ;; 1) echo yes ;; *) echo 'needs-restarting -r failed' >&2; exit 3 ;; esac
@@ -33,14 +33,14 @@ fi
 while read -r name value more; do [ "$name" != btime ] || start=$value; done </proc/stat
 kernel=$(stat -L -c %Z /vmlinuz 2>/dev/null || stat -L -c %Z /boot/vmlinuz 2>/dev/null || echo 0)
 if [ "$kernel" -gt "$start" ]; then echo yes; else echo no; fi`
-const WANTED_NAME = 'runbook-step-reboot-wanted'
+const REBOOT_NEEDED_SCRIPT_NAME = 'runbook-step-reboot-wanted'
 
-export const wantedFact: Fact<{ readonly wanted: boolean }> = {
+export const rebootNeededFact: Fact<{ readonly wanted: boolean }> = {
   name: 'step.reboot',
   subject: (_, host) => `whether ${host} asks for a reboot`,
   about: 'Whether the system asks for a reboot, after an upgrade for example: {wanted}.',
   scope: 'host',
-  probe: () => ({ argv: ['sh', '-c', WANTED, WANTED_NAME] }),
+  probe: () => ({ argv: ['sh', '-c', REBOOT_NEEDED_SCRIPT, REBOOT_NEEDED_SCRIPT_NAME] }),
   parse({ code, stdout }) {
     const output = stdout.trim()
     return code === 0 && (output === 'yes' || output === 'no') ? { wanted: output === 'yes' } : undefined
@@ -48,9 +48,9 @@ export const wantedFact: Fact<{ readonly wanted: boolean }> = {
 }
 
 /** States in which systemd is starting up or shutting down [systemctl(1), is-system-running]. */
-const MOVING = ['initializing', 'starting', 'stopping', 'maintenance']
+const TRANSITIONAL_STATES = ['initializing', 'starting', 'stopping', 'maintenance']
 
-export const upFact: Fact<{ readonly up: boolean; readonly state: string }> = {
+export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }> = {
   name: 'step.up',
   subject: (_, host) => `whether ${host} is up`,
   about: 'Whether the system has started completely, and is not going down: {up, state}, as systemd says.',
@@ -59,26 +59,26 @@ export const upFact: Fact<{ readonly up: boolean; readonly state: string }> = {
   probe: () => ({ argv: ['systemctl', 'is-system-running'] }),
   parse({ code, stdout }) {
     const state = stdout.trim()
-    return code === undefined || state === '' ? undefined : { up: !MOVING.includes(state), state }
+    return code === undefined || state === '' ? undefined : { up: !TRANSITIONAL_STATES.includes(state), state }
   },
 }
 
 /** Writes a note under /run and reboots. The reboot clears /run, so a remaining note means that the reboot is still pending. */
-const REBOOT = `umask 077
-mkdir -p "${BOOT_PLACE}/$1" && echo "$2" >"${BOOT_PLACE}/$1/itself" && exec systemctl reboot`
-const REBOOT_NAME = 'runbook-step-reboot'
+const REBOOT_SCRIPT = `umask 077
+mkdir -p "${REBOOT_NOTES_FOLDER}/$1" && echo "$2" >"${REBOOT_NOTES_FOLDER}/$1/itself" && exec systemctl reboot`
+const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
-function rebootDeed({ withinSeconds }: RebootSpec, { host, due }: Site): Deed {
+function draftRebootStep({ withinSeconds }: RebootSpec, { host, due }: HostContext): StepDraft {
   if (due === undefined) throw new Error('a reboot needs the name of its notes')
   const { step, causes } = due
-  const isUp = { fact: upFact.name, host, is: { up: true } }
-  const settled = [nothingOwed(host, step), isUp]
+  const isUp = { fact: systemUpFact.name, host, is: { up: true } }
+  const settled = [noNotePendingCheck(host, step), isUp]
   const run: readonly Op[] = [
-    scriptOp(REBOOT, REBOOT_NAME, [step, { run: 'id' }], 120),
+    scriptOp(REBOOT_SCRIPT, REBOOT_SCRIPT_NAME, [step, { run: 'id' }], 120),
     { await: settled, withinSeconds },
   ]
   return {
-    goal: [...(causes ? [] : [{ fact: wantedFact.name, host, is: { wanted: false } }]), ...settled],
+    goal: [...(causes ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]), ...settled],
     // If the host is already booting or shutting down, wait for that to finish first.
     requires: [{ ...isUp, withinSeconds }],
     run,
@@ -94,7 +94,7 @@ function rebootDeed({ withinSeconds }: RebootSpec, { host, due }: Site): Deed {
  * Marks a rebooting host as down in its quorums, and makes the step wait until the host has rejoined them.
  * @param isLast the step runs after all products, so wait for every quorum of the host, even one that it has not joined yet
  */
-export function amongOthers(
+export function guardRebootWithQuorums(
   step: Step,
   topology: Topology,
   facts: Facts,
@@ -103,10 +103,10 @@ export function amongOthers(
 ): Step {
   if (step.kind !== 'step.reboot') return step
   const { host } = step
-  const during = duringOf(topology, host, swarmIn(topology)?.managers.includes(host) === true)
+  const during = engineRestartOutageChecks(topology, host, getClusterSpec(topology)?.managers.includes(host) === true)
   const rejoinChecks: readonly Check[] = quorums()
     .flatMap(({ voters }) => voters)
-    .filter(({ name, up }) => (name === host || up.host === host) && (isLast || holds(up, facts)))
+    .filter(({ name, up }) => (name === host || up.host === host) && (isLast || checkHolds(up, facts)))
     .map(({ up }) => up)
   if (during.length + rejoinChecks.length === 0) return step
   return {
@@ -119,16 +119,16 @@ export function amongOthers(
 const BOOT_MS = 60_000
 
 /** Simulates a reboot: the host is down for a minute, then its enabled services start. */
-const answerReboot: Model = (line, host, estate, within) => {
-  const script = scriptOf(line)
+const simulateReboot: CommandModel = (line, host, estate, within) => {
+  const script = parseScriptCall(line)
   const simulatedHost = estate.hosts[host]
   if (simulatedHost === undefined) return undefined
-  if (script?.name === WANTED_NAME)
+  if (script?.name === REBOOT_NEEDED_SCRIPT_NAME)
     return exit(0, simulatedHost.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
-  if (script?.name !== REBOOT_NAME) return undefined
+  if (script?.name !== REBOOT_SCRIPT_NAME) return undefined
   const [step = '', run = ''] = script.words
-  noteOnTwin(estate, host, step, 'itself', run)
-  const { services } = osOf(estate, host)
+  writeSimulatedNote(estate, host, step, 'itself', run)
+  const { services } = getOsState(estate, host)
   for (const [name, unit] of Object.entries(services))
     if (unit.active) within?.({ ...line, argv: ['systemctl', 'stop', name] })
   simulatedHost.up = false
@@ -140,24 +140,24 @@ const answerReboot: Model = (line, host, estate, within) => {
       rebooted.up = true
       for (const path of Object.keys(rebooted.files))
         if (/^\/(run|tmp)\//.test(path)) Reflect.deleteProperty(rebooted.files, path)
-      const state = pretend(now, host)
+      const state = editStepState(now, host)
       state.boots = (state.boots ?? 0) + 1
-      for (const [name, unit] of Object.entries(osOf(now, host).services))
+      for (const [name, unit] of Object.entries(getOsState(now, host).services))
         if (unit.enabled) within?.({ ...line, argv: ['systemctl', 'start', name] })
       return exit(0)
     },
   }
 }
 
-export const reboot: Action<RebootSpec> = {
+export const rebootKind: StepKind<RebootSpec> = {
   title: 'Reboot a host',
   does: 'Reboots the host if the operating system requests it, as after a kernel upgrade, or if a step under `onChange` has changed something. Waits until the host is up again. A manual reboot counts as well.',
   care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a majority.',
-  facts: [wantedFact, upFact],
-  draft: rebootDeed,
+  facts: [rebootNeededFact, systemUpFact],
+  draft: draftRebootStep,
   touches: () => ({
-    facts: ['os.service', mountFact.name, sysctlFact.name, systemFact.name, wantedFact.name],
+    facts: ['os.service', mountFact.name, sysctlFact.name, systemFact.name, rebootNeededFact.name],
     programs: { spare: [] },
   }),
-  simulate: answerReboot,
+  simulate: simulateReboot,
 }

@@ -1,11 +1,11 @@
 import type { Finding } from '../../plan/finding.ts'
-import { isIn, plainPath } from '../../plan/plainCommand.ts'
+import { isInFolder, normalizePath } from '../../plan/plainCommand.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
-import type { Deed } from './action.ts'
+import type { StepDraft } from './action.ts'
 import { deletesData } from './actions.ts'
-import type { Entry } from './entries.ts'
-import { find } from './pages.ts'
+import type { StepEntry } from './entries.ts'
+import { stepFinding } from './pages.ts'
 
 /**
  * Returns the risk of a playbook step. A step that deletes data is irreversible whatever its `risk:` says, so that a change
@@ -14,7 +14,7 @@ import { find } from './pages.ts'
 export function assessRisk(
   declared: StepSpec['risk'],
   action: ActionSpec,
-  draft: Deed,
+  draft: StepDraft,
 ): Pick<Step, 'risk' | 'inferredRisk'> {
   const isDestructive =
     action.kind === 'command'
@@ -26,11 +26,11 @@ export function assessRisk(
 }
 
 /** Reports a `risk:` that is lower than the risk of what the step deletes. */
-export function findUnderstatedRisk({ spec, path }: Entry): readonly Finding[] {
+export function findUnderstatedRisk({ spec, path }: StepEntry): readonly Finding[] {
   const { risk, name, actions } = spec
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
   const message = `step '${name}' deletes data, so it is irreversible although it says 'risk: ${risk}'`
-  return [find('RB0960', [...path, 'risk'], message, "delete 'risk'")]
+  return [stepFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
 }
 
 /** Folders whose content can be recreated. */
@@ -60,5 +60,5 @@ function removesLastingPath(command: string): boolean {
   if (program !== 'rm' && !(program === 'find' && words.includes('-delete'))) return false
   return words
     .filter(word => word.startsWith('/'))
-    .some(path => !SCRATCH_FOLDERS.some(folder => isIn(plainPath(path), folder)))
+    .some(path => !SCRATCH_FOLDERS.some(folder => isInFolder(normalizePath(path), folder)))
 }

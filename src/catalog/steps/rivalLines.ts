@@ -1,12 +1,12 @@
 import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
-import { member, shown, textArg } from '../os/text.ts'
-import type { MadeSteps } from './make.ts'
-import { find } from './pages.ts'
-import { linePattern } from './pattern.ts'
+import { getProperty, formatJsonValue, textArg } from '../os/text.ts'
+import type { ExpandedEntry } from './make.ts'
+import { stepFinding } from './pages.ts'
+import { compileLinePattern } from './pattern.ts'
 
 /** Reports `line` steps that remove each other's lines, or that edit a file which another step overwrites. */
-export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
+export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const edits = expanded.flatMap(entry =>
     entry.steps.flatMap(({ host, goal }) =>
       goal.flatMap(check =>
@@ -15,15 +15,15 @@ export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
     ),
   )
   if (edits.length === 0) return []
-  const writers = new Map<string, MadeSteps>()
+  const writers = new Map<string, ExpandedEntry>()
   for (const entry of expanded)
     for (const { host, run } of entry.steps)
       for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
   const byPlace = new Map<string, (typeof edits)[number][]>()
   for (const edit of edits) byPlace.set(edit.place, [...(byPlace.get(edit.place) ?? []), edit])
-  const found = new Map<MadeSteps, Finding>()
-  const report = (entry: MadeSteps, message: string, help: string): void => {
-    if (!found.has(entry)) found.set(entry, find('RB0916', entry.path, message, help))
+  const found = new Map<ExpandedEntry, Finding>()
+  const report = (entry: ExpandedEntry, message: string, help: string): void => {
+    if (!found.has(entry)) found.set(entry, stepFinding('RB0916', entry.path, message, help))
   }
   for (const { entry, check, place } of edits) {
     const path = textArg(check.args, 'path')
@@ -34,7 +34,7 @@ export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
         `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
         'add the line to the content of that step',
       )
-    const other = byPlace.get(place)?.find(edit => edit.entry !== entry && takesOut(edit.check, check))
+    const other = byPlace.get(place)?.find(edit => edit.entry !== entry && removesLineOf(edit.check, check))
     if (other !== undefined)
       report(
         entry,
@@ -46,12 +46,12 @@ export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
 }
 
 /** True if the first edit removes the line that the second edit adds. */
-function takesOut({ args: edit }: Check, { args: wanted }: Check): boolean {
+function removesLineOf({ args: edit }: Check, { args: wanted }: Check): boolean {
   const text = textArg(wanted, 'text')
-  const differs = (name: string): boolean => shown(member(edit, name)) !== shown(member(wanted, name))
-  if (member(wanted, 'state') === 'absent' || text.includes('\n')) return false
-  if (member(edit, 'section') !== undefined && differs('section')) return false
-  const pattern = member(edit, 'match')
-  const isFound = typeof pattern === 'string' && linePattern(pattern, [])(text)
-  return differs('text') ? isFound : member(edit, 'state') === 'absent'
+  const differs = (name: string): boolean => formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(wanted, name))
+  if (getProperty(wanted, 'state') === 'absent' || text.includes('\n')) return false
+  if (getProperty(edit, 'section') !== undefined && differs('section')) return false
+  const pattern = getProperty(edit, 'match')
+  const isFound = typeof pattern === 'string' && compileLinePattern(pattern, [])(text)
+  return differs('text') ? isFound : getProperty(edit, 'state') === 'absent'
 }

@@ -1,18 +1,18 @@
 import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
-import { member, shown } from '../os/text.ts'
-import type { MadeSteps } from './make.ts'
-import { find } from './pages.ts'
+import { getProperty, formatJsonValue } from '../os/text.ts'
+import type { ExpandedEntry } from './make.ts'
+import { stepFinding } from './pages.ts'
 
 /** The state that a step wants a path to have. */
-interface Wish extends Pick<Check, 'host' | 'is'> {
-  readonly entry: MadeSteps
+interface PathGoal extends Pick<Check, 'host' | 'is'> {
+  readonly entry: ExpandedEntry
   readonly path: string
 }
 
-const traits = ['kind', 'mode', 'owner', 'group', 'target'] as const
+const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target'] as const
 
-const makes: ReadonlySet<string> = new Set([
+const PATH_FACTS: ReadonlySet<string> = new Set([
   'step.path',
   'step.file',
   'step.same',
@@ -26,50 +26,50 @@ const makes: ReadonlySet<string> = new Set([
  * Reports steps that set different attributes on one path, or that remove what another step creates. These are only warnings,
  * because a temporary file may be created and removed on purpose.
  */
-export function rivalPaths(expanded: readonly MadeSteps[]): readonly Finding[] {
-  const goals = expanded.flatMap(wishesOf)
-  return [...twoWays(goals), ...takenAway(goals)].map(finding => ({ ...finding, severity: 'warning' }))
+export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const goals = expanded.flatMap(listPathGoals)
+  return [...findAttributeConflicts(goals), ...findRemovalConflicts(goals)].map(finding => ({ ...finding, severity: 'warning' }))
 }
 
-function wishesOf(entry: MadeSteps): readonly Wish[] {
+function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
   // A step with `onChange` does not run on every apply.
   if (entry.spec.onChange !== undefined) return []
   return entry.steps.flatMap(({ goal }) =>
-    goal.flatMap(({ fact, host, args, is }): readonly Wish[] => {
-      const path = member(args, 'path')
-      return makes.has(fact) && typeof path === 'string'
+    goal.flatMap(({ fact, host, args, is }): readonly PathGoal[] => {
+      const path = getProperty(args, 'path')
+      return PATH_FACTS.has(fact) && typeof path === 'string'
         ? [{ entry, host, path: path.replace(/(?<=.)\/$/, ''), is }]
         : []
     }),
   )
 }
 
-function twoWays(goals: readonly Wish[]): readonly Finding[] {
-  const first = new Map<string, Wish>()
-  const found = new Map<MadeSteps, Finding>()
+function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] {
+  const first = new Map<string, PathGoal>()
+  const found = new Map<ExpandedEntry, Finding>()
   for (const pathGoal of goals)
-    for (const attribute of traits) {
+    for (const attribute of PATH_ATTRIBUTES) {
       const { entry, host, path, is } = pathGoal
-      const value = member(is, attribute)
+      const value = getProperty(is, attribute)
       if (value === undefined) continue
       const key = JSON.stringify([host, path, attribute])
       const before = first.get(key)
-      const other = member(before?.is, attribute)
+      const other = getProperty(before?.is, attribute)
       if (before === undefined) first.set(key, pathGoal)
       else if (before.entry !== entry && other !== value && !found.has(entry)) {
-        const message = `it wants ${path} with ${attribute} ${shown(value)}, and '${before.entry.name}' with ${shown(other)}: each apply would change it twice`
-        found.set(entry, find('RB0916', entry.path, message, 'set it in one step only'))
+        const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
+        found.set(entry, stepFinding('RB0916', entry.path, message, 'set it in one step only'))
       }
     }
   return [...found.values()]
 }
 
-function takenAway(goals: readonly Wish[]): readonly Finding[] {
+function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
   const keyOf = (host: string, path: string): string => `${host} ${path}`
   const removals = new Map(
     goals.filter(({ is }) => is === null).map(pathGoal => [keyOf(pathGoal.host, pathGoal.path), pathGoal]),
   )
-  const found = new Map<MadeSteps, Finding>()
+  const found = new Map<ExpandedEntry, Finding>()
   if (removals.size === 0) return []
   for (const { entry, host, path, is } of goals) {
     if (is === null) continue
@@ -78,7 +78,7 @@ function takenAway(goals: readonly Wish[]): readonly Finding[] {
       if (remover === undefined || found.has(remover.entry)) continue
       const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
       const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
-      found.set(remover.entry, find('RB0916', remover.entry.path, message, help))
+      found.set(remover.entry, stepFinding('RB0916', remover.entry.path, message, help))
     }
   }
   return [...found.values()]

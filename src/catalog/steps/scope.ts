@@ -1,20 +1,20 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Host, HostName, Json } from '../../plan/step.ts'
 import { askMachine } from '../os/facts.ts'
-import type { Data, Named } from './data.ts'
-import type { Later } from './later.ts'
+import type { Data, DataMap } from './data.ts'
+import type { DeferredCondition } from './later.ts'
 
 /** The variables that expressions and templates can use on one host. */
 export interface Scope {
   readonly host: HostView
   /** Undefined until the host has answered. */
   readonly machine: { readonly [name: string]: Json } | undefined
-  readonly vars: Named
+  readonly vars: DataMap
   /** Variables that failed to evaluate on this host. The error is reported when a step uses the variable. */
   readonly failed?: ReadonlyMap<string, Error>
   /** The values of the playbook's `facts:`. Absent where facts cannot be used. */
-  readonly facts?: Named
+  readonly facts?: DataMap
   /** Facts without a value on this host. The error is reported when a step uses the fact. */
   readonly failedFacts?: ReadonlyMap<string, Error>
   readonly hosts: readonly HostView[]
@@ -28,7 +28,7 @@ export interface Scope {
   /** Conditions around the `uses` file that are undecided until the host has answered. */
   readonly open?: readonly string[]
   /** Conditions around the `uses` file that are evaluated at run time. */
-  readonly later?: readonly Later[]
+  readonly later?: readonly DeferredCondition[]
   /** The playbook path of the current `forEach` item. */
   readonly itemAt?: Finding['path']
 }
@@ -42,11 +42,11 @@ export interface HostView {
   readonly roles: readonly string[]
   readonly site?: string
   /** The host's variables. Omitted when a template prints the whole host. */
-  readonly vars?: Named
+  readonly vars?: DataMap
 }
 
 /** The CEL types of the members of `host`. */
-export const hostTypes = {
+export const HOST_TYPES = {
   name: 'string',
   address: 'string',
   port: 'int',
@@ -56,7 +56,7 @@ export const hostTypes = {
 } as const
 
 /** The CEL types of the members of `machine`, which come from the `os.machine` fact. */
-export const machineTypes = {
+export const MACHINE_TYPES = {
   hostname: 'string',
   distribution: 'string',
   release: 'string',
@@ -66,10 +66,10 @@ export const machineTypes = {
   root: 'bool',
 } as const
 
-export function machineOf(host: HostName, facts: Facts): Scope['machine'] {
-  return answerTo(askMachine(host), facts) ?? undefined
+export function readMachineFacts(host: HostName, facts: Facts): Scope['machine'] {
+  return lookUpAnswer(askMachine(host), facts) ?? undefined
 }
 
-export function viewOf({ name, address, port, user, roles, site }: Host): HostView {
+export function toHostView({ name, address, port, user, roles, site }: Host): HostView {
   return { name, address, port, user, roles, ...(site !== undefined && { site }) }
 }

@@ -1,9 +1,9 @@
 import type { LocalFile } from '../../playbook/topology.ts'
-import { scriptOp, type Deed, type Site } from './action.ts'
-import type { Mistake } from './mistake.ts'
-import { absoluteFile, fileSays, handOver, PLACE_NAME, placing } from './paths.ts'
+import { scriptOp, type StepDraft, type HostContext } from './action.ts'
+import type { StepError } from './mistake.ts'
+import { validateFilePath, buildFileContentCheck, buildChownOps, MOVE_UPLOAD_SCRIPT_NAME, readFileTarget } from './paths.ts'
 
-const PLACE = [
+const MOVE_UPLOAD_SCRIPT = [
   'if [ -d "$3" ]; then echo "$3 is a folder" >&2; exit 1; fi',
   // Prefer openssl, which hashes four times as fast as sha256sum.
   'sum=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || sum=$(sha256sum <"$1")',
@@ -17,30 +17,30 @@ const PLACE = [
 ].join('; ')
 
 /** An upload that is slower than this times out. */
-const SLOWEST = 500_000
-const HASHED_A_SECOND = 20_000_000
+const MIN_BYTES_PER_SECOND = 500_000
+const HASHED_BYTES_PER_SECOND = 20_000_000
 
 /**
  * Builds a step that uploads a large or binary file to a temporary name, verifies its digest and renames it. An interruption
  * leaves either the old file or the new one. @throws StepError
  */
-export function sent(
+export function draftUploadStep(
   { file, sha256 }: LocalFile,
   bytes: number,
-  spec: Parameters<typeof placing>[0],
-  context: Site,
-  at: Mistake['path'],
-): Deed {
-  const target = placing(spec, '0644', context, at, absoluteFile)
+  spec: Parameters<typeof readFileTarget>[0],
+  context: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const target = readFileTarget(spec, '0644', context, at, validateFilePath)
   const { path, mode } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-${sha256.slice(0, 16)}`
-  const hashSeconds = Math.ceil(bytes / HASHED_A_SECOND)
+  const hashSeconds = Math.ceil(bytes / HASHED_BYTES_PER_SECOND)
   return {
-    goal: [fileSays(target, { file, sha256 }, context.host)],
+    goal: [buildFileContentCheck(target, { file, sha256 }, context.host)],
     run: [
-      { send: file, sha256, bytes, to: tempPath, mode, timeoutSeconds: 60 + Math.ceil(bytes / SLOWEST) },
-      scriptOp(PLACE, PLACE_NAME, [tempPath, sha256, path], 60 + hashSeconds),
-      ...handOver(target),
+      { send: file, sha256, bytes, to: tempPath, mode, timeoutSeconds: 60 + Math.ceil(bytes / MIN_BYTES_PER_SECOND) },
+      scriptOp(MOVE_UPLOAD_SCRIPT, MOVE_UPLOAD_SCRIPT_NAME, [tempPath, sha256, path], 60 + hashSeconds),
+      ...buildChownOps(target),
     ],
     withinSeconds: 5 + hashSeconds,
     takes: { p50Seconds: 1 + Math.ceil(bytes / 50_000_000), p90Seconds: 3 + Math.ceil(bytes / 5_000_000) },

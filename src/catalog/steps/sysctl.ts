@@ -1,11 +1,11 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, goalArguments, type Site } from './action.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
-import { fileSays } from './paths.ts'
-import { pretend, pretended } from './pretend.ts'
+import { type StepKind, type CommandSimulator, type StepDraft, listGoalArguments, type HostContext } from './action.ts'
+import { invalidValue, type StepError } from './mistake.ts'
+import { buildFileContentCheck } from './paths.ts'
+import { editStepState, readStepState } from './pretend.ts'
 
 /** The current value of a kernel parameter, with whitespace collapsed. */
 export const sysctlFact: Fact<{ readonly value: string }> = {
@@ -14,12 +14,12 @@ export const sysctlFact: Fact<{ readonly value: string }> = {
   scope: 'host',
   probe: args => ({ argv: ['cat', `/proc/sys/${textArg(args, 'name').replaceAll('.', '/')}`] }),
   parse({ code, stdout, stderr }) {
-    if (code === 0) return { value: plain(stdout) }
+    if (code === 0) return { value: collapseBlanks(stdout) }
     return /No such file or directory/.test(stderr) ? null : undefined
   },
 }
 
-function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path']): Deed {
+function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9_]+(\.[A-Za-z0-9_-]+)+$/.test(name))
     throw invalidValue(
@@ -27,7 +27,7 @@ function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path'])
       `'${name}' is not a valid kernel parameter name`,
       "as sysctl writes it, as in 'vm.max_map_count'",
     )
-  const value = plain(
+  const value = collapseBlanks(
     typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...at, 'value']),
   )
   if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...at, 'value'], `'${name}' needs a value`)
@@ -36,7 +36,7 @@ function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path'])
   const content = `${name} = ${value}\n`
   const target = { path, mode: '0644' }
   return {
-    goal: [{ ...ask(sysctlFact, host, { name }), is: { value } }, fileSays(target, content, host)],
+    goal: [{ ...factQuery(sysctlFact, host, { name }), is: { value } }, buildFileContentCheck(target, content, host)],
     run: [
       { write: path, content, mode: '0644' },
       { exec: { argv: ['sysctl', '-q', '-p', path] }, timeoutSeconds: 30 },
@@ -46,15 +46,15 @@ function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path'])
   }
 }
 
-function plain(value: string): string {
+function collapseBlanks(value: string): string {
   return value.trim().replaceAll(/[ \t]+/g, ' ')
 }
 
-const answerSysctl: Answer = ({ argv }, host, estate) => {
+const simulateSysctl: CommandSimulator = ({ argv }, host, estate) => {
   const [program, ...words] = argv
   const last = words.at(-1) ?? ''
   if (program === 'cat' && last.startsWith('/proc/sys/')) {
-    const value = pretended(estate, host).sysctl[last.slice('/proc/sys/'.length).replaceAll('/', '.')]
+    const value = readStepState(estate, host).sysctl[last.slice('/proc/sys/'.length).replaceAll('/', '.')]
     return value === undefined
       ? exit(1, '', `cat: ${last}: No such file or directory\n`)
       : exit(0, `${value}\n`)
@@ -65,7 +65,7 @@ const answerSysctl: Answer = ({ argv }, host, estate) => {
     return exit(255, '', `sysctl: cannot open "${last}": No such file or directory\n`)
   for (const line of content.split('\n').filter(text => text !== '')) {
     const [name = '', value = ''] = line.split('=').map(text => text.trim())
-    const { sysctl } = pretend(estate, host)
+    const { sysctl } = editStepState(estate, host)
     if (sysctl[name] === undefined)
       return exit(
         255,
@@ -77,15 +77,15 @@ const answerSysctl: Answer = ({ argv }, host, estate) => {
   return exit(0)
 }
 
-export const sysctl: Action<SysctlSpec> = {
+export const sysctlKind: StepKind<SysctlSpec> = {
   title: 'Set a kernel parameter',
   does: 'Sets the kernel parameter now, and writes it to a file under /etc/sysctl.d so that it survives a reboot.',
   care: 'Not undone automatically: set the previous value.',
   facts: [sysctlFact],
-  draft: sysctlDeed,
+  draft: draftSysctlStep,
   touches: draft => ({
     goalPaths: true,
-    paths: goalArguments(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
+    paths: listGoalArguments(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
   }),
-  simulate: answerSysctl,
+  simulate: simulateSysctl,
 }

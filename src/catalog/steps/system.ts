@@ -1,27 +1,27 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import type { SystemSpec } from '../../playbook/steps.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import {
-  goalArguments,
-  scriptOf,
+  listGoalArguments,
+  parseScriptCall,
   scriptOp,
-  type Action,
-  type Answer,
-  type Deed,
-  type Site,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
 } from './action.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
-import { fileSays } from './paths.ts'
-import { pretend, pretended } from './pretend.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
+import { buildFileContentCheck } from './paths.ts'
+import { editStepState, readStepState } from './pretend.ts'
 
-const LOOK_NAME = 'runbook-step-system'
-const SET_NAME = 'runbook-step-system-set'
+const CHECK_SCRIPT_NAME = 'runbook-step-system'
+const SET_SCRIPT_NAME = 'runbook-step-system-set'
 
 /** Prints `same`, or else the current value of a system setting. Arguments: setting, wanted value. */
-const LOOK = `case $1 in
+const CHECK_SCRIPT = `case $1 in
 hostname) now=$(uname -n) && boot=$(cat /etc/hostname) || exit; [ "$now" = "$boot" ] || now="$now now, $boot at boot" ;;
 timezone) now=$(readlink /etc/localtime) || now=none; now=\${now#*/zoneinfo/} ;;
 locale)
@@ -35,7 +35,7 @@ esac
 if [ "$now" = "$2" ]; then echo same; else echo "\${now:-none}"; fi`
 
 /** Changes a system setting. Arguments: setting, value. */
-const SET = `case $1 in
+const SET_SCRIPT = `case $1 in
 hostname)
   if [ -d /run/systemd/system ]; then hostnamectl set-hostname "$2"
   else echo "$2" >/etc/hostname && hostname "$2"; fi ;;
@@ -66,13 +66,13 @@ export const systemFact: Fact<string> = {
     "Whether args {name} (hostname, timezone, locale or module) of the host is args {value}: 'same', or what it is, now and at boot.",
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', LOOK, LOOK_NAME, textArg(args, 'name'), textArg(args, 'value')],
+    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, textArg(args, 'name'), textArg(args, 'value')],
   }),
   parse: ({ code, stdout }) => (code === 0 && stdout.trim() !== '' ? stdout.trim() : undefined),
 }
 
 /** The valid pattern for each setting, and the hint that is shown for an invalid value. */
-const forms = {
+const SETTING_FORMATS = {
   hostname: [/^[a-zA-Z0-9]([a-zA-Z0-9.-]{0,62}[a-zA-Z0-9])?$/, "letters, digits, - and ., as in 'web-1'"],
   timezone: [/^[A-Za-z][A-Za-z0-9_+-]*(\/[A-Za-z0-9_+-]+)*$/, "as in 'Europe/Berlin'"],
   locale: [/^(C|POSIX|[a-z]{2,3}(_[A-Z]{2})?)(\.[A-Za-z0-9-]+)?(@[a-z]+)?$/, "as in 'de_DE.UTF-8'"],
@@ -87,11 +87,11 @@ const SETTING_PATHS: { readonly [setting: string]: readonly string[] } = {
   module: ['/proc', '/sys', '/dev'],
 }
 
-function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path']): Deed {
+function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
   const goal: Check[] = []
   const run: Op[] = []
-  const addGoal = (name: keyof typeof forms, given: string, here: Mistake['path']): string => {
-    const [form, help] = forms[name]
+  const addGoal = (name: keyof typeof SETTING_FORMATS, given: string, here: StepError['path']): string => {
+    const [form, help] = SETTING_FORMATS[name]
     if (!form.test(given)) throw invalidValue(here, `'${given}' is no ${name}`, help)
     const value = name === 'module' ? given.replaceAll('-', '_') : given
     goal.push({ fact: systemFact.name, host, args: { name, value }, is: 'same' })
@@ -101,13 +101,13 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
     const words = spec[name]
     if (words === undefined) continue
     const value = addGoal(name, read.text(words, [...at, name]), [...at, name])
-    run.push(scriptOp(SET, SET_NAME, [name, value], 120))
+    run.push(scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [name, value], 120))
   }
   const modules = read.list(spec.modules ?? [], [...at, 'modules'])
   for (const [i, name] of modules.entries()) {
     const module = addGoal('module', name, [...at, 'modules', i])
     const path = `/etc/modules-load.d/runbook-${module}.conf`
-    goal.push(fileSays({ path, mode: '0644' }, `${module}\n`, host))
+    goal.push(buildFileContentCheck({ path, mode: '0644' }, `${module}\n`, host))
     run.push(
       { exec: { argv: ['modprobe', module] }, timeoutSeconds: 30 },
       { write: path, content: `${module}\n`, mode: '0644' },
@@ -119,35 +119,35 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
 }
 
 /** Simulates system settings. Every time zone, locale and module is available. */
-const answerSystem: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
+const simulateSystemSettings: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
   const [name = '', value = ''] = script?.words ?? []
-  const { system = {} } = pretended(estate, host)
+  const { system = {} } = readStepState(estate, host)
   const key = name === 'module' ? `module ${value}` : name
-  if (script?.name === LOOK_NAME) {
-    const now = name === 'hostname' ? osOf(estate, host).hostname : system[key]
+  if (script?.name === CHECK_SCRIPT_NAME) {
+    const now = name === 'hostname' ? getOsState(estate, host).hostname : system[key]
     return exit(0, now === value ? 'same\n' : `${now ?? 'none'}\n`)
   }
   const isModule = line.argv[0] === 'modprobe'
-  if (!isModule && script?.name !== SET_NAME) return undefined
-  if (name === 'hostname') osOf(estate, host).hostname = value
+  if (!isModule && script?.name !== SET_SCRIPT_NAME) return undefined
+  if (name === 'hostname') getOsState(estate, host).hostname = value
   const module = line.argv[1] ?? ''
-  pretend(estate, host).system = {
+  editStepState(estate, host).system = {
     ...system,
     ...(isModule ? { [`module ${module}`]: module } : { [key]: value }),
   }
   return exit(0)
 }
 
-export const system: Action<SystemSpec> = {
+export const systemKind: StepKind<SystemSpec> = {
   title: 'Set host name, time zone, locale and kernel modules',
   does: 'Applies each setting now and makes it survive a reboot. A missing locale is generated with locale-gen, if that is installed.',
   care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
   facts: [systemFact],
-  draft: systemDeed,
+  draft: draftSystemStep,
   touches: draft => ({
     goalPaths: true,
-    paths: goalArguments(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
+    paths: listGoalArguments(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
   }),
-  simulate: answerSystem,
+  simulate: simulateSystemSettings,
 }

@@ -1,10 +1,10 @@
 import type { TemplateSpec } from '../../playbook/steps.ts'
-import type { Action, Deed, Site } from './action.ts'
-import { written } from './file.ts'
-import type { Mistake } from './mistake.ts'
-import { render } from './render.ts'
+import type { StepKind, StepDraft, HostContext } from './action.ts'
+import { draftWriteStep } from './file.ts'
+import type { StepError } from './mistake.ts'
+import { renderTemplate } from './render.ts'
 
-function templateDeed(spec: TemplateSpec, context: Site, at: Mistake['path']): Deed {
+function draftTemplateStep(spec: TemplateSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { read } = context
   const variables = Object.fromEntries(
     Object.entries(spec.variables).map(([name, value]) => [
@@ -12,14 +12,14 @@ function templateDeed(spec: TemplateSpec, context: Site, at: Mistake['path']): D
       read.plain(value, [...at, 'variables', name]),
     ]),
   )
-  const content = render(spec.text, spec.source.file, variables, read.scope, [...at, 'source'], read.unseen)
-  return written(content, spec, context, at)
+  const content = renderTemplate(spec.text, spec.source.file, variables, read.scope, [...at, 'source'], read.unseen)
+  return draftWriteStep(content, spec, context, at)
 }
 
-export const template: Action<TemplateSpec> = {
+export const templateKind: StepKind<TemplateSpec> = {
   title: 'Create a file from a template',
   does: 'Renders a Liquid template beside the playbook; an unknown name is an error. If the text depends on the host, it is rendered once the host has been read.',
   care: 'An existing file is replaced atomically.',
-  draft: templateDeed,
+  draft: draftTemplateStep,
   touches: () => ({ goalPaths: true }),
 }

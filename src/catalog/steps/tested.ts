@@ -2,18 +2,18 @@ import { quote } from '../../plan/quote.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { scriptOf, scriptOp, type Answer, type Site } from './action.ts'
-import { commandOf } from './command.ts'
-import { invalidKeys, type Mistake } from './mistake.ts'
+import { parseScriptCall, scriptOp, type CommandSimulator, type HostContext } from './action.ts'
+import { buildCommand } from './command.ts'
+import { invalidKeys, type StepError } from './mistake.ts'
 
-export const TEST_SECONDS = 30
-const FILE = /\$\{\{\s*file\s*\}\}/g
+export const VALIDATE_SECONDS = 30
+const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g
 
 /** Marks a command that only validates a file and changes nothing. */
-export const TRY_NAME = 'runbook-step-try'
+export const VALIDATE_SCRIPT_NAME = 'runbook-step-try'
 
 /** Runs a validation command, and deletes the temporary file if it fails. Arguments: temporary file, command. */
-const TRY = `part=$1
+const VALIDATE_SCRIPT = `part=$1
 shift
 "$@" && exit
 rm -f -- "$part"
@@ -21,35 +21,35 @@ echo "the old file stays as it was: $1 refuses the new text" >&2
 exit 1`
 
 /** Moves a validated file into place and keeps the old owner. Arguments: temporary file, destination. */
-const PLACE = `part=$1 path=$2
+const REPLACE_SCRIPT = `part=$1 path=$2
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown --reference="$path" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
 mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
 
 /** Returns the temporary path for validation. The leading dot hides the file from programs that load a whole folder. */
-export function partOf(path: string): string {
+export function tempPathFor(path: string): string {
   const slash = path.lastIndexOf('/')
   return `${path.slice(0, slash)}/.runbook-new-${path.slice(slash + 1)}`
 }
 
 /** Returns the `validate` command with `${{ file }}` replaced by the given path. @throws StepError */
-export function testWords(
+export function buildValidateArgv(
   validate: CommandLine,
   file: string,
-  context: Site,
-  at: Mistake['path'],
+  context: HostContext,
+  at: StepError['path'],
 ): readonly Value[] {
-  if (!JSON.stringify(validate).match(FILE))
+  if (!JSON.stringify(validate).match(FILE_PLACEHOLDER))
     throw invalidKeys(
       at,
       'the validate command does not refer to the new file',
       'write ${{ file }} where the file\'s name belongs, as in [visudo, -cf, "${{ file }}"]',
     )
   const { argv, shell } = validate
-  const { argv: words } = commandOf(
+  const { argv: words } = buildCommand(
     {
-      ...(argv !== undefined && { argv: argv.map(word => word.replaceAll(FILE, () => file)) }),
-      ...(shell !== undefined && { shell: shell.replaceAll(FILE, () => quote(file)) }),
+      ...(argv !== undefined && { argv: argv.map(word => word.replaceAll(FILE_PLACEHOLDER, () => file)) }),
+      ...(shell !== undefined && { shell: shell.replaceAll(FILE_PLACEHOLDER, () => quote(file)) }),
     },
     {},
     context,
@@ -59,26 +59,26 @@ export function testWords(
 }
 
 /** Returns operations that write a temporary file, validate it, and only then replace the real file. @throws StepError */
-export function testedWrite(
+export function buildValidatedWrite(
   { path, mode }: { readonly path: string; readonly mode: string },
   content: Value,
   validate: CommandLine,
-  context: Site,
-  at: Mistake['path'],
+  context: HostContext,
+  at: StepError['path'],
 ): readonly Op[] {
-  const tempPath = partOf(path)
-  const words = testWords(validate, tempPath, context, at)
+  const tempPath = tempPathFor(path)
+  const words = buildValidateArgv(validate, tempPath, context, at)
   return [
     { write: tempPath, content, mode, replaces: path },
-    scriptOp(TRY, TRY_NAME, [tempPath, ...words], TEST_SECONDS),
-    scriptOp(PLACE, 'runbook-step-tested', [tempPath, path], 30),
+    scriptOp(VALIDATE_SCRIPT, VALIDATE_SCRIPT_NAME, [tempPath, ...words], VALIDATE_SECONDS),
+    scriptOp(REPLACE_SCRIPT, 'runbook-step-tested', [tempPath, path], 30),
   ]
 }
 
 /** Simulates a validated write. Validation always succeeds on a simulated host. */
-export const answerTested: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  if (script?.name === TRY_NAME) return exit(0)
+export const simulateValidatedWrite: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === VALIDATE_SCRIPT_NAME) return exit(0)
   if (script?.name !== 'runbook-step-tested') return undefined
   const [tempPath = '', path = ''] = script.words
   const files = estate.hosts[host]?.files ?? {}

@@ -5,7 +5,7 @@ import type { Plan } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { CONDITION_FACT } from './data.ts'
-import { entriesOf, groupsOf } from './entries.ts'
+import { listStepEntries, listGroupEntries } from './entries.ts'
 
 /** The interpreters that playbook steps may need. They are slow to load, so each is imported only on demand. */
 export interface StepTools {
@@ -18,16 +18,16 @@ export interface StepTools {
 let loaded: { -readonly [name in keyof StepTools]?: StepTools[name] } | undefined
 
 export async function loadStepTools(): Promise<void> {
-  await load(true, true, true)
+  await loadInterpreters(true, true, true)
 }
 
 /** Loads the interpreters that a playbook needs. Await this before checking or compiling a playbook with `steps`. */
 export async function loadToolsFor({ steps = [], vars, hostVars }: Topology): Promise<void> {
-  const specs = [...groupsOf(steps), ...entriesOf(steps)].map(({ spec }) => spec)
-  await load(
+  const specs = [...listGroupEntries(steps), ...listStepEntries(steps)].map(({ spec }) => spec)
+  await loadInterpreters(
     specs.some(hasExpression) || JSON.stringify([vars, hostVars]).includes('${{'),
     specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template')),
-    JSON.stringify([steps, vars, hostVars]).includes('matches') || specs.some(hasLine),
+    JSON.stringify([steps, vars, hostVars]).includes('matches') || specs.some(hasLineAction),
   )
 }
 
@@ -36,14 +36,14 @@ export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<vo
   if (steps.some(({ onlyFor }) => onlyFor?.some(({ fact }) => fact === CONDITION_FACT))) await loadStepTools()
 }
 
-async function load(cel: boolean, liquid: boolean, re2js: boolean): Promise<void> {
+async function loadInterpreters(cel: boolean, liquid: boolean, re2js: boolean): Promise<void> {
   const tools = (loaded ??= {})
   if (cel) tools.cel ??= await import('@marcbachmann/cel-js')
   if (liquid) tools.liquid ??= await import('liquidjs')
   if (re2js) tools.re2js ??= await import('re2js')
 }
 
-function hasLine({ actions, whole = [] }: StepSpec): boolean {
+function hasLineAction({ actions, whole = [] }: StepSpec): boolean {
   return [...actions, ...whole].some(({ kind }) => kind === 'line')
 }
 
@@ -57,7 +57,7 @@ export function hasStepTools(): boolean {
 }
 
 /** @throws Error if the interpreter was not loaded, which is a bug in the caller */
-export function stepTool<Name extends keyof StepTools>(name: Name): StepTools[Name] {
+export function getStepTool<Name extends keyof StepTools>(name: Name): StepTools[Name] {
   const tool = loaded?.[name]
   if (tool === undefined) throw new Error(`these steps need ${name}, and it was not loaded`)
   return tool

@@ -3,22 +3,22 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { parseComparison, scriptOf, scriptOp, type Answer } from './action.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
-import type { Placing } from './paths.ts'
+import { parseComparison, parseScriptCall, scriptOp, type CommandSimulator } from './action.ts'
+import { invalidValue, type StepError } from './mistake.ts'
+import type { FileTarget } from './paths.ts'
 
-const LOOK_NAME = 'runbook-step-unpacked'
-const SET_NAME = 'runbook-step-unpack'
+const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
+const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'
 
 /** Locates the record of an extraction, which lists the archive's digest and member, then each file's size, time and name. */
-const RECORD = `records=$HOME/.runbook/unpacked
+const LOCATE_RECORD = `records=$HOME/.runbook/unpacked
 [ ! -O /var/lib/runbook ] || records=/var/lib/runbook/unpacked
 record=$records/$(printf %s "$path" | sha256sum | cut -c1-32)
 files() { tr '\\n' '\\0' | xargs -0 stat -c '%s %Y %n' --; }`
 
 /** Compares extracted files with their record. Arguments: path, digest, member. */
-const LOOK = `path=$1 from="$2 $3"
-${RECORD}
+const CHECK_SCRIPT = `path=$1 from="$2 $3"
+${LOCATE_RECORD}
 if [ ! -e "$path" ]; then LC_ALL=C stat -- "$path" 2>&1 | grep -q 'No such file or directory' && echo none; exit; fi
 [ -f "$record" ] || { echo other; exit; }
 [ -d "$path" ] && cd -- "$path" || cd -- "\${path%/*}/" || exit
@@ -30,8 +30,8 @@ then echo same; else echo other; fi`
  * Extracts an archive member. Arguments: archive, path, digest, member, mode (optional), owner (optional). A file replaces the
  * old file. A folder is merged into the existing folder, and files that only the previous archive had are deleted.
  */
-const SET = `part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
-${RECORD}
+const EXTRACT_SCRIPT = `part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
+${LOCATE_RECORD}
 dir=$(mktemp -d "\${path%/*}/.runbook-XXXXXX") || exit
 trap 'rm -rf -- "$dir"' EXIT
 # Others may not look into $dir, and what becomes the folder at the path is for all.
@@ -75,7 +75,7 @@ export const unpackedFact: Fact<'same' | 'other'> = {
   scope: 'host',
   probe: args => ({
     argv: [
-      ...['sh', '-c', LOOK, LOOK_NAME],
+      ...['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME],
       ...['path', 'sha256', 'member'].map(name => textArg(args, name)),
     ],
   }),
@@ -83,7 +83,7 @@ export const unpackedFact: Fact<'same' | 'other'> = {
 }
 
 /** @throws StepError if the name is absolute or contains `..` */
-export function memberOf(name: string, at: Mistake['path']): string {
+export function validateArchiveMember(name: string, at: StepError['path']): string {
   if (!/^\/|(^|\/)\.\.(\/|$)/.test(name)) return name
   throw invalidValue(at, `'${name}' is not a relative path inside an archive`)
 }
@@ -92,8 +92,8 @@ export function memberOf(name: string, at: Mistake['path']): string {
  * Returns the goal and the operation that extract a member and delete the archive at `part`. By default the files keep the
  * archive's mode and belong to root.
  */
-export function unpacked(
-  { path, owner = '', group = '' }: Placing,
+export function draftExtraction(
+  { path, owner = '', group = '' }: FileTarget,
   mode: string,
   { part, sha256, member }: { readonly part: string; readonly sha256: string; readonly member: string },
   host: string,
@@ -109,17 +109,17 @@ export function unpacked(
       { fact: unpackedFact.name, host, args: { path, sha256, member }, is: 'same' },
       ...(Object.keys(is).length === 0 ? [] : [{ fact: 'step.path', host, args: { path }, is }]),
     ],
-    op: scriptOp(SET, SET_NAME, [part, path, sha256, member, mode, ownership], 600),
+    op: scriptOp(EXTRACT_SCRIPT, EXTRACT_SCRIPT_NAME, [part, path, sha256, member, mode, ownership], 600),
   }
 }
 
 /** Simulates an extraction by storing a fingerprint of the archive and member. */
-export const answerUnpacked: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
+export const simulateExtraction: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
   const files = estate.hosts[host]?.files ?? {}
   const fingerprint = (sha256: string, member: string): string =>
     `sha256:${createHash('sha256').update(`${sha256} ${member}`).digest('hex')}`
-  if (script?.name === LOOK_NAME) {
+  if (script?.name === CHECK_SCRIPT_NAME) {
     const [path = '', sha256 = '', member = ''] = script.words
     const file = files[path]
     return exit(
@@ -127,7 +127,7 @@ export const answerUnpacked: Answer = (line, host, estate) => {
       file === undefined ? 'none\n' : file.content === fingerprint(sha256, member) ? 'same\n' : 'other\n',
     )
   }
-  if (script?.name !== SET_NAME) return undefined
+  if (script?.name !== EXTRACT_SCRIPT_NAME) return undefined
   const [part = '', path = '', sha256 = '', member = '', mode = ''] = script.words
   Reflect.deleteProperty(files, part)
   files[path] = { content: fingerprint(sha256, member), mode: mode === '' ? '0755' : mode }

@@ -1,24 +1,24 @@
-import { answerTo, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { APT } from '../os/apt.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { member } from '../os/text.ts'
-import { scriptOf, scriptOp, type Answer, type Deed } from './action.ts'
-import { entriesOf } from './entries.ts'
-import { Undecided } from './mistake.ts'
+import { getProperty } from '../os/text.ts'
+import { parseScriptCall, scriptOp, type CommandSimulator, type StepDraft } from './action.ts'
+import { listStepEntries } from './entries.ts'
+import { UndecidedError } from './mistake.ts'
 
-const LOOK_NAME = 'runbook-step-upgrades'
-const CHECK_NAME = 'runbook-step-versions'
-const SET_NAME = 'runbook-step-upgrade'
+const LIST_UPGRADES_SCRIPT_NAME = 'runbook-step-upgrades'
+const LIST_INSTALLED_SCRIPT_NAME = 'runbook-step-versions'
+const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
 
 /**
  * Lists the available upgrades. The package sources are read into a temporary folder, so the host's own lists stay as they are.
  * `check-update` exits with 100 when there are upgrades, and yum 3 continues a long row on indented lines.
  */
-const LOOK = `tmp=$(mktemp -d) || exit
+const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
 trap 'rm -rf -- "$tmp"' EXIT
 export LC_ALL=C
 if command -v apt-get >/dev/null; then
@@ -51,7 +51,7 @@ echo end`
  * Upgrades packages. Each argument is `name=version`, followed by a remark for readers of the plan. Restores the `auto` mark of
  * dependencies, which `apt-get install` would mark as manually installed.
  */
-const SET = `${APT}
+const UPGRADE_SCRIPT = `${APT}
 for one in "$@"; do set -- "$@" "\${one%% *}"; shift; done
 if command -v apt-get >/dev/null; then
   export DEBIAN_FRONTEND=noninteractive
@@ -71,11 +71,11 @@ else
   exec "$dnf" -q -y --refresh upgrade "$@"
 fi`
 
-const CHECK = `if command -v dpkg-query >/dev/null; then
+const LIST_INSTALLED_SCRIPT = `if command -v dpkg-query >/dev/null; then
   dpkg-query -W -f='\${db:Status-Status} \${Package}=\${Version}\\n\${db:Status-Status} \${binary:Package}=\${Version}\\n' | sed -n 's/^installed //p'
 else rpm -qa --qf '%{NAME}.%{ARCH}=%{VERSION}-%{RELEASE}\\n'; fi && echo end`
 
-type Newer = {
+type AvailableUpgrade = {
   readonly name: string
   /** The installed version, or null for a new dependency. */
   readonly from: string | null
@@ -83,12 +83,12 @@ type Newer = {
   readonly security: boolean
 }
 
-export const upgradesFact: Fact<{ readonly packages: readonly Newer[] }> = {
+export const upgradesFact: Fact<{ readonly packages: readonly AvailableUpgrade[] }> = {
   name: 'step.upgrades',
   about:
     'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}]}. The own lists of the host stay as they are.',
   scope: 'host',
-  probe: () => ({ argv: ['sh', '-c', LOOK, LOOK_NAME] }),
+  probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
   parse({ code, stdout }) {
     if (code !== 0 || !/(^|\n)end\n$/.test(stdout)) return undefined
     const found = stdout.matchAll(/^Inst (\S+) (?:\[([^\]]*)\] )?\((\S+) ([^)]*)\)/gm)
@@ -107,10 +107,10 @@ export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
   name: 'step.versions',
   about: 'Which of args {packages} (name=version) are not installed in that version: {missing}.',
   scope: 'host',
-  probe: () => ({ argv: ['sh', '-c', CHECK, CHECK_NAME] }),
+  probe: () => ({ argv: ['sh', '-c', LIST_INSTALLED_SCRIPT, LIST_INSTALLED_SCRIPT_NAME] }),
   parse({ code, stdout }, args) {
     const lines = stdout.split('\n')
-    const wanted = member(args, 'packages')
+    const wanted = getProperty(args, 'packages')
     if (code !== 0 || lines.at(-2) !== 'end' || !Array.isArray(wanted)) return undefined
     const installed = new Set(lines)
     // rpm omits the epoch from versions.
@@ -122,34 +122,34 @@ export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
   },
 }
 
-export function askUpgrades({ steps = [] }: Topology): readonly FactRef[] {
-  const hosts = entriesOf(steps).flatMap(({ spec: { actions, hosts: stepHosts } }) =>
-    actions.some(action => action.kind === 'package' && isNewest(action)) ? stepHosts : [],
+export function listUpgradeQueries({ steps = [] }: Topology): readonly FactRef[] {
+  const hosts = listStepEntries(steps).flatMap(({ spec: { actions, hosts: stepHosts } }) =>
+    actions.some(action => action.kind === 'package' && wantsUpgrade(action)) ? stepHosts : [],
   )
   return [...new Set(hosts)].sort().map(host => ({ fact: upgradesFact.name, host }))
 }
 
-function isNewest({ state, upgrade }: PackageSpec): boolean {
+function wantsUpgrade({ state, upgrade }: PackageSpec): boolean {
   return upgrade !== undefined || state === 'latest'
 }
 
 /** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
-const ENGINE = /^(docker-(ee|ce)|docker\.io|containerd)/
+const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.io|containerd)/
 
 /** Upgrades to the exact versions found during planning. `names` is ignored if the step has `upgrade`. @throws UndecidedError */
-export function upgradeDeed(
+export function draftUpgrade(
   host: HostName,
   { upgrade }: PackageSpec,
   names: readonly string[],
   facts: Facts,
-): Pick<Deed, 'goal' | 'run'> {
+): Pick<StepDraft, 'goal' | 'run'> {
   const ref = { fact: upgradesFact.name, host }
-  const answer = answerTo<{ readonly packages: readonly Newer[] }>(ref, facts)
-  if (!answer) throw new Undecided(`what can be upgraded is told by the package sources of ${host}`, ref)
+  const answer = lookUpAnswer<{ readonly packages: readonly AvailableUpgrade[] }>(ref, facts)
+  if (!answer) throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, ref)
   const newer = answer.packages.filter(({ name, security }) =>
     upgrade === undefined
       ? names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
-      : !ENGINE.test(name) && (upgrade === 'all' || security),
+      : !ENGINE_PACKAGES.test(name) && (upgrade === 'all' || security),
   )
   if (newer.length === 0) return { goal: [{ ...ref, is: {} }], run: [] }
   const packages = newer.map(({ name, to }) => `${name}=${to}`)
@@ -158,29 +158,29 @@ export function upgradeDeed(
   )
   return {
     goal: [{ fact: versionsFact.name, host, args: { packages }, is: { missing: [] } }],
-    run: [scriptOp(SET, SET_NAME, words, 3_600)],
+    run: [scriptOp(UPGRADE_SCRIPT, UPGRADE_SCRIPT_NAME, words, 3_600)],
   }
 }
 
 /** Simulates upgrades. Any package whose version differs from the simulated repository's counts as upgradable. */
-export const answerUpgrades: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
-  const os = osOf(estate, host)
-  if (script?.name === CHECK_NAME)
+export const simulateUpgrades: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  const os = getOsState(estate, host)
+  if (script?.name === LIST_INSTALLED_SCRIPT_NAME)
     return exit(
       0,
       `${Object.entries(os.packages)
         .map(([name, version]) => `${name}=${version}\n`)
         .join('')}end\n`,
     )
-  if (script?.name === LOOK_NAME) {
+  if (script?.name === LIST_UPGRADES_SCRIPT_NAME) {
     const lines = Object.entries(os.packages).flatMap(([name, version]) => {
       const to = os.archive[name]?.version ?? version
       return to === version ? [] : [`Inst ${name} [${version}] (${to} Debian-Security [amd64])\n`]
     })
     return exit(0, `${lines.join('')}end\n`)
   }
-  if (script?.name !== SET_NAME) return undefined
+  if (script?.name !== UPGRADE_SCRIPT_NAME) return undefined
   for (const word of script.words) {
     const [name = '', version = ''] = word.split(/[= ]/)
     os.packages[name] = version
@@ -188,6 +188,6 @@ export const answerUpgrades: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-export function knownUpgrades({ hosts }: Topology, facts: Facts): readonly (Json | undefined)[] {
-  return Object.keys(hosts).map(host => answerTo({ fact: upgradesFact.name, host }, facts))
+export function readAvailableUpgrades({ hosts }: Topology, facts: Facts): readonly (Json | undefined)[] {
+  return Object.keys(hosts).map(host => lookUpAnswer({ fact: upgradesFact.name, host }, facts))
 }

@@ -2,25 +2,25 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { member, textArg } from '../os/text.ts'
+import { getProperty, textArg } from '../os/text.ts'
 import {
-  goalArguments,
-  scriptOf,
+  listGoalArguments,
+  parseScriptCall,
   scriptOp,
-  type Action,
-  type Answer,
-  type Deed,
-  type Site,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
 } from './action.ts'
-import { answerKeys, authorizedKeys, keysFact } from './authorizedKeys.ts'
-import { invalidValue, type Mistake } from './mistake.ts'
-import { accountName, readAccountName, readPath } from './paths.ts'
-import { answerPasswords, passwordFact, passwordHash } from './passwordHash.ts'
-import { pretend, pretended } from './pretend.ts'
+import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authorizedKeys.ts'
+import { invalidValue, type StepError } from './mistake.ts'
+import { validateAccountName, readAccountName, readPath } from './paths.ts'
+import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
+import { editStepState, readStepState } from './pretend.ts'
 
-const LOOK = 'getent passwd "$1"; rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && id -nG -- "$1"'
+const READ_USER_SCRIPT = 'getent passwd "$1"; rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && id -nG -- "$1"'
 /** Arguments: name, options of useradd. useradd fails if a group has the user's name, unless it is told to use that group. */
-const ADD = `name=$1
+const ADD_USER_SCRIPT = `name=$1
 shift
 getent passwd "$name" >/dev/null && exit
 if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi
@@ -31,7 +31,7 @@ export const userFact: Fact = {
   name: 'step.user',
   about: 'A user account on the host, args {name}: null, or {uid, shell, home, groups: {name: true}}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', LOOK, 'runbook-step-user', textArg(args, 'name')] }),
+  probe: args => ({ argv: ['sh', '-c', READ_USER_SCRIPT, 'runbook-step-user', textArg(args, 'name')] }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'none') return null
@@ -53,7 +53,7 @@ export const userFact: Fact = {
   },
 }
 
-const ACCOUNT =
+const READ_ACCOUNT_SCRIPT =
   'user=$(getent passwd "$1"); rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && echo "$user" && id -gn -- "$1"'
 
 /** A user's primary group and comment field. */
@@ -61,7 +61,7 @@ export const accountFact: Fact<{ readonly group: string; readonly comment: strin
   name: 'step.account',
   about: 'The own group and the comment of a user on the host, args {name}: null, or {group, comment}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', ACCOUNT, 'runbook-step-account', textArg(args, 'name')] }),
+  probe: args => ({ argv: ['sh', '-c', READ_ACCOUNT_SCRIPT, 'runbook-step-account', textArg(args, 'name')] }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'none') return null
@@ -72,7 +72,7 @@ export const accountFact: Fact<{ readonly group: string; readonly comment: strin
 }
 
 /** Builds a step that creates, updates or removes a user. Existing group memberships are kept. @throws StepError */
-function userDeed(spec: UserSpec, context: Site, at: Mistake['path']): Deed {
+function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read } = context
   const name = readAccountName(read, spec.name, [...at, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 5 }
@@ -88,7 +88,7 @@ function userDeed(spec: UserSpec, context: Site, at: Mistake['path']): Deed {
   const uid = spec.uid === undefined ? undefined : read.number(spec.uid, [...at, 'uid'])
   const groups = read
     .list(spec.groups ?? [], [...at, 'groups'])
-    .map((group, i) => accountName(group, [...at, 'groups', i]))
+    .map((group, i) => validateAccountName(group, [...at, 'groups', i]))
   const shell = spec.shell === undefined ? undefined : readPath(read, spec.shell, [...at, 'shell'])
   const home = spec.home === undefined ? undefined : readPath(read, spec.home, [...at, 'home'])
   const group = spec.group === undefined ? undefined : readAccountName(read, spec.group, [...at, 'group'])
@@ -107,7 +107,7 @@ function userDeed(spec: UserSpec, context: Site, at: Mistake['path']): Deed {
   const create = [spec.system ? '--system' : '--create-home', ...commonOptions, ...groupOptions]
   const modify = [...commonOptions, ...(groupOptions.length === 0 ? [] : ['--append', ...groupOptions])]
   const run: readonly Op[] = [
-    scriptOp(ADD, 'runbook-step-user-add', [name, ...create], 60),
+    scriptOp(ADD_USER_SCRIPT, 'runbook-step-user-add', [name, ...create], 60),
     ...(modify.length === 0 ? [] : [{ exec: { argv: ['usermod', ...modify, name] }, timeoutSeconds: 60 }]),
     ...credentials.map(({ op }) => op),
   ]
@@ -142,41 +142,41 @@ function userDeed(spec: UserSpec, context: Site, at: Mistake['path']): Deed {
   }
 }
 
-function draftCredentials(spec: UserSpec, name: string, { host, read }: Site, at: Mistake['path']) {
+function draftCredentials(spec: UserSpec, name: string, { host, read }: HostContext, at: StepError['path']) {
   const [keysAt, passwordAt] = [
     [...at, 'authorizedKeys'],
     [...at, 'password'],
   ]
   const { authorizedKeys: keys, password } = spec
   return [
-    ...(keys === undefined ? [] : [authorizedKeys(host, name, read.list(keys, keysAt), keysAt)]),
+    ...(keys === undefined ? [] : [draftAuthorizedKeys(host, name, read.list(keys, keysAt), keysAt)]),
     ...(password === undefined
       ? []
-      : [passwordHash(host, name, read.value(password, passwordAt), passwordAt)]),
+      : [draftPasswordHash(host, name, read.value(password, passwordAt), passwordAt)]),
   ]
 }
 
 const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
 
-function touchedByUser(draft: Deed): Touches {
-  const [name = ''] = goalArguments(draft, 'name')
-  const home = member(draft.goal[0]?.is, 'home')
+function listUserTouches(draft: StepDraft): Touches {
+  const [name = ''] = listGoalArguments(draft, 'name')
+  const home = getProperty(draft.goal[0]?.is, 'home')
   const usualHome = name === 'root' ? '/root' : `/home/${name}`
   return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : usualHome] }
 }
 
-const answerUsers: Answer = (line, host, estate) => {
-  const script = scriptOf(line)
+const simulateUsers: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
   if (line.argv[0] === 'userdel') {
     const name = line.argv[1] ?? ''
-    if (pretended(estate, host).users[name] === undefined)
+    if (readStepState(estate, host).users[name] === undefined)
       return exit(6, '', `userdel: user '${name}' does not exist\n`)
-    Reflect.deleteProperty(pretend(estate, host).users, name)
+    Reflect.deleteProperty(editStepState(estate, host).users, name)
     return exit(0)
   }
   if (script?.name === 'runbook-step-user') {
     const [name = ''] = script.words
-    const user = pretended(estate, host).users[name]
+    const user = readStepState(estate, host).users[name]
     if (user === undefined) return exit(0, 'none\n')
     return exit(
       0,
@@ -184,7 +184,7 @@ const answerUsers: Answer = (line, host, estate) => {
     )
   }
   if (script?.name === 'runbook-step-account') {
-    const user = pretended(estate, host).users[script.words[0] ?? '']
+    const user = readStepState(estate, host).users[script.words[0] ?? '']
     const fields = `x:${user?.uid}:${user?.uid}:${user?.comment ?? ''}:${user?.home}:${user?.shell}`
     return exit(0, user === undefined ? 'none\n' : `${script.words[0]}:${fields}\n${user.group}\n`)
   }
@@ -197,11 +197,11 @@ const answerUsers: Answer = (line, host, estate) => {
   if (!isAdd && program !== 'usermod') return undefined
   const words = isScript ? script.words : rest
   const name = (isScript ? words[0] : words.at(-1)) ?? ''
-  const before = pretended(estate, host).users[name]
+  const before = readStepState(estate, host).users[name]
   if (isUserCommand && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)
   if (isAdd && before !== undefined) return exit(0)
   if (!isAdd && before === undefined) return exit(6, '', `usermod: user '${name}' does not exist\n`)
-  const { users } = pretend(estate, host)
+  const { users } = editStepState(estate, host)
   const option = (flag: string): string | undefined =>
     words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined
   const uid = 999 + Object.keys(users).length
@@ -217,14 +217,14 @@ const answerUsers: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-export const user: Action<UserSpec> = {
+export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
   does: 'Sets account, ids, groups, shell, home folder, comment, SSH keys and the hash of its password. Groups and keys are only added. Without `group`, a new user gets the group of the same name, also if that exists already.',
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
-  draft: userDeed,
-  touches: touchedByUser,
+  draft: draftUserStep,
+  touches: listUserTouches,
   deletesData: spec => spec.state === 'absent',
   simulate: (line, host, estate) =>
-    answerKeys(line, host, estate) ?? answerPasswords(line, host, estate) ?? answerUsers(line, host, estate),
+    simulateAuthorizedKeys(line, host, estate) ?? simulatePasswords(line, host, estate) ?? simulateUsers(line, host, estate),
 }

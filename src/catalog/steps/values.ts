@@ -1,42 +1,42 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
-import type { Data, Named } from './data.ts'
-import { looseLanguage } from './expression.ts'
-import { Mistake, Undecided } from './mistake.ts'
+import type { Data, DataMap } from './data.ts'
+import { getUntypedLanguage } from './expression.ts'
+import { StepError, UndecidedError } from './mistake.ts'
 import type { Scope } from './scope.ts'
-import { piecesOf, readerOf } from './words.ts'
+import { splitExpressions, createValueReader } from './words.ts'
 
 export type HostValues = Pick<Scope, 'vars' | 'failed'>
 
-type Path = Mistake['path']
+type Path = StepError['path']
 /** Variables as written in the playbook, with their expressions unevaluated. */
-export type Raw = { readonly [name: string]: Json }
+export type RawVars = { readonly [name: string]: Json }
 
-const made = new WeakMap<Raw, HostValues>()
+const valuesCache = new WeakMap<RawVars, HostValues>()
 
 /**
  * Evaluates the variables of one host. A variable that fails becomes an error only when a step uses it.
  * @param hostVars overrides for the playbook's `vars`
  */
-export function valuesOf(vars: Raw, hostVars: Raw | undefined, baseScope: Omit<Scope, 'vars'>): HostValues {
+export function evaluateHostVars(vars: RawVars, hostVars: RawVars | undefined, baseScope: Omit<Scope, 'vars'>): HostValues {
   if (hostVars === undefined && !hasExpression(vars))
-    return getOrCompute(made, vars, () => ({ vars: given(vars) }))
-  const merged = given({ ...vars, ...hostVars })
+    return getOrCompute(valuesCache, vars, () => ({ vars: dropNullValues(vars) }))
+  const merged = dropNullValues({ ...vars, ...hostVars })
   const pathOf = (name: string): Path =>
     hostVars !== undefined && Object.hasOwn(hostVars, name)
       ? ['hosts', baseScope.host.name, 'vars', name]
       : ['vars', name]
-  return hasExpression(merged) ? new Filling(merged, baseScope, pathOf).all() : { vars: merged }
+  return hasExpression(merged) ? new VariableResolver(merged, baseScope, pathOf).all() : { vars: merged }
 }
 
 /** Evaluates the variables of a `uses` file: the values passed by `with`, and the defaults, which may refer to them. */
-export function fill(
-  defaults: Raw,
-  values: Named,
+export function evaluateFileVars(
+  defaults: RawVars,
+  values: DataMap,
   baseScope: Omit<Scope, 'vars'>,
   pathOf: (name: string) => Path,
 ): HostValues {
-  return new Filling(given(defaults), baseScope, pathOf, values).all()
+  return new VariableResolver(dropNullValues(defaults), baseScope, pathOf, values).all()
 }
 
 export function hasExpression(value: Json): boolean {
@@ -44,21 +44,21 @@ export function hasExpression(value: Json): boolean {
 }
 
 /** A variable that is left empty counts as undefined. */
-function given(raw: Raw): Raw {
+function dropNullValues(raw: RawVars): RawVars {
   return Object.values(raw).includes(null)
     ? Object.fromEntries(Object.entries(raw).filter(([, value]) => value !== null))
     : raw
 }
 
 /** Evaluates `${{ … }}` in variables, in dependency order, and detects cycles. */
-class Filling {
-  readonly #raw: Raw
+class VariableResolver {
+  readonly #raw: RawVars
   readonly #around: Omit<Scope, 'vars'>
   readonly #pathOf: (name: string) => Path
   readonly #done: Map<string, Data>
   readonly #failed = new Map<string, Error>()
 
-  constructor(raw: Raw, baseScope: Omit<Scope, 'vars'>, pathOf: (name: string) => Path, known: Named = {}) {
+  constructor(raw: RawVars, baseScope: Omit<Scope, 'vars'>, pathOf: (name: string) => Path, known: DataMap = {}) {
     this.#done = new Map(Object.entries(known))
     this.#raw = raw
     this.#around = baseScope
@@ -79,17 +79,17 @@ class Filling {
     if (dependents.includes(name)) {
       const [first = '', ...others] = chain.slice(dependents.indexOf(name))
       const message = `'${first}' needs ${others.map(other => `'${other}'`).join(', which needs ')}`
-      throw new Mistake('RB0930', [], message, 'give one of them a literal value')
+      throw new StepError('RB0930', [], message, 'give one of them a literal value')
     }
     try {
       this.#done.set(name, this.#filled(this.#raw[name] ?? null, [], chain))
     } catch (error) {
-      if (!(error instanceof Mistake || error instanceof Undecided)) throw error
-      const needsLocation = error instanceof Mistake && error.where === undefined
+      if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
+      const needsLocation = error instanceof StepError && error.where === undefined
       const where = needsLocation ? [...this.#pathOf(name), ...error.path] : undefined
       this.#failed.set(
         name,
-        needsLocation ? new Mistake(error.code, [], error.message, error.help, where) : error,
+        needsLocation ? new StepError(error.code, [], error.message, error.help, where) : error,
       )
     }
   }
@@ -105,15 +105,15 @@ class Filling {
   }
 
   #worked(text: string, path: Path, chain: readonly string[]): Data {
-    for (const piece of piecesOf(text, path)) {
+    for (const piece of splitExpressions(text, path)) {
       if (typeof piece === 'string') continue
-      for (const name of looseLanguage().reads(piece.expression)) {
+      for (const name of getUntypedLanguage().reads(piece.expression)) {
         this.#need(name, chain)
         const failed = this.#failed.get(name)
         if (failed !== undefined) throw failed
       }
     }
-    return readerOf(looseLanguage(), { ...this.#around, vars: Object.fromEntries(this.#done) }).plain(
+    return createValueReader(getUntypedLanguage(), { ...this.#around, vars: Object.fromEntries(this.#done) }).plain(
       text,
       path,
     )

@@ -1,22 +1,22 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { WaitForSpec } from '../../playbook/steps.ts'
-import { member, shown, textArg } from '../os/text.ts'
-import type { Action, Deed, Site } from './action.ts'
-import { lookIs } from './command.ts'
-import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
+import { getProperty, formatJsonValue, textArg } from '../os/text.ts'
+import type { StepKind, StepDraft, HostContext } from './action.ts'
+import { buildCommandCheck } from './command.ts'
+import { invalidKeys, invalidValue, type StepError } from './mistake.ts'
 
-const LOOK_SECONDS = 5
+const PROBE_SECONDS = 5
 
 /** Reports whether a TCP port accepts connections from the host. Requires bash on the host. */
 export const portFact: Fact = {
   name: 'step.port',
-  subject: (args, host) => `port ${shown(member(args, 'port'))}, seen from ${host}`,
+  subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))}, seen from ${host}`,
   about: 'Whether args {address} accepts TCP connections on args {port}, as seen from the host: {open}.',
   scope: 'cluster',
   probe: args => ({
     argv: [
-      ...['timeout', String(LOOK_SECONDS), 'bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"'],
+      ...['timeout', String(PROBE_SECONDS), 'bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"'],
       ...[textArg(args, 'address'), textArg(args, 'port')],
     ],
   }),
@@ -30,15 +30,15 @@ export const portFact: Fact = {
 /** The HTTP status of a URL as seen from the host, or 0 if there is no response. Requires curl on the host. */
 export const httpFact: Fact = {
   name: 'step.http',
-  subject: (args, host) => `${shown(member(args, 'url'))}, seen from ${host}`,
+  subject: (args, host) => `${formatJsonValue(getProperty(args, 'url'))}, seen from ${host}`,
   about:
     'The HTTP status of args {url}, as seen from the host: {status}; 0: no answer. args {insecure}: accept any certificate.',
   scope: 'cluster',
   probe: args => ({
     argv: [
       ...['curl', textArg(args, 'url'), '-s', '-o', '/dev/null', '-w', '%{http_code}'],
-      ...['--max-time', String(LOOK_SECONDS)],
-      ...(member(args, 'insecure') === true ? ['--insecure'] : []),
+      ...['--max-time', String(PROBE_SECONDS)],
+      ...(getProperty(args, 'insecure') === true ? ['--insecure'] : []),
       '--user-agent',
       'runbook-step',
     ],
@@ -49,8 +49,8 @@ export const httpFact: Fact = {
   },
 }
 
-function waitForDeed(spec: WaitForSpec, context: Site, at: Mistake['path']): Deed {
-  const check = awaited(spec, context, at)
+function draftWaitStep(spec: WaitForSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const check = buildWaitCheck(spec, context, at)
   const { withinSeconds } = spec
   return {
     goal: [check],
@@ -60,7 +60,7 @@ function waitForDeed(spec: WaitForSpec, context: Site, at: Mistake['path']): Dee
   }
 }
 
-function awaited(spec: WaitForSpec, context: Site, at: Mistake['path']): Check {
+function buildWaitCheck(spec: WaitForSpec, context: HostContext, at: StepError['path']): Check {
   const { host, read } = context
   const given = (['port', 'http', 'command'] as const).filter(key => spec[key] !== undefined)
   if (given.length !== 1)
@@ -92,14 +92,14 @@ function awaited(spec: WaitForSpec, context: Site, at: Mistake['path']): Check {
     const { insecure, status } = spec.http
     return { fact: httpFact.name, host, args: { url, ...(insecure && { insecure }) }, is: { status } }
   }
-  return lookIs(spec.command ?? {}, {}, context, [...at, 'command'])
+  return buildCommandCheck(spec.command ?? {}, {}, context, [...at, 'command'])
 }
 
-export const waitFor: Action<WaitForSpec> = {
+export const waitForKind: StepKind<WaitForSpec> = {
   title: 'Wait for something',
   does: 'Waits for a port, an HTTP answer or a command, up to a time limit.',
   care: 'Changes nothing.',
   facts: [portFact, httpFact],
-  draft: waitForDeed,
+  draft: draftWaitStep,
   touches: () => ({}),
 }

@@ -1,27 +1,27 @@
 import type { Json } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
-import { actionFrom } from '../../playbook/wholeAction.ts'
-import { type Data, isList, isMap, isSecret, kindOf } from './data.ts'
-import { Mistake } from './mistake.ts'
-import type { Reader } from './words.ts'
+import { parseComputedAction } from '../../playbook/wholeAction.ts'
+import { type Data, isList, isMap, isDeferred, describeType } from './data.ts'
+import { StepError } from './mistake.ts'
+import type { ValueReader } from './words.ts'
 
 /** Evaluates an action that is given as a single `${{ … }}`. @throws StepError if the result violates the playbook schema */
-export function wholeOf({ whole = [] }: StepSpec, read: Reader): ActionSpec {
+export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader): ActionSpec {
   const [only] = whole
   if (only === undefined) throw new Error('a step without an action was made')
   const { kind, keys } = only
   if (read.scope.itemsOf !== undefined) return { kind: 'pause', message: keys, always: true }
   const value = read.plain(keys, [kind])
   if (!isMap(value))
-    throw new Mistake(
+    throw new StepError(
       'RB0905',
       [kind],
-      `'${keys}' is ${kindOf(value)}, and a map is wanted`,
+      `'${keys}' is ${describeType(value)}, and a map is wanted`,
       'as in { name: ann }',
     )
-  const action = actionFrom(kind, written(value))
+  const action = parseComputedAction(kind, toPlaybookJson(value))
   if ('kind' in action) return action
-  throw new Mistake(
+  throw new StepError(
     action.code,
     [kind],
     action.message,
@@ -31,13 +31,13 @@ export function wholeOf({ whole = [] }: StepSpec, read: Reader): ActionSpec {
 }
 
 /** Converts a value back to playbook syntax. A literal `${{` is escaped, and secrets become references again. */
-function written(value: Data): Json {
-  if (isSecret(value)) {
+function toPlaybookJson(value: Data): Json {
+  if (isDeferred(value)) {
     const isFact = typeof value.value === 'object' && 'fact' in value.value
     return `\${{ ${isFact ? value.reference : `secret(${JSON.stringify(value.reference)})`} }}`
   }
   if (typeof value === 'string') return value.includes('${{') ? `\${{ ${JSON.stringify(value)} }}` : value
   if (typeof value !== 'object' || value === null) return value
-  if (isList(value)) return value.map(written)
-  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, written(child)]))
+  if (isList(value)) return value.map(toPlaybookJson)
+  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, toPlaybookJson(child)]))
 }

@@ -1,20 +1,20 @@
 import { showValue } from '../../plan/show.ts'
 import type { Value } from '../../plan/step.ts'
-import type { Words } from '../../playbook/steps.ts'
-import { type Data, fromCel, isLater, isList, kindOf, SecretMark, shown } from './data.ts'
-import type { Later } from './later.ts'
-import type { Language } from './expression.ts'
-import { Mistake } from './mistake.ts'
+import type { Interpolated } from '../../playbook/steps.ts'
+import { type Data, fromCel, isKnownOnlyAtRunTime, isList, describeType, DeferredValue, abbreviateSource } from './data.ts'
+import type { DeferredCondition } from './later.ts'
+import type { ExpressionLanguage } from './expression.ts'
+import { StepError } from './mistake.ts'
 import type { Scope } from './scope.ts'
 
 /** A piece of a string: literal text, or an expression between `${{` and `}}`. */
-export type Piece = string | { readonly expression: string }
+export type TextPiece = string | { readonly expression: string }
 
-type Path = Mistake['path']
+type Path = StepError['path']
 
 /** Splits a string into literal text and expressions. @throws StepError if a `${{` is not closed */
-export function piecesOf(text: Words, path: Path): readonly Piece[] {
-  const pieces: Piece[] = []
+export function splitExpressions(text: Interpolated, path: Path): readonly TextPiece[] {
+  const pieces: TextPiece[] = []
   let position = 0
   for (;;) {
     const open = text.indexOf('${{', position)
@@ -23,12 +23,12 @@ export function piecesOf(text: Words, path: Path): readonly Piece[] {
       return pieces
     }
     if (open > position) pieces.push(text.slice(position, open))
-    const close = closing(text, open + 3)
+    const close = findClosingBraces(text, open + 3)
     if (close < 0)
-      throw new Mistake(
+      throw new StepError(
         'RB0904',
         path,
-        `'\${{' without '}}' in '${shown(text.slice(open))}'`,
+        `'\${{' without '}}' in '${abbreviateSource(text.slice(open))}'`,
         'a text that shall hold \'${{\' is written ${{ "${{" }}',
       )
     pieces.push({ expression: text.slice(open + 3, close).trim() })
@@ -37,7 +37,7 @@ export function piecesOf(text: Words, path: Path): readonly Piece[] {
 }
 
 /** Returns the index of the closing `}}`, or -1. Skips braces inside strings and map literals. */
-function closing(text: string, from: number): number {
+function findClosingBraces(text: string, from: number): number {
   let depth = 0
   let quote: string | undefined
   for (let position = from; position < text.length; position++) {
@@ -56,39 +56,39 @@ function closing(text: string, from: number): number {
 }
 
 /** Evaluates the values of a step for one host. Every method throws StepError, or UndecidedError if a fact is not known yet. */
-export interface Reader {
+export interface ValueReader {
   readonly scope: Scope
-  text(words: Words, path: Path): string
+  text(words: Interpolated, path: Path): string
   /** Like `text`, but allows secrets, which remain references. */
-  value(words: Words, path: Path): Value
+  value(words: Interpolated, path: Path): Value
   /** Evaluates a list of strings. An item that is a single `${{ … }}` and gives a list is flattened. */
-  list(words: readonly Words[], path: Path): readonly string[]
+  list(words: readonly Interpolated[], path: Path): readonly string[]
   /** Like `list`, but allows values that are known only at run time. */
-  values(words: readonly Words[], path: Path): readonly Value[]
-  number(words: Words | number, path: Path): number
+  values(words: readonly Interpolated[], path: Path): readonly Value[]
+  number(words: Interpolated | number, path: Path): number
   /** Evaluates a value. A string that is a single `${{ … }}` keeps the type of its result. */
   plain(value: Data, path: Path): Data
   condition(source: string, path: Path): boolean
   /** Returns the condition with its inputs if it must be evaluated at run time, else undefined. */
-  later(source: string, path: Path): Later | undefined
+  later(source: string, path: Path): DeferredCondition | undefined
   /** Placeholders for `machine`, set when a step is rendered for display without facts about its host. */
-  readonly unseen?: { readonly [name: string]: SecretMark }
+  readonly unseen?: { readonly [name: string]: DeferredValue }
 }
 
-export function readerOf(language: Language, scope: Scope): Reader {
+export function createValueReader(language: ExpressionLanguage, scope: Scope): ValueReader {
   const evaluate = (source: string, path: Path): Data =>
-    at(path, () => fromCel(language.evaluate(source, scope), source, path))
-  const evaluateSingle = (words: Words, path: Path): Data => {
-    const [only] = piecesOf(words, path)
+    withErrorPath(path, () => fromCel(language.evaluate(source, scope), source, path))
+  const evaluateSingle = (words: Interpolated, path: Path): Data => {
+    const [only] = splitExpressions(words, path)
     return typeof only === 'object' ? evaluate(only.expression, path) : words
   }
-  const value = (words: Words, path: Path): Value => {
+  const value = (words: Interpolated, path: Path): Value => {
     if (!words.includes('${{')) return words
-    if (isLone(words, path)) {
+    if (isSingleExpression(words, path)) {
       const result = toTextPart(evaluateSingle(words, path), words, path, 'one text is wanted')
       return typeof result === 'string' ? result : result.value
     }
-    const parts = piecesOf(words, path).map(piece => {
+    const parts = splitExpressions(words, path).map(piece => {
       if (typeof piece === 'string') return piece
       const { expression } = piece
       return toTextPart(evaluate(expression, path), expression, path, 'stands inside a text')
@@ -96,15 +96,15 @@ export function readerOf(language: Language, scope: Scope): Reader {
     if (parts.every(part => typeof part === 'string')) return parts.join('')
     return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
   }
-  const text = (words: Words, path: Path): string => {
+  const text = (words: Interpolated, path: Path): string => {
     const result = value(words, path)
     if (typeof result === 'string') return result
-    throw visible(path, result)
+    throw deferredValueError(path, result)
   }
-  const values = (words: readonly Words[], path: Path): readonly Value[] =>
+  const values = (words: readonly Interpolated[], path: Path): readonly Value[] =>
     words.flatMap((word, i) => {
       const here = [...path, i]
-      const result = isLone(word, here) ? evaluateSingle(word, here) : undefined
+      const result = isSingleExpression(word, here) ? evaluateSingle(word, here) : undefined
       const all =
         result !== undefined && isList(result)
           ? result.map(item => {
@@ -112,7 +112,7 @@ export function readerOf(language: Language, scope: Scope): Reader {
               return typeof part === 'string' ? part : part.value
             })
           : [value(word, here)]
-      for (const item of all) if (typeof item !== 'string' && !isLater(item)) throw visible(here, item)
+      for (const item of all) if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item)) throw deferredValueError(here, item)
       return all
     })
   return {
@@ -123,24 +123,24 @@ export function readerOf(language: Language, scope: Scope): Reader {
     list: (words, path) =>
       values(words, path).map((item): string => {
         if (typeof item === 'string') return item
-        throw visible(path, item)
+        throw deferredValueError(path, item)
       }),
     number(words, path) {
       const result =
         typeof words === 'number'
           ? words
-          : isLone(words, path)
+          : isSingleExpression(words, path)
             ? evaluateSingle(words, path)
             : text(words, path)
       return toInteger(result, words, path)
     },
     plain: (given, path) => {
       if (typeof given !== 'string') return given
-      if (isLone(given, path)) return evaluateSingle(given, path)
+      if (isSingleExpression(given, path)) return evaluateSingle(given, path)
       const result = value(given, path)
       if (typeof result === 'string') return result
-      if (isLater(result)) throw visible(path, result)
-      throw new Mistake(
+      if (isKnownOnlyAtRunTime(result)) throw deferredValueError(path, result)
+      throw new StepError(
         'RB0906',
         path,
         'a secret cannot be part of a longer string here',
@@ -148,26 +148,26 @@ export function readerOf(language: Language, scope: Scope): Reader {
       )
     },
     condition(source, path) {
-      const result = at(path, () => language.evaluate(source, scope))
+      const result = withErrorPath(path, () => language.evaluate(source, scope))
       if (typeof result === 'boolean') return result
-      throw new Mistake('RB0904', path, `'${shown(source)}' is no condition: it gives neither true nor false`)
+      throw new StepError('RB0904', path, `'${abbreviateSource(source)}' is no condition: it gives neither true nor false`)
     },
-    later: (source, path) => at(path, () => language.later(source, scope)),
+    later: (source, path) => withErrorPath(path, () => language.later(source, scope)),
   }
 }
 
 /** Converts a result for use in a string. `problem` ends the error message if the result is a list or a map. */
-function toTextPart(result: Data, source: string, path: Path, problem: string): string | SecretMark {
-  if (result instanceof SecretMark) return result
+function toTextPart(result: Data, source: string, path: Path, problem: string): string | DeferredValue {
+  if (result instanceof DeferredValue) return result
   if (typeof result !== 'object') return String(result)
   const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
-  throw new Mistake('RB0905', path, `'${shown(source)}' is ${kindOf(result)}, and ${problem}`, help)
+  throw new StepError('RB0905', path, `'${abbreviateSource(source)}' is ${describeType(result)}, and ${problem}`, help)
 }
 
-function toInteger(result: Data, source: Words | number, path: Path): number {
+function toInteger(result: Data, source: Interpolated | number, path: Path): number {
   const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
   if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
-  throw new Mistake(
+  throw new StepError(
     'RB0905',
     path,
     `'${String(source)}' is not a whole number`,
@@ -175,15 +175,15 @@ function toInteger(result: Data, source: Words | number, path: Path): number {
   )
 }
 
-function visible(path: Path, value: Value): Mistake {
-  if (isLater(value))
-    return new Mistake(
+function deferredValueError(path: Path, value: Value): StepError {
+  if (isKnownOnlyAtRunTime(value))
+    return new StepError(
       'RB0921',
       path,
       `'${showValue(value)}' is known only later, and a plan has to know what stands here`,
       "it may stand in a command's argv, env and stdin, a file's content, a template's variables, and in 'when'",
     )
-  return new Mistake(
+  return new StepError(
     'RB0906',
     path,
     'a secret is not allowed here, because others could see it',
@@ -191,18 +191,18 @@ function visible(path: Path, value: Value): Mistake {
   )
 }
 
-function isLone(text: Words, path: Path): boolean {
-  const [first, ...rest] = text.startsWith('${{') ? piecesOf(text, path) : ['']
+function isSingleExpression(text: Interpolated, path: Path): boolean {
+  const [first, ...rest] = text.startsWith('${{') ? splitExpressions(text, path) : ['']
   return rest.length === 0 && typeof first === 'object'
 }
 
 /** Runs `compute`, and adds `path` to any StepError that has no path yet. */
-export function at<T>(path: Path, compute: () => T): T {
+export function withErrorPath<T>(path: Path, compute: () => T): T {
   try {
     return compute()
   } catch (error) {
-    if (error instanceof Mistake && error.path.length === 0)
-      throw new Mistake(error.code, path, error.message, error.help, error.where)
+    if (error instanceof StepError && error.path.length === 0)
+      throw new StepError(error.code, path, error.message, error.help, error.where)
     throw error
   }
 }

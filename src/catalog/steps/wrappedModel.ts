@@ -1,13 +1,13 @@
-import { exitsOf, unwrapped } from '../../plan/wrapped.ts'
+import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
 import type { Exit } from '../../plan/fact.ts'
-import type { Model } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/estate.ts'
 
 /** Simulates a command that is wrapped by `user:` or `exits:`, by simulating the inner command. */
-export const answerWrapped: Model = (line, _host, _estate, within) => {
-  const argv = unwrapped(line.argv)
+export const simulateWrappedCommand: CommandModel = (line, _host, _estate, within) => {
+  const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined
   const result = within?.({ ...line, argv })
-  const successCodes = exitsOf(line.argv)
+  const successCodes = listAcceptedExitCodes(line.argv)
   const mapExitCode = (finished: Exit): Exit =>
     finished.code !== undefined && successCodes.includes(finished.code) ? { ...finished, code: 0 } : finished
   if (result === undefined) return undefined

@@ -1,18 +1,18 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { asItIs } from '../os/text.ts'
-import { expectedMarks, otherClusters, readMarks } from './markers.ts'
-import { marksArgs, readCommand, replicaHosts, type Target } from './target.ts'
+import { noMasking } from '../os/text.ts'
+import { expectedMarks, parseOtherClusters, parseMarkerListing } from './markers.ts'
+import { marksArgs, listMarkersCommand, replicaHosts, type DirectStorage } from './target.ts'
 
 interface MarksArgs {
   readonly cluster: string
   readonly hosts: readonly string[]
-  readonly target: Target
+  readonly target: DirectStorage
 }
 
 /** The markers that a host sees in the shared storage, or the error message if access was refused. */
-export const marks: Fact<
+export const markersFact: Fact<
   | { readonly marks: Json; readonly others?: readonly string[]; readonly unreadable?: never }
   | { readonly unreadable: string; readonly others?: never }
 > = {
@@ -23,23 +23,23 @@ export const marks: Fact<
   scope: 'cluster',
   probe: args => {
     const { target, cluster, hosts } = args as unknown as MarksArgs
-    return readCommand(target, cluster, hosts)
+    return listMarkersCommand(target, cluster, hosts)
   },
-  parse: (exit, _, masked = asItIs) => {
+  parse: (exit, _, masked = noMasking) => {
     if (exit.code === 3) return null
     if (exit.code === 127) return undefined
     if (exit.code !== 0) {
       const lastError = exit.stderr.trim().split('\n').at(-1) ?? ''
       return lastError === '' ? undefined : { unreadable: masked(lastError).slice(0, 300) }
     }
-    const markers = readMarks(exit.stdout)
-    const others = otherClusters(exit.stdout)
+    const markers = parseMarkerListing(exit.stdout)
+    const others = parseOtherClusters(exit.stdout)
     return markers && { marks: markers, ...(others.length > 0 && { others }) }
   },
 }
 
 /** The tools that a host has for testing the storage. */
-export const tools: Fact<{ readonly nfs: boolean; readonly curl: boolean; readonly sigv4: boolean }> = {
+export const storageToolsFact: Fact<{ readonly nfs: boolean; readonly curl: boolean; readonly sigv4: boolean }> = {
   name: 'storage.tools',
   about:
     'What a host has for checking the storage: {nfs: mount.nfs is there, sigv4: curl signs S3 requests as S3 does (7.87 or newer), curl}.',
@@ -62,28 +62,28 @@ const toolsScript = `nfs=no
 for d in /sbin /usr/sbin; do [ -x "$d/mount.nfs" ] && nfs=yes; done
 echo "nfs=$nfs curl=$(curl --version 2>/dev/null | sed -n '1s/^curl \\([0-9.]*\\).*/\\1/p')"`
 
-export const facts: readonly Fact[] = [marks, tools]
+export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact]
 
-export function marksRef(topology: Topology, target: Target, host: HostName) {
-  return ask(marks, host, marksArgs(topology, target))
+export function askMarkers(topology: Topology, target: DirectStorage, host: HostName) {
+  return factQuery(markersFact, host, marksArgs(topology, target))
 }
 
 /** Builds a check that `host` sees the markers of all `writers`. */
-export function seesMarks(
+export function seesMarkersCheck(
   topology: Topology,
-  target: Target,
+  target: DirectStorage,
   host: HostName,
   writers: readonly HostName[],
 ): Check {
-  return { ...marksRef(topology, target, host), is: { marks: expectedMarks(topology.name, writers) } }
+  return { ...askMarkers(topology, target, host), is: { marks: expectedMarks(topology.name, writers) } }
 }
 
-export function toolsRef(host: HostName) {
-  return ask(tools, host)
+export function askStorageTools(host: HostName) {
+  return factQuery(storageToolsFact, host)
 }
 
 /** Returns checks that every replica host sees every marker. */
-export function sharedChecks(topology: Topology, target: Target): readonly Check[] {
+export function sharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
   const hosts = replicaHosts(topology)
-  return hosts.map(host => seesMarks(topology, target, host, hosts))
+  return hosts.map(host => seesMarkersCheck(topology, target, host, hosts))
 }

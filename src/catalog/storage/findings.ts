@@ -1,21 +1,21 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
-import { settle } from '../accept.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { applyAcceptances } from '../accept.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { marksRef, toolsRef } from './facts.ts'
-import { directTarget, replicaHosts } from './target.ts'
-import { provable } from './plays/converge.ts'
+import { askMarkers, askStorageTools } from './facts.ts'
+import { findDirectStorage, replicaHosts } from './target.ts'
+import { canTestStorage } from './plays/converge.ts'
 
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
-  return settle(topology, pages, [...tenants(topology, facts), ...sight(topology, facts)])
+export function storageFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  return applyAcceptances(topology, storageFindingPages, [...findOtherClusters(topology, facts), ...findUnreadableStorage(topology, facts)])
 }
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */
-function tenants(topology: Topology, facts: Facts): readonly Finding[] {
-  const target = directTarget(topology.storage)
+function findOtherClusters(topology: Topology, facts: Facts): readonly Finding[] {
+  const target = findDirectStorage(topology.storage)
   if (!target) return []
   const others = replicaHosts(topology).flatMap(
-    host => answerTo(marksRef(topology, target, host), facts)?.others ?? [],
+    host => lookUpAnswer(askMarkers(topology, target, host), facts)?.others ?? [],
   )
   if (others.length === 0) return []
   const names = [...new Set(others)].join(', ')
@@ -30,11 +30,11 @@ function tenants(topology: Topology, facts: Facts): readonly Finding[] {
   ]
 }
 
-function sight(topology: Topology, facts: Facts): readonly Finding[] {
+function findUnreadableStorage(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = replicaHosts(topology)
   if (hosts.length < 2 || topology.storage.kind === 'local') return []
-  const target = directTarget(topology.storage)
-  if (!target || !provable({ topology, facts }, target)) {
+  const target = findDirectStorage(topology.storage)
+  if (!target || !canTestStorage({ topology, facts }, target)) {
     return [
       {
         code: 'RB0870',
@@ -46,9 +46,9 @@ function sight(topology: Topology, facts: Facts): readonly Finding[] {
     ]
   }
   return hosts.flatMap(host => {
-    const listing = answerTo(marksRef(topology, target, host), facts)
+    const listing = lookUpAnswer(askMarkers(topology, target, host), facts)
     // A host without an NFS client cannot read the storage yet; the plan installs the client first.
-    if (target.kind === 'nfs' && answerTo(toolsRef(host), facts)?.nfs === false) return []
+    if (target.kind === 'nfs' && lookUpAnswer(askStorageTools(host), facts)?.nfs === false) return []
     if (listing?.unreadable === undefined) return []
     return [
       {
@@ -66,7 +66,7 @@ function sight(topology: Topology, facts: Facts): readonly Finding[] {
   })
 }
 
-export const pages: readonly RulePage[] = [
+export const storageFindingPages: readonly RulePage[] = [
   {
     code: 'RB0872',
     title: 'Another registry uses the same storage',

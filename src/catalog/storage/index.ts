@@ -1,33 +1,33 @@
 import type { Product } from '../product.ts'
-import { facts, sharedChecks, toolsRef } from './facts.ts'
-import { findings, pages } from './findings.ts'
-import { kinds } from './kinds.ts'
-import { model } from './model.ts'
-import { converge, provable } from './plays/converge.ts'
-import { pages as rulePages, rules } from './rules.ts'
-import { status } from './status.ts'
-import { directTarget, replicaHosts } from './target.ts'
+import { storageFacts, sharedStorageChecks, askStorageTools } from './facts.ts'
+import { storageFindings, storageFindingPages } from './findings.ts'
+import { storageStepKinds } from './kinds.ts'
+import { storageModel } from './model.ts'
+import { convergeStorage, canTestStorage } from './plays/converge.ts'
+import { storageRulePages, storageRules } from './rules.ts'
+import { storageStatus } from './status.ts'
+import { findDirectStorage, replicaHosts } from './target.ts'
 
 /** The storage that all replicas of the registry share. */
 export const storage: Product = {
   name: 'storage',
   wanted: topology => replicaHosts(topology).length > 0,
-  facts,
+  facts: storageFacts,
   asks: topology =>
-    ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(toolsRef) : [],
-  plays: { converge },
+    ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(askStorageTools) : [],
+  plays: { converge: convergeStorage },
   quorums: () => [],
   healthy: topology => {
-    const target = directTarget(topology.storage)
+    const target = findDirectStorage(topology.storage)
     // S3 is skipped, since only facts show whether a host's curl can sign requests. The plan's steps test S3 where possible.
-    return target && target.kind !== 's3' && provable({ topology, facts: new Map() }, target)
-      ? sharedChecks(topology, target)
+    return target && target.kind !== 's3' && canTestStorage({ topology, facts: new Map() }, target)
+      ? sharedStorageChecks(topology, target)
       : []
   },
-  status,
-  rules,
-  findings,
-  pages: [...rulePages, ...pages],
-  kinds,
-  model,
+  status: storageStatus,
+  rules: storageRules,
+  findings: storageFindings,
+  pages: [...storageRulePages, ...storageFindingPages],
+  kinds: storageStepKinds,
+  model: storageModel,
 }

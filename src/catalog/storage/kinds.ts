@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const storageStepKinds: readonly KindPage[] = [
   {
     kind: 'storage.client',
     title: 'Install an NFS client on a host',

@@ -19,7 +19,7 @@ export function expectedMarks(
 }
 
 /** Parses a marker listing into content by host. Returns undefined if the listing is malformed or lacks its final `end` line. */
-export function readMarks(stdout: string): { readonly [host: string]: Json } | undefined {
+export function parseMarkerListing(stdout: string): { readonly [host: string]: Json } | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.at(-1) !== 'end') return undefined
   const marks: Record<string, Json> = {}
@@ -33,6 +33,6 @@ export function readMarks(stdout: string): { readonly [host: string]: Json } | u
 }
 
 /** Returns the names of the other clusters in a marker listing. */
-export function otherClusters(stdout: string): readonly string[] {
+export function parseOtherClusters(stdout: string): readonly string[] {
   return [...new Set([...stdout.matchAll(/^other (\S+)$/gm)].map(([, name = '']) => name))].sort()
 }

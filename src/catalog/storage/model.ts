@@ -1,67 +1,67 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Model } from '../../twin/estate.ts'
+import type { Estate, CommandModel } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
-import { keepStorageHost, keepStore, storageHost, type Store, storeOf } from './state.ts'
+import { updateStorageHost, setStore, getStorageHost, type SimulatedStore, getStore } from './state.ts'
 
 /** Simulates the storage scripts and the installation of the NFS client. */
-export const model: Model = (line, host, estate) => {
+export const storageModel: CommandModel = (line, host, estate) => {
   const [, , , name, ...args] = line.argv
   if (name === 'runbook-storage-tools') {
-    const { nfs, curl } = storageHost(estate, host)
+    const { nfs, curl } = getStorageHost(estate, host)
     return exit(0, `nfs=${nfs ? 'yes' : 'no'} curl=${curl}\n`)
   }
   if (name === 'runbook-install' && args.includes('nfs-common')) {
     return {
       tookMs: 12_000,
       finish: now => {
-        keepStorageHost(now, host, { nfs: true })
+        updateStorageHost(now, host, { nfs: true })
         return exit(0, 'Setting up nfs-common (1:1.3.4-6) ...\n')
       },
     }
   }
-  if (name === 'runbook-storage-path') return overPath(args, host, estate)
-  if (name === 'runbook-storage-nfs') return overNfs(args, host, estate)
-  if (name === 'runbook-storage-s3') return overS3(args, line.stdin ?? '', host, estate)
+  if (name === 'runbook-storage-path') return simulatePathScript(args, host, estate)
+  if (name === 'runbook-storage-nfs') return simulateNfsScript(args, host, estate)
+  if (name === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, estate)
   return undefined
 }
 
-function overPath(
+function simulatePathScript(
   [mode, path = '', cluster = '', owner = '', text = '']: readonly string[],
   host: string,
   estate: Estate,
 ): Exit {
-  const { ownDisk } = storageHost(estate, host)
+  const { ownDisk } = getStorageHost(estate, host)
   const store = `path:${path}${ownDisk ? `@${host}` : ''}`
-  if (mode === 'write') return write(estate, store, cluster, owner, text)
-  return list(storeOf(estate, store), cluster)
+  if (mode === 'write') return writeMarker(estate, store, cluster, owner, text)
+  return listMarkers(getStore(estate, store), cluster)
 }
 
-function overNfs(
+function simulateNfsScript(
   [mode, server = '', path = '', , cluster = '', owner = '', text = '']: readonly string[],
   host: string,
   estate: Estate,
 ): Exit {
-  const { nfs, cutOff, ownDisk } = storageHost(estate, host)
+  const { nfs, cutOff, ownDisk } = getStorageHost(estate, host)
   const name = `nfs://${server}${path}${ownDisk ? `@${host}` : ''}`
   if (!nfs) {
     const error = `mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.`
     return failed(32, error)
   }
-  if (cutOff || storeOf(estate, name).down === true) return failed(32, 'mount.nfs: Connection refused')
-  if (mode !== 'write') return list(storeOf(estate, name), cluster)
-  const result = write(estate, name, cluster, owner, text)
+  if (cutOff || getStore(estate, name).down === true) return failed(32, 'mount.nfs: Connection refused')
+  if (mode !== 'write') return listMarkers(getStore(estate, name), cluster)
+  const result = writeMarker(estate, name, cluster, owner, text)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
 
-function overS3(
+function simulateS3Script(
   [mode, url = '', , , cluster = '', ...rest]: readonly string[],
   stdin: string,
   host: string,
   estate: Estate,
 ): Exit {
-  const store = storeOf(estate, url)
+  const store = getStore(estate, url)
   const [key, secret] = stdin.split('\n')
-  const { cutOff, ownDisk } = storageHost(estate, host)
+  const { cutOff, ownDisk } = getStorageHost(estate, host)
   if (cutOff || store.down === true) {
     return failed(
       7,
@@ -79,9 +79,9 @@ function overS3(
     )
   }
   const name = ownDisk ? `${url}@${host}` : url
-  if (mode === 'write') return write(estate, name, cluster, rest[0] ?? '', rest[1] ?? '')
-  const visible = storeOf(estate, name)
-  return list(
+  if (mode === 'write') return writeMarker(estate, name, cluster, rest[0] ?? '', rest[1] ?? '')
+  const visible = getStore(estate, name)
+  return listMarkers(
     {
       files: Object.fromEntries(
         Object.entries(visible.files).filter(([file]) => rest.some(owner => file.endsWith(`.${owner}`))),
@@ -91,13 +91,13 @@ function overS3(
   )
 }
 
-function write(estate: Estate, name: string, cluster: string, owner: string, text: string): Exit {
-  const store = storeOf(estate, name)
-  keepStore(estate, name, { ...store, files: { ...store.files, [`.runbook-${cluster}.${owner}`]: text } })
+function writeMarker(estate: Estate, name: string, cluster: string, owner: string, text: string): Exit {
+  const store = getStore(estate, name)
+  setStore(estate, name, { ...store, files: { ...store.files, [`.runbook-${cluster}.${owner}`]: text } })
   return exit(0, '')
 }
 
-function list(store: Store, cluster: string): Exit {
+function listMarkers(store: SimulatedStore, cluster: string): Exit {
   const prefix = `.runbook-${cluster}.`
   const lines = Object.entries(store.files)
     .filter(([file]) => file.startsWith(prefix))

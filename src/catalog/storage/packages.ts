@@ -4,7 +4,7 @@ import { APT } from '../os/apt.ts'
  * Installs packages with apt-get or yum, without removing any. The first half of the arguments are the Debian names, the second half the Red
  * Hat names. Exit 3: the host has neither package manager.
  */
-export const installScript = `set -u
+export const installPackagesScript = `set -u
 n=$(($# / 2)) i=0 deb= rpm=
 for word in "$@"; do
   if [ "$i" -lt "$n" ]; then deb="$deb $word"; else rpm="$rpm $word"; fi

@@ -1,11 +1,11 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
+import { applyAcceptances } from '../accept.ts'
 import { s3Pages, s3Rules } from './s3Rules.ts'
 
-export const pages: readonly RulePage[] = [
+export const storageRulePages: readonly RulePage[] = [
   {
     code: 'RB0501',
     severity: 'error',
@@ -96,19 +96,19 @@ export const pages: readonly RulePage[] = [
   ...s3Pages,
 ]
 
-const find = finder(pages)
+const find = createFindingFactory(storageRulePages)
 
 /** Checks the storage settings in the playbook, without contacting hosts. */
-export function rules(topology: Topology): readonly Finding[] {
+export function storageRules(topology: Topology): readonly Finding[] {
   const { storage, dtr, registry } = topology
-  if (registry !== undefined && storage.kind === 's3') return objectStore(topology, storage)
+  if (registry !== undefined && storage.kind === 's3') return checkS3Storage(topology, storage)
   if (dtr === undefined) return []
   const hasSeveralReplicas = dtr.replicas.length > 1
   switch (storage.kind) {
     case 'local':
-      return settle(
+      return applyAcceptances(
         topology,
-        pages,
+        storageRulePages,
         hasSeveralReplicas
           ? [
               find(
@@ -132,14 +132,14 @@ export function rules(topology: Topology): readonly Finding[] {
           ]
         : []
     case 'nfs':
-      return settle(topology, pages, nfs(topology, storage.url, storage.options, dtr.version))
+      return applyAcceptances(topology, storageRulePages, checkNfsStorage(topology, storage.url, storage.options, dtr.version))
     case 's3':
-      return objectStore(topology, storage)
+      return checkS3Storage(topology, storage)
     case 'swift':
-      return settle(
+      return applyAcceptances(
         topology,
-        pages,
-        atLeast(dtr.version, '2.10.0')
+        storageRulePages,
+        isVersionAtLeast(dtr.version, '2.10.0')
           ? [
               find(
                 'RB0508',
@@ -156,13 +156,13 @@ export function rules(topology: Topology): readonly Finding[] {
   }
 }
 
-function objectStore(
+function checkS3Storage(
   topology: Topology,
   storage: Extract<Topology['storage'], { kind: 's3' }>,
 ): readonly Finding[] {
   const scheme = storage.endpoint?.split(':')[0]
   const isSchemeMismatch = scheme !== undefined && (scheme === 'https') !== storage.secure
-  return settle(topology, pages, [
+  return applyAcceptances(topology, storageRulePages, [
     ...s3Rules(topology, storage),
     ...(isSchemeMismatch
       ? [
@@ -187,7 +187,7 @@ function objectStore(
   ])
 }
 
-function nfs(
+function checkNfsStorage(
   { hosts }: Topology,
   url: string,
   options: string | undefined,
@@ -196,7 +196,7 @@ function nfs(
   const findings: Finding[] = []
   const match = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)(\/[A-Za-z0-9._/-]*)$/.exec(url)
   if (match === null)
-    findings.push(find('RB0503', ['storage', 'url'], `'${url}' is not nfs://host/export/path`, nfsHelp(url)))
+    findings.push(find('RB0503', ['storage', 'url'], `'${url}' is not nfs://host/export/path`, suggestNfsUrl(url)))
   const server = match?.[1]
   if (
     /\.efs\.[a-z0-9-]+\.amazonaws\.com(\.cn)?$/i.test(server ?? '') &&
@@ -220,7 +220,7 @@ function nfs(
         'use a server outside the cluster',
       ),
     )
-  if (atLeast(version, '2.6.0') && !atLeast(version, '2.6.4'))
+  if (isVersionAtLeast(version, '2.6.0') && !isVersionAtLeast(version, '2.6.4'))
     findings.push(
       find(
         'RB0502',
@@ -229,7 +229,7 @@ function nfs(
         'use 2.6.4 or later',
       ),
     )
-  if (options !== undefined && !atLeast(version, '2.6.0'))
+  if (options !== undefined && !isVersionAtLeast(version, '2.6.0'))
     findings.push(
       find(
         'RB0504',
@@ -242,7 +242,7 @@ function nfs(
 }
 
 /** Suggests a valid NFS URL, converting the `server:/path` form if possible. */
-export function nfsHelp(url: string): string {
+export function suggestNfsUrl(url: string): string {
   const mount = /^([A-Za-z0-9.-]+):(\/(?!\/)\S+)$/.exec(url)
   return mount === null
     ? 'as in nfs://198.51.100.40/export/dtr'

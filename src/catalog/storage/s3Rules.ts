@@ -1,4 +1,4 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { awsEndpoint, isAwsRegion, isBuiltInRegion } from './awsRegions.ts'
@@ -39,7 +39,7 @@ export const s3Pages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(s3Pages)
+const find = createFindingFactory(s3Pages)
 
 /** Reports S3 settings that the registry's driver or its clients cannot use. */
 export function s3Rules({ dtr }: Topology, storage: S3): readonly Finding[] {

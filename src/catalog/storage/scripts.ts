@@ -4,14 +4,14 @@
  */
 
 /** Shell function that lists the markers of other clusters. Files that do not start with 'runbook' are ignored. */
-const others = `others() {
+const LIST_OTHER_CLUSTERS = `others() {
   for f in "$dir"/.runbook-*; do
     case \${f##*/} in .runbook-"$name".*) continue ;; esac
     [ -f "$f" ] && head -n 1 "$f" | sed -n "s/^runbook \\([^ ]*\\) .*/other \\1/p"
   done
 }`
 
-const list = `${others}
+const LIST_MARKERS = `${LIST_OTHER_CLUSTERS}
 for f in "$dir/.runbook-$name".*; do
   [ -f "$f" ] || continue
   printf "mark %s %s\\n" "\${f##*/.runbook-$name.}" "$(head -n 1 "$f")"
@@ -20,7 +20,7 @@ others
 echo end`
 
 /** Writes the host's marker, unless another cluster uses the storage. Planning cannot check that on a host without an NFS client. */
-const put = `${others}
+const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   if [ "$shared" != yes ] && [ -n "$(others)" ]; then
     echo "runbook: the registry of $(others | sed "s/^other //" | sort -u | tr "\\n" " ")keeps its images in this storage: runbook explain RB0872" >&2
     exit 3
@@ -35,11 +35,11 @@ export const pathScript = `set -u
 mode=$1 dir=$2 name=$3 host=\${4-} text=\${5-} shared=\${6-}
 if [ "$mode" = write ]; then
   mkdir -p "$dir" || exit 1
-  ${put}
+  ${WRITE_MARKER}
   exit
 fi
 [ -d "$dir" ] || exit 3
-${list}`
+${LIST_MARKERS}`
 
 /**
  * Lists or writes markers on an NFS export. The mount is in a private namespace, so it disappears with the process. The output of `showmount`
@@ -53,12 +53,12 @@ mount --make-rprivate / || exit 1
 if [ "$mode" = write ]; then
   timeout 10 showmount -e "$server" || echo "showmount: no answer (an NFSv4-only server gives none)"
   mount -t nfs \${options:+-o "$options"} "$server:$export" "$dir" || exit 32
-  ${put} || exit 1
+  ${WRITE_MARKER} || exit 1
   umount "$dir"
   exit
 fi
 mount -t nfs -o "\${options:+$options,}ro" "$server:$export" "$dir" || exit 32
-${list}
+${LIST_MARKERS}
 umount "$dir"
 ' "$0" "$@"`
 

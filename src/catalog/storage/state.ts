@@ -4,7 +4,7 @@ import type { Estate, MutableJson } from '../../twin/estate.ts'
  * A simulated store, kept in `estate.shared.storage` under `nfs://server/export`, `path:/dir` or an S3 URL. `down` refuses all access, and S3
  * stores may require `key` and `secret`.
  */
-export interface Store {
+export interface SimulatedStore {
   files: { [name: string]: string }
   down?: boolean
   key?: string
@@ -19,17 +19,17 @@ export interface StorageHost {
 }
 
 /** Returns a simulated store, or an empty one if it has never been written. */
-export function storeOf(estate: Estate, name: string): Store {
+export function getStore(estate: Estate, name: string): SimulatedStore {
   const stores = asObject(estate.shared.storage)
   const stored = asObject(stores[name])
-  return { files: {}, ...(stored as unknown as Partial<Store>) }
+  return { files: {}, ...(stored as unknown as Partial<SimulatedStore>) }
 }
 
-export function keepStore(estate: Estate, name: string, store: Store): void {
+export function setStore(estate: Estate, name: string, store: SimulatedStore): void {
   estate.shared.storage = { ...asObject(estate.shared.storage), [name]: store as unknown as MutableJson }
 }
 
-export function storageHost(estate: Estate, host: string): StorageHost {
+export function getStorageHost(estate: Estate, host: string): StorageHost {
   const stored = asObject(estate.hosts[host]?.state.storage)
   return {
     nfs: false,
@@ -40,7 +40,7 @@ export function storageHost(estate: Estate, host: string): StorageHost {
   }
 }
 
-export function keepStorageHost(estate: Estate, host: string, change: Partial<StorageHost>): void {
+export function updateStorageHost(estate: Estate, host: string, change: Partial<StorageHost>): void {
   const simulatedHost = estate.hosts[host]
   if (simulatedHost)
     simulatedHost.state.storage = {

@@ -1,25 +1,25 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StatusRow } from '../product.ts'
-import { marksRef, seesMarks } from './facts.ts'
-import { directTarget, replicaHosts } from './target.ts'
+import { askMarkers, seesMarkersCheck } from './facts.ts'
+import { findDirectStorage, replicaHosts } from './target.ts'
 
 /** Returns one status row per replica host, showing whether the host sees all markers. */
-export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { storage } = topology
   if (storage.kind === 'local')
     return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
-  const target = directTarget(storage)
+  const target = findDirectStorage(storage)
   const hosts = replicaHosts(topology)
   // Storage that only the registry can access is covered by each replica's health check.
   if (!target) return []
   return hosts.map(host => {
-    const listing = answerTo(marksRef(topology, target, host), facts)
+    const listing = lookUpAnswer(askMarkers(topology, target, host), facts)
     const row = { item: 'storage', host }
     if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
     const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
-    if (holds(seesMarks(topology, target, host, hosts), facts))
+    if (checkHolds(seesMarkersCheck(topology, target, host, hosts), facts))
       return { ...row, state: 'ok', detail: okDetail }
     if (listing?.unreadable !== undefined)
       return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }

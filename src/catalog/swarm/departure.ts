@@ -1,6 +1,6 @@
 import type { Product } from '../product.ts'
-import { depart } from './plays/depart.ts'
-import { swarmIn } from './swarmIn.ts'
+import { removeLiveNodes } from './plays/depart.ts'
+import { getClusterSpec } from './swarmIn.ts'
 
 /**
  * Removes nodes from the swarm. This is a separate product so that it runs after the registry and the load balancer
@@ -8,10 +8,10 @@ import { swarmIn } from './swarmIn.ts'
  */
 export const departure: Product = {
   name: 'departure',
-  wanted: topology => swarmIn(topology) !== undefined,
+  wanted: topology => getClusterSpec(topology) !== undefined,
   facts: [],
   asks: () => [],
-  plays: { converge: depart },
+  plays: { converge: removeLiveNodes },
   quorums: () => [],
   healthy: () => [],
   status: () => [],

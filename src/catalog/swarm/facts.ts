@@ -1,13 +1,13 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { swarm } from '../docker/swarmFacts.ts'
-import { member, parseJson, textOf } from '../os/text.ts'
+import { swarmStateFact } from '../docker/swarmFacts.ts'
+import { getProperty, parseJson, stringOrEmpty } from '../os/text.ts'
 
 /** Defaults of `docker swarm init`. Also assumed for older engines, which do not report these settings. */
-export const defaults = { pools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 } as const
+export const SWARM_DEFAULTS = { pools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 } as const
 
 /** Uses the same command as `docker.swarm`, so this fact costs no extra round trip. */
-export const settings: Fact<{
+export const swarmSettingsFact: Fact<{
   /** Address ranges from which overlay networks are allocated. */
   readonly pools: readonly string[]
   /** Prefix length of each overlay network. */
@@ -21,26 +21,26 @@ export const settings: Fact<{
   about:
     'How the swarm was made and is set, as a manager that sees a leader knows it: null on any other host, else {pools, subnetSize, dataPathPort, autolock}.',
   scope: 'cluster',
-  probe: () => swarm.probe(undefined),
+  probe: () => swarmStateFact.probe(undefined),
   parse(exit) {
-    const state = swarm.parse(exit, undefined)
+    const state = swarmStateFact.parse(exit, undefined)
     if (state === undefined) return undefined
     if (!state?.manager || !state.quorum) return null
-    const cluster = member(parseJson(exit.stdout), 'Cluster')
-    const pools = member(cluster, 'DefaultAddrPool')
+    const cluster = getProperty(parseJson(exit.stdout), 'Cluster')
+    const pools = getProperty(cluster, 'DefaultAddrPool')
     const readNumber = (name: string, fallback: number): number => {
-      const value = member(cluster, name)
+      const value = getProperty(cluster, name)
       return typeof value === 'number' && value > 0 ? value : fallback
     }
     return {
-      pools: Array.isArray(pools) ? (pools as readonly Json[]).map(textOf) : [],
-      subnetSize: readNumber('SubnetSize', defaults.subnetSize),
-      dataPathPort: readNumber('DataPathPort', defaults.dataPathPort),
+      pools: Array.isArray(pools) ? (pools as readonly Json[]).map(stringOrEmpty) : [],
+      subnetSize: readNumber('SubnetSize', SWARM_DEFAULTS.subnetSize),
+      dataPathPort: readNumber('DataPathPort', SWARM_DEFAULTS.dataPathPort),
       autolock: state.autolock === true,
     }
   },
 }
 
-export function askSettings(host: HostName) {
-  return ask(settings, host)
+export function askSwarmSettings(host: HostName) {
+  return factQuery(swarmSettingsFact, host)
 }

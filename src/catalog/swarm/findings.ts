@@ -1,19 +1,19 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { SwarmSpec, Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { askNodes, askSwarm, members } from '../docker/swarmFacts.ts'
-import { founder } from '../ucp/cluster.ts'
-import { hostsToLeave } from '../ucp/leavers.ts'
-import { pages as sharedPages } from '../ucp/pages.ts'
-import { askSettings } from './facts.ts'
-import { foreignSwarms } from './foreign.ts'
-import { formerNames, namesakes, otherAddresses } from './identity.ts'
-import { newcomers } from './newcomers.ts'
-import { drained, haltedNodes, lastBridge } from './nodeFindings.ts'
+import { applyAcceptances } from '../accept.ts'
+import { askNodes, askSwarm, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { pickPrimaryManager } from '../ucp/cluster.ts'
+import { findHostsToRemove } from '../ucp/leavers.ts'
+import { ucpFindingPages } from '../ucp/pages.ts'
+import { askSwarmSettings } from './facts.ts'
+import { checkForeignSwarms } from './foreign.ts'
+import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from './identity.ts'
+import { checkJoinKeepsQuorum } from './newcomers.ts'
+import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from './nodeFindings.ts'
 
-export const pages: readonly RulePage[] = [
+export const swarmFindingPages: readonly RulePage[] = [
   {
     code: 'RB0813',
     title: 'The swarm was started with other settings than the playbook says',
@@ -26,41 +26,41 @@ export const pages: readonly RulePage[] = [
 ]
 
 /** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
-export function asks(topology: Topology): readonly FactRef[] {
+export function swarmPreflightQueries(topology: Topology): readonly FactRef[] {
   const { swarm } = topology
   if (!swarm) return []
   return [
-    ...hostsToLeave(topology, swarm).map(askSwarm),
-    ...swarm.managers.flatMap(host => [askNodes(host), ask(members, host), askSettings(host)]),
+    ...findHostsToRemove(topology, swarm).map(askSwarm),
+    ...swarm.managers.flatMap(host => [askNodes(host), factQuery(swarmMembersFact, host), askSwarmSettings(host)]),
   ]
 }
 
 /** Compares the swarm found on the hosts with the playbook: membership, node identity and fixed settings. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
-  const primary = founder(swarm, facts)
-  const stranded = lastBridge(topology, swarm, facts)
-  return settle(
+  const primary = pickPrimaryManager(swarm, facts)
+  const stranded = checkOneManagerRemains(topology, swarm, facts)
+  return applyAcceptances(
     topology,
-    [...sharedPages, ...pages],
+    [...ucpFindingPages, ...swarmFindingPages],
     [
-      ...haltedNodes(topology, facts),
+      ...checkSwarmOutages(topology, facts),
       // Foreign swarms can only be detected when one of the playbook's managers is already a manager.
-      ...(stranded.length > 0 ? stranded : foreignSwarms(topology, swarm, primary, facts)),
-      ...formerNames(swarm, facts),
-      ...namesakes(topology, swarm, primary, facts),
-      ...otherAddresses(topology, swarm, facts),
-      ...drained(topology, swarm, facts),
-      ...newcomers(topology, swarm, facts),
-      ...otherSettings(swarm, facts),
+      ...(stranded.length > 0 ? stranded : checkForeignSwarms(topology, swarm, primary, facts)),
+      ...checkRenamedHosts(swarm, facts),
+      ...checkDuplicateNodeNames(topology, swarm, primary, facts),
+      ...checkManagerAddresses(topology, swarm, facts),
+      ...checkDrainedNodes(topology, swarm, facts),
+      ...checkJoinKeepsQuorum(topology, swarm, facts),
+      ...checkImmutableSettings(swarm, facts),
     ],
   )
 }
 
-function otherSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {
-  const primary = founder(swarm, facts)
-  const actual = answerTo(askSettings(primary), facts)
+function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {
+  const primary = pickPrimaryManager(swarm, facts)
+  const actual = lookUpAnswer(askSwarmSettings(primary), facts)
   if (!actual) return []
   const formatRanges = (ranges: readonly string[]): string => `[${[...ranges].sort().join(', ')}]`
   const { defaultAddrPool: pools, defaultAddrPoolMaskLength: length, dataPathPort: port } = swarm

@@ -1,11 +1,11 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { haltedAs, leading, swarmSays } from '../docker/preflight.ts'
-import { couldBeNamed, isKept, leavers } from '../ucp/leavers.ts'
-import { versionOn } from '../ucp/facts.ts'
-import { type ClusterSpec, sectionOf, swarmIn } from './swarmIn.ts'
+import { getSwarmOutage, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
+import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/leavers.ts'
+import { getUcpVersion } from '../ucp/facts.ts'
+import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './swarmIn.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 import type { Node } from '../docker/nodeState.ts'
 
@@ -13,64 +13,64 @@ import type { Node } from '../docker/nodeState.ts'
  * Reports hosts that belong to another swarm, and swarm nodes that the playbook does not name. The swarm of the manager
  * `primary` is taken as the playbook's swarm.
  */
-export function foreignSwarms(
+export function checkForeignSwarms(
   topology: Topology,
   spec: ClusterSpec,
   primary: HostName,
   facts: Facts,
 ): readonly Finding[] {
-  const leaving = leavers(topology, facts).map(({ name }) => name)
+  const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
   const playbookHosts = [...spec.managers, ...spec.workers]
-  const ownClusterId = swarmSays(facts, primary, 'clusterId')
-  const nodes = answerTo(askNodes(primary), facts) ?? undefined
+  const ownClusterId = getSwarmField(facts, primary, 'clusterId')
+  const nodes = lookUpAnswer(askNodes(primary), facts) ?? undefined
   // While the playbook's managers are locked or failed, its swarm cannot be told apart from a foreign swarm.
   const isWaiting =
-    swarmSays(facts, primary, 'state') === 'inactive' && spec.managers.some(host => haltedAs(facts, host))
+    getSwarmField(facts, primary, 'state') === 'inactive' && spec.managers.some(host => getSwarmOutage(facts, host))
   if (isWaiting) return []
   const inSwarm = playbookHosts.filter(
-    host => swarmSays(facts, host, 'state') !== undefined && swarmSays(facts, host, 'state') !== 'inactive',
+    host => getSwarmField(facts, host, 'state') !== undefined && getSwarmField(facts, host, 'state') !== 'inactive',
   )
   return [
     ...inSwarm
-      .filter(host => isForeign(host, primary, ownClusterId, nodes, facts))
-      .map(host => foreign(host, primary, topology, facts)),
+      .filter(host => isInForeignSwarm(host, primary, ownClusterId, nodes, facts))
+      .map(host => foreignSwarmFinding(host, primary, topology, facts)),
     ...(nodes === undefined
       ? []
-      : strangers(topology, spec, [...playbookHosts, ...leaving], primary, nodes, facts)),
+      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primary, nodes, facts)),
   ]
 }
 
-function isForeign(
+function isInForeignSwarm(
   host: HostName,
   primary: HostName,
   ownClusterId: string | null | undefined,
   nodes: readonly Node[] | undefined,
   facts: Facts,
 ): boolean {
-  if (host === primary) return swarmSays(facts, host, 'worker') === true
+  if (host === primary) return getSwarmField(facts, host, 'worker') === true
   // A locked or failed host does not report its swarm, so look for its hostname in the node list.
-  if (haltedAs(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
+  if (getSwarmOutage(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so any swarm on this host is foreign.
-  if (swarmSays(facts, primary, 'state') === 'inactive') return true
+  if (getSwarmField(facts, primary, 'state') === 'inactive') return true
   // Managers abandoned by `--force-new-cluster` keep the same cluster id, so the id cannot identify them.
   const isLeftBehind =
-    swarmSays(facts, host, 'quorum') === true && !leading([primary, host], facts).includes(host)
+    getSwarmField(facts, host, 'quorum') === true && !findManagersWithQuorum([primary, host], facts).includes(host)
   if (isLeftBehind) return true
-  const hostClusterId = swarmSays(facts, host, 'clusterId')
+  const hostClusterId = getSwarmField(facts, host, 'clusterId')
   if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
-  const id = swarmSays(facts, host, 'nodeId')
+  const id = getSwarmField(facts, host, 'nodeId')
   return nodes !== undefined && !!id && !nodes.some(node => node.id === id)
 }
 
-function foreign(host: HostName, primary: HostName, topology: Topology, facts: Facts): Finding {
-  const managers = swarmSays(facts, host, 'managers') ?? []
-  const managerAddresses = (swarmIn(topology)?.managers ?? []).map(
+function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topology, facts: Facts): Finding {
+  const managers = getSwarmField(facts, host, 'managers') ?? []
+  const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
     manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
   )
   const isFormer = managers.some(manager => managerAddresses.includes(manager))
   // If the manager was rebuilt or wiped, this host may hold the last copy of the cluster's data.
-  const isPrimaryOutsideSwarm = swarmSays(facts, primary, 'state') === 'inactive'
-  const halted = haltedAs(facts, host)
+  const isPrimaryOutsideSwarm = getSwarmField(facts, primary, 'state') === 'inactive'
+  const halted = getSwarmOutage(facts, host)
   if (isFormer && !isPrimaryOutsideSwarm && !halted)
     return {
       code: 'RB0840',
@@ -112,7 +112,7 @@ function foreign(host: HostName, primary: HostName, topology: Topology, facts: F
   }
 }
 
-function strangers(
+function checkUnlistedNodes(
   topology: Topology,
   spec: ClusterSpec,
   playbookHosts: readonly HostName[],
@@ -122,15 +122,15 @@ function strangers(
 ): readonly Finding[] {
   const unknown = nodes
     .map(({ id, hostname: name }) => ({ id, name }))
-    .filter(({ name }) => !playbookHosts.includes(name) && !isKept(spec, name))
-  const section = sectionOf(topology)
-  const installed = section === 'swarm' || versionOn(primary, facts) !== undefined
+    .filter(({ name }) => !playbookHosts.includes(name) && !isInKeepNodes(spec, name))
+  const section = getClusterSectionName(topology)
+  const installed = section === 'swarm' || getUcpVersion(primary, facts) !== undefined
   // Installing UCP affects every node of the swarm, so unknown nodes are an error before the installation.
   const severity = installed ? 'warning' : 'error'
   const common = { code: 'RB0846', severity, path: [section], host: primary } as const
   const namesOf = (named: boolean): string =>
     unknown
-      .filter(({ id }) => couldBeNamed(spec, facts, id) === named)
+      .filter(({ id }) => isLinuxNode(spec, facts, id) === named)
       .map(({ name }) => name)
       .join(', ')
   const [linux, others] = [namesOf(true), namesOf(false)]

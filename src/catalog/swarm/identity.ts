@@ -1,24 +1,24 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { seenAs } from '../docker/nodeState.ts'
-import { swarmSays } from '../docker/preflight.ts'
+import { classifyNodeState } from '../docker/nodeState.ts'
+import { getSwarmField } from '../docker/preflight.ts'
 import { askMachine } from '../os/facts.ts'
-import { isAddress, plainAddress } from '../ucp/address.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import { type ClusterSpec, sectionOf } from './swarmIn.ts'
+import { isIpAddress, normalizeIpAddress } from '../ucp/address.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import { type ClusterSpec, getClusterSectionName } from './swarmIn.ts'
 
 /** Reports hosts that the swarm lists under another name. A plan would join such a host a second time. */
-export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  const nodes = nodesSeen(spec, facts)
+export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Finding[] {
+  const nodes = listSwarmNodes(spec, facts)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
-    const id = swarmSays(facts, host, 'nodeId')
+    const id = getSwarmField(facts, host, 'nodeId')
     const node = nodes.find(candidate => candidate.id === id)
     if (node === undefined || node.hostname === host) return []
     const listedName = node.hostname
     // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
-    if (answerTo(askMachine(host), facts)?.hostname === listedName) return []
+    if (lookUpAnswer(askMachine(host), facts)?.hostname === listedName) return []
     return [
       {
         code: 'RB0837',
@@ -36,17 +36,17 @@ export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[]
  * Reports hosts outside the swarm whose name belongs to a live node. This happens when a copied playbook still has one
  * address of the original cluster; the other hosts would then join that cluster.
  */
-export function namesakes(
+export function checkDuplicateNodeNames(
   topology: Topology,
   spec: ClusterSpec,
   primary: HostName,
   facts: Facts,
 ): readonly Finding[] {
-  const liveNames = nodesSeen(spec, facts)
-    .filter(node => seenAs(node) !== 'down')
+  const liveNames = listSwarmNodes(spec, facts)
+    .filter(node => classifyNodeState(node) !== 'down')
     .map(node => node.hostname)
   return [...spec.managers, ...spec.workers]
-    .filter(host => swarmSays(facts, host, 'state') === 'inactive' && liveNames.includes(host))
+    .filter(host => getSwarmField(facts, host, 'state') === 'inactive' && liveNames.includes(host))
     .map(host => ({
       code: 'RB0828',
       severity: 'error',
@@ -60,19 +60,19 @@ export function namesakes(
 }
 
 /** Reports managers that advertise another address than the playbook's. A manager cannot change its address. */
-export function otherAddresses(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
+export function checkManagerAddresses(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   const { hosts, swarm } = topology
   // With `advertiseAddr` set, nodes advertise an interface whose address may differ from the playbook's.
   if (swarm?.advertiseAddr !== undefined) return []
-  const nodes = nodesSeen(spec, facts)
+  const nodes = listSwarmNodes(spec, facts)
   return spec.managers.flatMap((host): readonly Finding[] => {
     const address = hosts[host]?.address ?? ''
-    const advertised = swarmSays(facts, host, 'nodeAddr') ?? ''
+    const advertised = getSwarmField(facts, host, 'nodeAddr') ?? ''
     const isAddressKnown =
-      swarmSays(facts, host, 'manager') === true && isAddress(advertised) && advertised !== '0.0.0.0'
-    if (!isAddressKnown || !isAddress(address) || plainAddress(advertised) === plainAddress(address))
+      getSwarmField(facts, host, 'manager') === true && isIpAddress(advertised) && advertised !== '0.0.0.0'
+    if (!isAddressKnown || !isIpAddress(address) || normalizeIpAddress(advertised) === normalizeIpAddress(address))
       return []
-    const node = nodes.find(candidate => candidate.id === swarmSays(facts, host, 'nodeId'))
+    const node = nodes.find(candidate => candidate.id === getSwarmField(facts, host, 'nodeId'))
     const isReached = node?.reachability === 'reachable'
     return [
       {
@@ -84,7 +84,7 @@ export function otherAddresses(topology: Topology, spec: ClusterSpec, facts: Fac
         help:
           spec.managers.length === 1
             ? `keep ${advertised} on the host: the only manager cannot leave and join again`
-            : `if ${host} keeps ${advertised} too, accept RB0826; else move it from ${sectionOf(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`,
+            : `if ${host} keeps ${advertised} too, accept RB0826; else move it from ${getClusterSectionName(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`,
       },
     ]
   })

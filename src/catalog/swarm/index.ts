@@ -1,40 +1,40 @@
-import { engineVersions, swarmVerdict } from '../docker/health.ts'
+import { collectEngineVersions, assessSwarm } from '../docker/health.ts'
 import type { Product } from '../product.ts'
-import { founder, isManager, isWorker } from '../ucp/cluster.ts'
-import { settings } from './facts.ts'
-import { asks, findings, pages } from './findings.ts'
-import { kinds } from './kinds.ts'
-import { converge } from './plays/converge.ts'
+import { pickPrimaryManager, swarmManagerChecks, swarmWorkerChecks } from '../ucp/cluster.ts'
+import { swarmSettingsFact } from './facts.ts'
+import { swarmPreflightQueries, checkSwarm, swarmFindingPages } from './findings.ts'
+import { swarmStepKinds } from './kinds.ts'
+import { convergeSwarm } from './plays/converge.ts'
 import { pages as rulePages, rules } from './rules.ts'
-import { status } from './status.ts'
+import { buildSwarmStatusRows } from './status.ts'
 
 /** A swarm of plain Docker Engines, without UCP. */
 export const swarm: Product = {
   name: 'swarm',
   wanted: topology => topology.swarm !== undefined,
-  facts: [settings],
-  asks,
-  plays: { converge },
+  facts: [swarmSettingsFact],
+  asks: swarmPreflightQueries,
+  plays: { converge: convergeSwarm },
   // The docker product defines the manager quorum, because UCP clusters need it too.
   quorums: () => [],
   healthy: ({ swarm: spec }) => {
     if (!spec) return []
-    const primary = founder(spec, new Map())
+    const primary = pickPrimaryManager(spec, new Map())
     return [
-      ...spec.managers.flatMap(host => isManager(host, primary)),
-      ...spec.workers.flatMap(host => isWorker(host, primary)),
+      ...spec.managers.flatMap(host => swarmManagerChecks(host, primary)),
+      ...spec.workers.flatMap(host => swarmWorkerChecks(host, primary)),
     ]
   },
-  status,
+  status: buildSwarmStatusRows,
   health: (topology, facts) => ({
     product: 'Swarm',
-    ...engineVersions(topology, facts),
-    ...swarmVerdict(topology, facts),
+    ...collectEngineVersions(topology, facts),
+    ...assessSwarm(topology, facts),
   }),
   rules,
-  findings,
-  pages: [...rulePages, ...pages],
-  kinds,
+  findings: checkSwarm,
+  pages: [...rulePages, ...swarmFindingPages],
+  kinds: swarmStepKinds,
   // The docker product's simulation already covers swarm commands.
   model: () => undefined,
 }

@@ -2,7 +2,7 @@ import type { KindPage } from '../../plan/kind.ts'
 
 const ADMIN_GUIDE = 'https://docs.docker.com/engine/swarm/admin_guide/'
 
-export const kinds: readonly KindPage[] = [
+export const swarmStepKinds: readonly KindPage[] = [
   {
     kind: 'swarm.init',
     title: 'Start the swarm on the first manager',

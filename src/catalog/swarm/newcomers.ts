@@ -1,30 +1,30 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { seenAs } from '../docker/nodeState.ts'
-import { askEngine, haltedAs, waysBack } from '../docker/preflight.ts'
-import { leavers, nodesSeen } from '../ucp/leavers.ts'
-import { type ClusterSpec, sectionOf } from './swarmIn.ts'
+import { classifyNodeState } from '../docker/nodeState.ts'
+import { askEngine, getSwarmOutage, describeSwarmRecovery } from '../docker/preflight.ts'
+import { findNodesToRemove, listSwarmNodes } from '../ucp/leavers.ts'
+import { type ClusterSpec, getClusterSectionName } from './swarmIn.ts'
 
 /**
  * Reports a manager join that would endanger quorum because another manager is down. A joining manager counts as a
  * voter before it is up, so a failed join would lose the quorum permanently.
  */
-export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  const deadIds = leavers(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
-  const voters = nodesSeen(spec, facts).filter(node => node.role === 'manager' && !deadIds.includes(node.id))
+export function checkJoinKeepsQuorum(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
+  const deadIds = findNodesToRemove(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
+  const voters = listSwarmNodes(spec, facts).filter(node => node.role === 'manager' && !deadIds.includes(node.id))
   const names = voters.map(node => node.hostname)
-  const joining = spec.managers.find(host => !names.includes(host) && haltedAs(facts, host) === undefined)
+  const joining = spec.managers.find(host => !names.includes(host) && getSwarmOutage(facts, host) === undefined)
   if (joining === undefined) return []
   // A reachable, unlocked manager listed before the joining host is restored by an earlier step.
   const comesBack = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
-    answerTo(askEngine(topology, name), facts) !== undefined &&
-    haltedAs(facts, name) === undefined
-  const managersInState = (state: ReturnType<typeof seenAs>): readonly HostName[] =>
+    lookUpAnswer(askEngine(topology, name), facts) !== undefined &&
+    getSwarmOutage(facts, name) === undefined
+  const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
     voters
-      .filter(node => seenAs(node) === state)
+      .filter(node => classifyNodeState(node) === state)
       .map(node => node.hostname)
       .filter(name => !comesBack(name))
   const [down, unknown] = [managersInState('down'), managersInState('unknown')]
@@ -37,17 +37,17 @@ export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): 
       ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
-  const gone = down.filter(name => haltedAs(facts, name) === undefined)
+  const gone = down.filter(name => getSwarmOutage(facts, name) === undefined)
   const listed = gone.join(', ')
   return [
     {
       code: 'RB0827',
       severity: 'error',
       message: `${joining} is to join as a manager while ${reason}: until it is up, ${up} of ${voters.length + 1} managers would be there, and ${needed} are needed`,
-      path: [sectionOf(topology), 'managers'],
+      path: [getClusterSectionName(topology), 'managers'],
       host: joining,
       help: [
-        ...waysBack(facts, down, sectionOf(topology)),
+        ...describeSwarmRecovery(facts, down, getClusterSectionName(topology)),
         ...(unknown.length > 0 ? ['the node states should be known within a minute: try again then'] : []),
         ...(gone.length > 0
           ? [

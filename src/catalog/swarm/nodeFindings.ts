@@ -2,22 +2,22 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { haltedAs, swarmSays } from '../docker/preflight.ts'
-import { nodesSeen } from '../ucp/leavers.ts'
-import { type ClusterSpec, sectionOf, swarmIn } from './swarmIn.ts'
+import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
+import { listSwarmNodes } from '../ucp/leavers.ts'
+import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './swarmIn.ts'
 
 /**
  * Reports nodes whose swarm is locked, failed or pending. Such nodes may hold the last copy of the cluster's data, so
  * no step treats them as lost. Nodes that the managers do not list are left to finding RB0840.
  */
-export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[] {
-  const spec = swarmIn(topology)
+export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
+  const spec = getClusterSpec(topology)
   if (!spec) return []
-  const listed = nodesSeen(spec, facts).map(node => node.hostname)
+  const listed = listSwarmNodes(spec, facts).map(node => node.hostname)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
-    const halted = haltedAs(facts, host)
+    const halted = getSwarmOutage(facts, host)
     if (halted === undefined || (listed.length > 0 && !listed.includes(host))) return []
-    const error = swarmSays(facts, host, 'error')
+    const error = getSwarmField(facts, host, 'error')
     const errorSuffix = error ? `: ${error}` : ''
     const common = { severity: 'error', path: ['hosts', host], host } as const
     if (halted === 'pending')
@@ -35,7 +35,7 @@ export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[
             ...common,
             code: 'RB0810',
             message: `the swarm on ${host} is locked${errorSuffix}`,
-            help: `runbook recover ${sectionOf(topology)}-locked FILE, or on ${host}: docker swarm unlock`,
+            help: `runbook recover ${getClusterSectionName(topology)}-locked FILE, or on ${host}: docker swarm unlock`,
           }
         : {
             ...common,
@@ -48,10 +48,10 @@ export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[
 }
 
 /** Reports a playbook that would remove or demote all current managers before any new manager has joined. */
-export function lastBridge(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  if (spec.managers.some(host => swarmSays(facts, host, 'manager') === true || haltedAs(facts, host)))
+export function checkOneManagerRemains(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
+  if (spec.managers.some(host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host)))
     return []
-  const hasQuorum = (host: HostName): boolean => swarmSays(facts, host, 'quorum') === true
+  const hasQuorum = (host: HostName): boolean => getSwarmField(facts, host, 'quorum') === true
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
   if (demoted.length > 0)
     return [
@@ -71,15 +71,15 @@ export function lastBridge(topology: Topology, spec: ClusterSpec, facts: Facts):
       severity: 'error',
       message: `${absentManagers.join(', ')} shall go, and no manager of the playbook is in the swarm yet`,
       path: ['absent', 'nodes'],
-      help: `keep ${absentManagers[0] ?? 'one of them'} among ${sectionOf(topology)}.managers until the new managers have joined, then name it in absent.nodes`,
+      help: `keep ${absentManagers[0] ?? 'one of them'} among ${getClusterSectionName(topology)}.managers until the new managers have joined, then name it in absent.nodes`,
     },
   ]
 }
 
 /** Warns about drained nodes, which an interrupted upgrade can leave behind. */
-export function drained(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
+export function checkDrainedNodes(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   const playbookHosts = new Set([...spec.managers, ...spec.workers])
-  return nodesSeen(spec, facts).flatMap((node): readonly Finding[] => {
+  return listSwarmNodes(spec, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname
     const isIntended = topology.swarm?.nodes?.[host]?.availability !== undefined
     if (!playbookHosts.has(host) || node.availability !== 'drain' || isIntended) return []
@@ -88,7 +88,7 @@ export function drained(topology: Topology, spec: ClusterSpec, facts: Facts): re
         code: 'RB0831',
         severity: 'warning',
         message: `${host} is drained: it takes no tasks`,
-        path: [sectionOf(topology)],
+        path: [getClusterSectionName(topology)],
         host,
         help: `if the drain is not intended, run: docker node update --availability active ${node.id}`,
       },

@@ -1,8 +1,8 @@
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { byIpv6, hostsInOverlays, networkPages } from '../ucp/networkRules.ts'
-import { managerCount, managerSites, sizingPages } from './sizing.ts'
+import { applyAcceptances } from '../accept.ts'
+import { checkIpv6Nodes, checkOverlayOverlap, networkPages } from '../ucp/networkRules.ts'
+import { checkManagerCount, checkManagerSites, sizingPages } from './sizing.ts'
 
 export const pages: readonly RulePage[] = [...sizingPages, ...networkPages]
 
@@ -11,10 +11,10 @@ export function rules(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
   const path = ['swarm', 'managers']
-  return settle(topology, pages, [
-    ...managerCount(path, swarm.managers.length),
-    ...managerSites(topology, path, swarm.managers),
-    ...hostsInOverlays(topology),
-    ...byIpv6(topology),
+  return applyAcceptances(topology, pages, [
+    ...checkManagerCount(path, swarm.managers.length),
+    ...checkManagerSites(topology, path, swarm.managers),
+    ...checkOverlayOverlap(topology),
+    ...checkIpv6Nodes(topology),
   ])
 }

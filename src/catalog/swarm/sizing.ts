@@ -1,8 +1,8 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { deadlySite } from '../spread.ts'
+import { findCriticalSite } from '../spread.ts'
 
 export const sizingPages: readonly RulePage[] = [
   {
@@ -45,10 +45,10 @@ export const sizingPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(sizingPages)
+const createFinding = createFindingFactory(sizingPages)
 
 /** Reports an even number of managers, a single manager, or more than seven. */
-export function managerCount(path: Finding['path'], count: number): readonly Finding[] {
+export function checkManagerCount(path: Finding['path'], count: number): readonly Finding[] {
   const findings: Finding[] = []
   const tolerated = Math.ceil(count / 2) - 1
   if (count > 0 && count % 2 === 0) {
@@ -57,7 +57,7 @@ export function managerCount(path: Finding['path'], count: number): readonly Fin
         ? 'use 1, or 3 (tolerates 1)'
         : `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`
     findings.push(
-      find(
+      createFinding(
         'RB0321',
         path,
         `${count} managers tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
@@ -67,7 +67,7 @@ export function managerCount(path: Finding['path'], count: number): readonly Fin
   }
   if (count > 7)
     findings.push(
-      find(
+      createFinding(
         'RB0322',
         path,
         `${count} managers: every write waits for ${Math.floor(count / 2) + 1} of them`,
@@ -76,21 +76,21 @@ export function managerCount(path: Finding['path'], count: number): readonly Fin
     )
   if (count === 1)
     findings.push(
-      find('RB0324', path, 'one manager: the cluster does not survive its loss', 'three tolerate one lost'),
+      createFinding('RB0324', path, 'one manager: the cluster does not survive its loss', 'three tolerate one lost'),
     )
   return findings
 }
 
 /** Warns if losing one site would cost the managers their quorum. */
-export function managerSites(
+export function checkManagerSites(
   topology: Topology,
   path: Finding['path'],
   managers: readonly HostName[],
 ): readonly Finding[] {
-  const majoritySite = deadlySite(topology, managers)
+  const majoritySite = findCriticalSite(topology, managers)
   if (majoritySite === undefined) return []
   return [
-    find(
+    createFinding(
       'RB0326',
       path,
       `${majoritySite.count} of ${managers.length} managers stand in site '${majoritySite.site}': the majority goes with it`,

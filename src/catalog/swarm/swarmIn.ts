@@ -3,11 +3,11 @@ import type { SwarmSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
 export type ClusterSpec = UcpSpec | SwarmSpec
 
 /** Returns the playbook's `ucp` or `swarm` section, whichever is present. */
-export function swarmIn({ ucp, swarm }: Pick<Topology, 'ucp' | 'swarm'>): ClusterSpec | undefined {
+export function getClusterSpec({ ucp, swarm }: Pick<Topology, 'ucp' | 'swarm'>): ClusterSpec | undefined {
   return ucp ?? swarm
 }
 
 /** Returns the name of the playbook section that lists the nodes. Step ids and kinds use it as their prefix. */
-export function sectionOf({ ucp }: Pick<Topology, 'ucp'>): 'ucp' | 'swarm' {
+export function getClusterSectionName({ ucp }: Pick<Topology, 'ucp'>): 'ucp' | 'swarm' {
   return ucp ? 'ucp' : 'swarm'
 }

@@ -1,12 +1,12 @@
 import { parseIpv4 } from '../cidr.ts'
 
 /** True for an IPv4 or IPv6 address, false for a host name. */
-export function isAddress(text: string): boolean {
+export function isIpAddress(text: string): boolean {
   return parseIpv4(text) !== undefined || /^[0-9a-f:.%]*:[0-9a-f:.%]*$/i.test(text)
 }
 
 /** Converts an IPv6 address to its canonical form. Other input is returned unchanged. */
-export function plainAddress(address: string): string {
+export function normalizeIpAddress(address: string): string {
   const url = `http://[${address}]`
   return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address
 }

@@ -1,43 +1,43 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { askContainers } from '../docker/facts.ts'
-import { networks } from '../docker/swarmFacts.ts'
-import { formerNames, namesakes, otherAddresses } from '../swarm/identity.ts'
-import { askConfig, askPing } from './facts.ts'
-import { isAnother, leavers, nodesSeen } from './leavers.ts'
+import { networksFact } from '../docker/swarmFacts.ts'
+import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from '../swarm/identity.ts'
+import { askUcpConfig, askUcpPing } from './facts.ts'
+import { isDifferentNode, findNodesToRemove, listSwarmNodes } from './leavers.ts'
 
 /** Reports differences between the running cluster and the playbook that no step can fix. */
-export function atOdds(
+export function checkUcpDrift(
   topology: Topology,
   ucp: UcpSpec,
   primary: HostName,
   facts: Facts,
 ): readonly Finding[] {
   return [
-    ...otherRoles(ucp, primary, facts),
-    ...formerNames(ucp, facts),
-    ...namesakes(topology, ucp, primary, facts),
-    ...otherAddresses(topology, ucp, facts),
-    ...otherPort(ucp, facts),
-    ...otherPods(ucp, facts),
-    ...forgottenRegistry(topology, ucp, facts),
+    ...checkNodeRoles(ucp, primary, facts),
+    ...checkRenamedHosts(ucp, facts),
+    ...checkDuplicateNodeNames(topology, ucp, primary, facts),
+    ...checkManagerAddresses(topology, ucp, facts),
+    ...checkControllerPort(ucp, facts),
+    ...checkPodRange(ucp, facts),
+    ...checkUndeclaredDtr(topology, ucp, facts),
   ]
 }
 
-export function askRegistry(host: HostName) {
+export function askDtrContainers(host: HostName) {
   return askContainers(host, 'dtr-')
 }
 
 /** Reports a UCP that listens on another port than the playbook's. A plan would try to install UCP again. */
-function otherPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
+function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const running = ucp.managers.filter(host =>
-    holds({ ...askContainers(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
+    checkHolds({ ...askContainers(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
   )
   const [host] = running
-  if (host === undefined || running.some(manager => answerTo(askPing(ucp, manager), facts) !== null))
+  if (host === undefined || running.some(manager => lookUpAnswer(askUcpPing(ucp, manager), facts) !== null))
     return []
   return [
     {
@@ -52,26 +52,26 @@ function otherPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
 }
 
 /** Queries UCP's configuration for the pod range, unless another configuration query already returns it. */
-export function askPods({ ucp, dtr }: Topology): readonly FactRef[] {
+export function podRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
-  return ucp && first !== undefined && !dtr && !ucp.config ? [askConfig(ucp, first, POD_SECTION)] : []
+  return ucp && first !== undefined && !dtr && !ucp.config ? [askUcpConfig(ucp, first, POD_SECTION)] : []
 }
 
 const POD_SECTION = 'cluster_config'
-export const DEFAULT_PODS = '192.168.0.0/16'
+export const DEFAULT_POD_CIDR = '192.168.0.0/16'
 
 /** Reports a pod range that differs from the playbook's. The range cannot be changed after installation. */
-function otherPods(ucp: UcpSpec, facts: Facts): readonly Finding[] {
+function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
   const current = ucp.managers
-    .flatMap(host => sections.map(section => answerTo(askConfig(ucp, host, section), facts)?.podCidr))
+    .flatMap(host => sections.map(section => lookUpAnswer(askUcpConfig(ucp, host, section), facts)?.podCidr))
     .find(range => range !== undefined)
   if (current === undefined || current === ucp.podCidr) return []
   return [
     {
       code: 'RB0829',
       // Only warn for the default range, since the playbook may not specify a range at all.
-      severity: ucp.podCidr === DEFAULT_PODS ? 'warning' : 'error',
+      severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
       message: `UCP's pods have the range ${current}, the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
       help: `write ucp.podCidr: ${current}; another range takes a new installation of UCP`,
@@ -80,24 +80,24 @@ function otherPods(ucp: UcpSpec, facts: Facts): readonly Finding[] {
 }
 
 /** Queries DTR's overlay network `dtr-ol`, which shows that DTR was installed somewhere in the swarm. */
-export function askRegistryNetwork(host: HostName) {
-  return ask(networks, host, { prefix: 'dtr-ol' })
+export function askDtrNetwork(host: HostName) {
+  return factQuery(networksFact, host, { prefix: 'dtr-ol' })
 }
 
 /** True if DTR's overlay network exists, or if no manager could be queried. */
 export function mayHaveRegistry({ managers }: UcpSpec, facts: Facts): boolean {
-  const answers = managers.map(host => answerTo(askRegistryNetwork(host), facts))
+  const answers = managers.map(host => lookUpAnswer(askDtrNetwork(host), facts))
   return (
     answers.every(answer => answer === undefined) || answers.some(answer => answer?.names.includes('dtr-ol'))
   )
 }
 
 /** Reports nodes to be removed that run DTR although the playbook has no `dtr` section. */
-function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
+function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   if (topology.dtr) return []
-  const removals = leavers(topology, facts)
+  const removals = findNodesToRemove(topology, facts)
   const dtrHosts = removals.flatMap(({ host }) => {
-    const dtrContainers = host === undefined ? undefined : answerTo(askRegistry(host), facts)
+    const dtrContainers = host === undefined ? undefined : lookUpAnswer(askDtrContainers(host), facts)
     return host !== undefined && Object.keys(dtrContainers ?? {}).length > 0 ? [host] : []
   })
   // Dead nodes are ignored: a DTR replica on a dead node is already out of service.
@@ -125,11 +125,11 @@ function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): read
 }
 
 /** Reports nodes whose swarm role (manager or worker) differs from the playbook. */
-function otherRoles(ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
-  return nodesSeen(ucp, facts).flatMap((node): readonly Finding[] => {
+function checkNodeRoles(ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
+  return listSwarmNodes(ucp, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname
     const isManager = node.role === 'manager'
-    const isStaleEntry = isAnother(facts, host, node.id)
+    const isStaleEntry = isDifferentNode(facts, host, node.id)
     if (isStaleEntry || !(isManager ? ucp.workers : ucp.managers).includes(host)) return []
     return [
       {

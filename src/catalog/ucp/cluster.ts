@@ -1,107 +1,107 @@
-import { holds } from '../../plan/check.ts'
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { askContainers } from '../docker/facts.ts'
-import { leading } from '../docker/preflight.ts'
-import { config } from '../docker/swarmFacts.ts'
+import { findManagersWithQuorum } from '../docker/preflight.ts'
+import { swarmConfigFact } from '../docker/swarmFacts.ts'
 import type { ClusterSpec } from '../swarm/swarmIn.ts'
-import { askConfig, askLicense, askPing, versionOn } from './facts.ts'
-import { licenseEndMs } from './licenseEnd.ts'
+import { askUcpConfig, askLicense, askUcpPing, getUcpVersion } from './facts.ts'
+import { parseLicenseExpiryMs } from './licenseEnd.ts'
 
 /**
  * Picks the manager that runs cluster commands. Order of preference: a manager with quorum and healthy UCP, with quorum
  * and any UCP, with quorum, the first manager in the playbook.
  */
-export function founder(spec: ClusterSpec, facts: Facts): HostName {
+export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
   const [first = ''] = spec.managers
-  const withQuorum = leading(spec.managers, facts)
+  const withQuorum = findManagersWithQuorum(spec.managers, facts)
   if (!('version' in spec)) return withQuorum[0] ?? first
-  const withUcp = withQuorum.filter(host => versionOn(host, facts) !== undefined)
-  const healthy = withUcp.find(host => answerTo(askPing(spec, host), facts)?.healthy === true)
+  const withUcp = withQuorum.filter(host => getUcpVersion(host, facts) !== undefined)
+  const healthy = withUcp.find(host => lookUpAnswer(askUcpPing(spec, host), facts)?.healthy === true)
   return healthy ?? withUcp[0] ?? withQuorum[0] ?? first
 }
 
 /** Returns the first manager that already has the playbook's certificate files. */
-export function certificateHolder({ certificates, managers }: UcpSpec, facts: Facts): HostName | undefined {
+export function findManagerWithCertificate({ certificates, managers }: UcpSpec, facts: Facts): HostName | undefined {
   if (!certificates) return undefined
   const { ca, cert } = certificates
   const is = { ca: ca.sha256, cert: cert.sha256, key: true }
-  return managers.find(host => holds({ fact: 'ucp.certificates', host, is }, facts))
+  return managers.find(host => checkHolds({ fact: 'ucp.certificates', host, is }, facts))
 }
 
 /** Checks that the manager's UCP controller answers /_ping with 200. */
-export function isHealthy(ucp: UcpSpec, host: HostName): Check {
-  return { ...askPing(ucp, host), is: { status: 200, healthy: true } }
+export function ucpHealthyCheck(ucp: UcpSpec, host: HostName): Check {
+  return { ...askUcpPing(ucp, host), is: { status: 200, healthy: true } }
 }
 
 /** Checks a node's fields as listed by `manager`. The node's hostname equals its name in the playbook. */
-export function nodeIs(manager: HostName, name: HostName, is: Check['is']): Check {
+export function nodeByNameCheck(manager: HostName, name: HostName, is: Check['is']): Check {
   return { fact: 'docker.node', host: manager, args: { name }, is }
 }
 
 /** Checks that UCP's etcd and auth store containers are running on the host. */
-export function databasesRun(host: HostName): Check {
+export function databasesRunningCheck(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
 
 /** Describes the outage of UCP's databases while a manager or its engine is stopped. */
-export function databasesAreDown(host: HostName): Check {
+export function databasesDownCheck(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } } }
 }
 
 /** Checks that the node runs UCP in the playbook's version. */
-export function ucpRuns(ucp: UcpSpec, host: HostName): Check {
+export function ucpVersionCheck(ucp: UcpSpec, host: HostName): Check {
   return { fact: 'ucp.node', host, is: { version: ucp.version } }
 }
 
 /** Checks that both the host itself and the manager `primary` report the host as a manager. */
-export function isManager(host: HostName, primary: HostName): readonly Check[] {
+export function swarmManagerChecks(host: HostName, primary: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
-    nodeIs(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
+    nodeByNameCheck(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
   ]
 }
 
 /** Checks that both the host itself and the manager `primary` report the host as a worker. */
-export function isWorker(host: HostName, primary: HostName): readonly Check[] {
+export function swarmWorkerChecks(host: HostName, primary: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
-    nodeIs(primary, host, { role: 'worker', state: 'ready' }),
+    nodeByNameCheck(primary, host, { role: 'worker', state: 'ready' }),
   ]
 }
 
-export function managerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
-  return [...isManager(host, primary), ucpRuns(ucp, host), databasesRun(host), isHealthy(ucp, host)]
+export function ucpManagerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
+  return [...swarmManagerChecks(host, primary), ucpVersionCheck(ucp, host), databasesRunningCheck(host), ucpHealthyCheck(ucp, host)]
 }
 
-export function workerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
-  return [...isWorker(host, primary), ucpRuns(ucp, host)]
+export function ucpWorkerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
+  return [...swarmWorkerChecks(host, primary), ucpVersionCheck(ucp, host)]
 }
 
 /** Checks that a licence is stored in the swarm's configs. Does not check that the licence is valid. */
-export function isLicensed(primary: HostName): Check {
-  return { ...askStoredLicense(primary), is: { name: LICENSE } }
+export function licenseStoredCheck(primary: HostName): Check {
+  return { ...askStoredLicense(primary), is: { name: LICENSE_CONFIG_NAME } }
 }
 
 export function askStoredLicense(host: HostName) {
-  return ask(config, host, { name: LICENSE })
+  return factQuery(swarmConfigFact, host, { name: LICENSE_CONFIG_NAME })
 }
 
-const LICENSE = 'com.docker.license'
+const LICENSE_CONFIG_NAME = 'com.docker.license'
 
 /** Checks that administrators may run containers on managers and DTR nodes, which DTR's installer needs. */
-export function schedulingIsOn(ucp: UcpSpec, primary: HostName): Check {
+export function adminSchedulingCheck(ucp: UcpSpec, primary: HostName): Check {
   return {
-    ...askConfig(ucp, primary, 'scheduling_configuration'),
+    ...askUcpConfig(ucp, primary, 'scheduling_configuration'),
     is: { login: 'ok', settings: { enable_admin_ucp_scheduling: true } },
   }
 }
 
 /** Returns the expiry of the playbook's licence if that is later than the expiry of the installed licence. */
-export function renewedUntil({ license }: UcpSpec, facts: Facts, host: HostName): string | undefined {
-  const endMs = licenseEndMs(license?.signed ?? '')
-  const installed = answerTo(askLicense(host), facts)
+export function getRenewedLicenseExpiry({ license }: UcpSpec, facts: Facts, host: HostName): string | undefined {
+  const endMs = parseLicenseExpiryMs(license?.signed ?? '')
+  const installed = lookUpAnswer(askLicense(host), facts)
   if (endMs === undefined || !installed || endMs <= Date.parse(installed.expires)) return undefined
   return new Date(endMs).toISOString()
 }

@@ -1,11 +1,11 @@
-import { ask } from '../../plan/fact.ts'
+import { factQuery } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import { FATAL_LINE } from '../docker/api.ts'
-import { container } from '../docker/facts.ts'
-import { nodeIdOf } from '../docker/swarmFacts.ts'
-import { CERTIFICATE_PUT, CONFIG_GET, CONFIG_SET, LICENSE_PUT, RELEASE } from './scripts.ts'
+import { containerFact } from '../docker/facts.ts'
+import { nodeIdRef } from '../docker/swarmFacts.ts'
+import { CERTIFICATE_PUT, CONFIG_GET, CONFIG_SET, LICENSE_PUT, RELEASE_WORKER_SCRIPT } from './scripts.ts'
 
 /** Vendor commands used for UCP, with sources and versions. A test compares the command builders with this list. */
 export const COMMANDS = [
@@ -76,7 +76,7 @@ export const COMMANDS = [
 const BOOTSTRAPPER = 'ucp'
 
 export function askBootstrapper(host: HostName) {
-  return ask(container, host, { name: BOOTSTRAPPER })
+  return factQuery(containerFact, host, { name: BOOTSTRAPPER })
 }
 
 /** Path of the licence file on the first manager during installation. */
@@ -88,7 +88,7 @@ export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName)
   const license = ucp.license ? ['--volume', `${LICENSE_PATH}:/config/docker_subscription.lic`] : []
   return {
     argv: [
-      ...onSocket(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
+      ...installerRunArgs(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
       ...license,
       ucp.image,
       'install',
@@ -101,7 +101,7 @@ export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName)
       ucp.podCidr,
       ...(ucp.certificates ? ['--external-server-cert'] : []),
       ...ucp.extraFlags,
-      ...pullsNothing(ucp),
+      ...pullNeverFlags(ucp),
     ],
     env: { UCP_ADMIN_USER: ucp.adminUsername, UCP_ADMIN_PASSWORD: ucp.adminPassword },
   }
@@ -111,34 +111,34 @@ export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName)
 export function upgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
   return {
     argv: [
-      ...onSocket(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
+      ...installerRunArgs(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
       ucp.image,
       'upgrade',
       '--id',
-      swarmId(host),
-      ...(workersAtOnce(ucp) === undefined ? [] : ['--manual-worker-upgrade']),
-      ...(ucp.upgrade?.forceRecentBackup === true && atLeast(ucp.version, '3.3.0')
+      swarmIdRef(host),
+      ...(getWorkerBatchSize(ucp) === undefined ? [] : ['--manual-worker-upgrade']),
+      ...(ucp.upgrade?.forceRecentBackup === true && isVersionAtLeast(ucp.version, '3.3.0')
         ? ['--force-recent-backup']
         : []),
-      ...flagsFor(ucp, ['--force-minimums', '--pull']),
-      ...(mayPull ? [] : pullsNothing(ucp)),
+      ...pickExtraFlags(ucp, ['--force-minimums', '--pull']),
+      ...(mayPull ? [] : pullNeverFlags(ucp)),
     ],
     env: { UCP_ADMIN_USER: ucp.adminUsername, UCP_ADMIN_PASSWORD: ucp.adminPassword },
   }
 }
 
 /** Returns `--pull never`, since earlier steps pull the images, unless the playbook sets `--pull` itself. */
-function pullsNothing(ucp: UcpSpec): readonly string[] {
-  return flagsFor(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
+function pullNeverFlags(ucp: UcpSpec): readonly string[] {
+  return pickExtraFlags(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
 }
 
 /** Returns the batch size for worker upgrades; undefined if UCP upgrades the workers itself (always before 3.2). */
-export function workersAtOnce({ upgrade, version }: UcpSpec): number | undefined {
-  return atLeast(version, '3.2.0') ? upgrade?.workersAtOnce : undefined
+export function getWorkerBatchSize({ upgrade, version }: UcpSpec): number | undefined {
+  return isVersionAtLeast(version, '3.2.0') ? upgrade?.workersAtOnce : undefined
 }
 
 /** Returns the entries of `extraFlags` that have one of the given flag names. */
-export function flagsFor(
+export function pickExtraFlags(
   { extraFlags }: Pick<UcpSpec, 'extraFlags'>,
   names: readonly string[],
 ): readonly string[] {
@@ -147,11 +147,11 @@ export function flagsFor(
 
 /** Builds `uninstall-ucp`, which removes UCP from all nodes and deletes its swarm configs. */
 export function uninstallCommand(image: string, host: HostName): Command {
-  return { argv: [...onSocket([]), image, 'uninstall-ucp', '--id', swarmId(host), '--purge-config'] }
+  return { argv: [...installerRunArgs([]), image, 'uninstall-ucp', '--id', swarmIdRef(host), '--purge-config'] }
 }
 
 /** Returns the `docker run` arguments for UCP's installer. SELinux labels are disabled to allow socket access. */
-export function onSocket(extraArgs: readonly string[]): readonly string[] {
+export function installerRunArgs(extraArgs: readonly string[]): readonly string[] {
   const socket = '/var/run/docker.sock:/var/run/docker.sock'
   return [
     ...['docker', 'container', 'run', '--rm', '--name', BOOTSTRAPPER],
@@ -160,22 +160,22 @@ export function onSocket(extraArgs: readonly string[]): readonly string[] {
 }
 
 /** Builds the command that lets a held-back worker upgrade. Runs on a manager. */
-export function releaseCommand(worker: HostName): Command {
-  return { argv: ['sh', '-c', RELEASE, 'runbook-ucp-release', nodeIdOf(worker)] }
+export function releaseWorkerCommand(worker: HostName): Command {
+  return { argv: ['sh', '-c', RELEASE_WORKER_SCRIPT, 'runbook-ucp-release', nodeIdRef(worker)] }
 }
 
 /** Returns a reference to the swarm's cluster id, which is also UCP's instance id. */
-export function swarmId(host: HostName): Value {
+export function swarmIdRef(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'clusterId' }
 }
 
 /** Runs UCP's installer. The timeout is one hour because a first run may pull images. */
-export function bootstrap(command: Command): Op {
+export function runInstallerOp(command: Command): Op {
   return { exec: command, timeoutSeconds: 3600, failsOn: FATAL_LINE }
 }
 
 /** Formats credentials as one line of JSON for a script's stdin. */
-export function loginBody(credentials: { readonly username: string; readonly password: Value }): Value {
+export function buildLoginBody(credentials: { readonly username: string; readonly password: Value }): Value {
   return {
     join: [
       `{"username":${JSON.stringify(credentials.username)},"password":`,
@@ -186,34 +186,34 @@ export function loginBody(credentials: { readonly username: string; readonly pas
 }
 
 /** Builds the command that prints one section of UCP's TOML configuration. */
-export function configGet(
+export function getConfigCommand(
   port: number,
   section: string,
   credentials: { readonly username: string; readonly password: Value },
 ): Command {
   return {
     argv: ['sh', '-c', CONFIG_GET, 'runbook-ucp-config-get', String(port), section],
-    stdin: loginBody(credentials),
+    stdin: buildLoginBody(credentials),
   }
 }
 
 /** Builds the command that sets one key of UCP's configuration. `value` is a TOML literal. */
-export function configSet(
+export function setConfigCommand(
   port: number,
   key: { readonly section: string; readonly key: string; readonly value: string },
   ucp: UcpSpec,
 ): Command {
   return {
     argv: ['sh', '-c', CONFIG_SET, 'runbook-ucp-config-set', String(port), key.section, key.key, key.value],
-    stdin: loginBody({ username: ucp.adminUsername, password: ucp.adminPassword }),
+    stdin: buildLoginBody({ username: ucp.adminUsername, password: ucp.adminPassword }),
   }
 }
 
-export function licensePut(
+export function uploadLicenseCommand(
   ucp: UcpSpec,
   license: { readonly file: string; readonly sha256: string },
 ): Command {
-  const login = loginBody({ username: ucp.adminUsername, password: ucp.adminPassword })
+  const login = buildLoginBody({ username: ucp.adminUsername, password: ucp.adminPassword })
   return {
     argv: ['sh', '-c', LICENSE_PUT, 'runbook-ucp-license-put', String(ucp.controllerPort)],
     stdin: { join: [login, '\n', license] },
@@ -221,6 +221,6 @@ export function licensePut(
 }
 
 /** Builds the command that writes a PEM file to the certificate volume, readable only by root. */
-export function certificatePut(name: 'ca.pem' | 'cert.pem' | 'key.pem', content: Value): Command {
+export function writeCertificateCommand(name: 'ca.pem' | 'cert.pem' | 'key.pem', content: Value): Command {
   return { argv: ['sh', '-c', CERTIFICATE_PUT, 'runbook-ucp-certificate-put', name], stdin: content }
 }

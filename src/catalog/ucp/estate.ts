@@ -1,14 +1,14 @@
 import type { Estate } from '../../twin/estate.ts'
 import {
-  containersOn,
-  engineIsUp,
-  engineVersion,
+  listContainersOnHost,
+  isEngineUp,
+  getEngineVersion,
   hasQuorum,
   peekEngine,
-  swarmOf,
+  findSwarmOfHost,
   type TwinSwarm,
 } from '../docker/estate.ts'
-import { isCutOff } from './modelReleases.ts'
+import { isEngineTooNewForUcp } from './modelReleases.ts'
 
 /** State of the simulated UCP, stored in `estate.shared.ucp` once UCP is installed. */
 export interface TwinUcp {
@@ -42,68 +42,68 @@ export interface TwinUcp {
 }
 
 /** Splits an image name into repository and tag at the last colon, since the registry may have a port. */
-export function imageParts(image: string): readonly [repository: string, version: string] {
+export function splitImageTag(image: string): readonly [repository: string, version: string] {
   const index = image.lastIndexOf(':')
   return [image.slice(0, index), image.slice(index + 1)]
 }
 
 /** Returns the mutable state of the simulated UCP, or undefined if UCP is not installed. */
-export function twinUcp(estate: Estate): TwinUcp | undefined {
+export function getSimulatedUcp(estate: Estate): TwinUcp | undefined {
   return estate.shared['ucp'] as unknown as TwinUcp | undefined
 }
 
 /** Returns the state of the host's UCP controller, or undefined if no controller is running there. */
-export function controllerOn(
+export function findControllerOnHost(
   estate: Estate,
   host: string,
 ): { readonly ucp: TwinUcp; readonly healthy: boolean } | undefined {
-  const ucp = twinUcp(estate)
-  const swarm = swarmOf(estate, host)
+  const ucp = getSimulatedUcp(estate)
+  const swarm = findSwarmOfHost(estate, host)
   // Abandoned managers that restart together also regain the quorum of their UCP databases.
   const isOld = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
-  if (!ucp || !swarm || !(isOld || swarm.id === ucp.swarm) || !engineIsUp(estate, host)) return undefined
-  const controller = containersOn(estate, host)['ucp-controller']
+  if (!ucp || !swarm || !(isOld || swarm.id === ucp.swarm) || !isEngineUp(estate, host)) return undefined
+  const controller = listContainersOnHost(estate, host)['ucp-controller']
   if (!controller || controller.exitCode !== null) return undefined
   const settled =
     (controller.healthyMs === null || controller.healthyMs <= estate.clockMs) &&
     peekEngine(estate, host).halted === undefined
-  const responds = settled && !isCutOff(ucp.version, engineVersion(estate, host))
+  const responds = settled && !isEngineTooNewForUcp(ucp.version, getEngineVersion(estate, host))
   return { ucp, healthy: responds && hasQuorum(estate, swarm.swarm) && (isOld || ucp.stale === undefined) }
 }
 
 /** Returns the CA certificate that the manager serves at `GET /ca`. */
-export function authorityOn(ucp: TwinUcp, host: string): string {
+export function getServedCa(ucp: TwinUcp, host: string): string {
   return ucp.servedCa?.[host] ?? ucp.external?.['ca.pem'] ?? ucp.ca
 }
 
-const LICENSE = 'com.docker.license-'
+const LICENSE_CONFIG_PREFIX = 'com.docker.license-'
 
-function newestLicense({ configs }: TwinSwarm): number {
+function findNewestLicenseNumber({ configs }: TwinSwarm): number {
   const numbers = Object.keys(configs).flatMap(name =>
-    name.startsWith(LICENSE) ? [Number(name.slice(LICENSE.length))] : [],
+    name.startsWith(LICENSE_CONFIG_PREFIX) ? [Number(name.slice(LICENSE_CONFIG_PREFIX.length))] : [],
   )
   return Math.max(-1, ...numbers)
 }
 
 /** Returns the newest licence stored in the swarm's configs [docker/licensing: storage.go]. */
-export function licenseIn(swarm: TwinSwarm | undefined): string | undefined {
-  return swarm?.configs[`${LICENSE}${newestLicense(swarm)}`]
+export function getStoredLicense(swarm: TwinSwarm | undefined): string | undefined {
+  return swarm?.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm)}`]
 }
 
 /** Stores the licence under the next version number, because swarm configs are immutable. */
-export function keepLicense(swarm: TwinSwarm, text: string): void {
-  swarm.configs[`${LICENSE}${newestLicense(swarm) + 1}`] = text
+export function storeLicense(swarm: TwinSwarm, text: string): void {
+  swarm.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm) + 1}`] = text
 }
 
 /** Returns the raw value of a key in a TOML section, or undefined if the key is not set. */
-export function settingOf(toml: string, section: string, key: string): string | undefined {
-  return sectionOf(toml, section)
+export function readTomlSetting(toml: string, section: string, key: string): string | undefined {
+  return readTomlSection(toml, section)
     .map(line => /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(line))
     .find(match => match?.[1] === key)?.[2]
 }
 
 /** Returns the lines of a TOML section, without its heading. */
-export function sectionOf(toml: string, section: string): readonly string[] {
+export function readTomlSection(toml: string, section: string): readonly string[] {
   const lines: string[] = []
   let inSection = false
   for (const line of toml.split('\n')) {
@@ -114,7 +114,7 @@ export function sectionOf(toml: string, section: string): readonly string[] {
 }
 
 /** Returns the TOML document with one key added or replaced. */
-export function withSetting(toml: string, section: string, key: string, value: string): string {
+export function withTomlSetting(toml: string, section: string, key: string, value: string): string {
   const lines = toml.replace(/\n$/, '').split('\n')
   const head = lines.findIndex(line => line.trim() === `[${section}]`)
   if (head < 0) return `${[...lines, `[${section}]`, `  ${key} = ${value}`].join('\n')}\n`

@@ -1,52 +1,52 @@
-import { answerTo, ask, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { parseCidr, showCidr } from '../cidr.ts'
+import { parseCidr, formatCidr } from '../cidr.ts'
 import {
-  authorityOf,
-  fieldsOf,
-  isMissing,
-  isNoManager,
-  member,
+  parseCaResponse,
+  parseKeyValueLines,
+  isProgramMissing,
+  isNotSwarmManager,
+  getProperty,
   parseJson,
   secretArg,
   textArg,
 } from '../os/text.ts'
-import { configGet } from './commands.ts'
-import { licenseEndMs } from './licenseEnd.ts'
-import { ownCertificate } from './ownCertificate.ts'
-import { CERTIFICATES, DEPLOYING, FRONT, LICENSE, REMAINS, WEB_CERTIFICATE } from './scripts.ts'
+import { getConfigCommand } from './commands.ts'
+import { parseLicenseExpiryMs } from './licenseEnd.ts'
+import { ownCertificateFact } from './ownCertificate.ts'
+import { LIST_CERTIFICATES_SCRIPT, COUNT_RUNNING_SCRIPT, CONTROLLER_PORTS_SCRIPT, READ_LICENSE_SCRIPT, COUNT_LEFTOVERS_SCRIPT, WEB_CERTIFICATE } from './scripts.ts'
 
 /** Detects UCP by the `ucp-proxy` container, which runs on every UCP node. Does not check health. */
-export const node: Fact<{ readonly version: string; readonly image: string }> = {
+export const ucpNodeFact: Fact<{ readonly version: string; readonly image: string }> = {
   name: 'ucp.node',
   subject: (_, host) => `UCP on ${host}`,
   about: 'UCP on a node, according to the image of its ucp-proxy: null or {version, image}.',
   scope: 'cluster',
   probe: () => ({ argv: ['docker', 'container', 'inspect', '--format', '{{.Config.Image}}', 'ucp-proxy'] }),
   parse(exit) {
-    if (isMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr))) return null
+    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr))) return null
     const image = exit.stdout.trim()
     const version = /:(\d+\.\d+\.\d+[^@\s]*)(@|$)/.exec(image)?.[1]
     return exit.code === 0 && version !== undefined ? { version, image } : undefined
   },
 }
 
-export const reached: Fact<{ readonly reached: boolean }> = {
+export const ucpMinVersionFact: Fact<{ readonly reached: boolean }> = {
   name: 'ucp.reached',
   subject: (_, host) => `the new version of UCP on ${host}`,
   about: 'Whether UCP on a node has version {least} or later: null without UCP, else {reached}.',
   scope: 'cluster',
-  probe: () => node.probe(undefined),
+  probe: () => ucpNodeFact.probe(undefined),
   parse(exit, args) {
-    const installed = node.parse(exit, undefined)
-    return installed && { reached: atLeast(installed.version, textArg(args, 'least')) }
+    const installed = ucpNodeFact.parse(exit, undefined)
+    return installed && { reached: isVersionAtLeast(installed.version, textArg(args, 'least')) }
   },
 }
 
 /** Health of one manager: HTTP 200 is healthy; 500 or 503 means that a component is failing. */
-export const ping: Fact<{ readonly status: number; readonly healthy: boolean }> = {
+export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: boolean }> = {
   name: 'ucp.ping',
   subject: (_, host) => `UCP on ${host}`,
   about: 'GET /_ping of the manager itself, args {port}: null if nothing listens, else {status, healthy}.',
@@ -82,14 +82,14 @@ type Config = {
 }
 
 /** Each query logs in, and UCP limits the sessions per user, so query this fact sparingly. */
-export const config: Fact<Config> = {
+export const ucpConfigFact: Fact<Config> = {
   name: 'ucp.config',
   subject: (_, host) => `UCP's settings on ${host}`,
   about:
     "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
   scope: 'cluster',
   probe: args =>
-    configGet(Number(textArg(args, 'port')), textArg(args, 'section'), {
+    getConfigCommand(Number(textArg(args, 'port')), textArg(args, 'section'), {
       username: textArg(args, 'username'),
       password: secretArg(args),
     }),
@@ -104,21 +104,21 @@ export const config: Fact<Config> = {
         ? value === 'true'
         : /^-?\d+$/.test(value)
           ? Number(value)
-          : tomlText(value)
+          : parseTomlString(value)
     }
     // Normalise the range: UCP keeps a value such as 10.1.2.3/16 as typed, but playbooks must use 10.1.0.0/16.
     const pods = parseCidr(/^# pod_cidr="([^"]*)"$/m.exec(exit.stdout)?.[1] ?? '')
-    return { login: 'ok', settings, ...(pods && { podCidr: showCidr(pods) }) }
+    return { login: 'ok', settings, ...(pods && { podCidr: formatCidr(pods) }) }
   },
 }
 
 /** Parses a TOML string. Double-quoted strings use JSON escapes; single-quoted strings have no escapes. */
-function tomlText(value: string): string {
+function parseTomlString(value: string): string {
   const plain = value.startsWith('"') ? parseJson(value) : undefined
   return typeof plain === 'string' ? plain : value.replace(/^(["'])(.*)\1$/, '$2')
 }
 
-export const ca: Fact<{ readonly pem: string }> = {
+export const ucpCaFact: Fact<{ readonly pem: string }> = {
   name: 'ucp.ca',
   about: "The CA of UCP's web certificate, args {port}: null or {pem}. Not secret.",
   scope: 'cluster',
@@ -129,11 +129,11 @@ export const ca: Fact<{ readonly pem: string }> = {
       ...['--user-agent', 'runbook-ucp', `https://127.0.0.1:${textArg(args, 'port')}/ca`],
     ],
   }),
-  parse: authorityOf,
+  parse: parseCaResponse,
 }
 
 /** Reads the certificate files in the volume ucp-controller-server-certs. */
-export const certificates: Fact<{
+export const certificateFilesFact: Fact<{
   readonly ca: string | null
   readonly cert: string | null
   readonly key: boolean
@@ -142,10 +142,10 @@ export const certificates: Fact<{
   about:
     "UCP's own server certificate on a host: null, or {ca, cert} as sha256 or null and {key} as boolean.",
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', CERTIFICATES, 'runbook-ucp-certificates'] }),
+  probe: () => ({ argv: ['sh', '-c', LIST_CERTIFICATES_SCRIPT, 'runbook-ucp-certificates'] }),
   parse(exit) {
-    if (isMissing(exit, 'docker') || /No such volume|no such volume/.test(exit.stderr)) return null
-    const fields = fieldsOf(exit.stdout)
+    if (isProgramMissing(exit, 'docker') || /No such volume|no such volume/.test(exit.stderr)) return null
+    const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     return {
       ca: fields.get('ca.pem') ?? null,
@@ -156,7 +156,7 @@ export const certificates: Fact<{
 }
 
 /** Reads the web certificate that a manager serves. Requires openssl on the host. */
-export const webCertificate: Fact<{ readonly expires: string; readonly missing: readonly string[] }> = {
+export const webCertificateFact: Fact<{ readonly expires: string; readonly missing: readonly string[] }> = {
   name: 'ucp.webcertificate',
   about:
     'The web certificate that a manager serves, args {port, wanted: names}: null if it serves none, else {expires, missing}.',
@@ -165,19 +165,19 @@ export const webCertificate: Fact<{ readonly expires: string; readonly missing: 
     argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-ucp-webcertificate', textArg(args, 'port')],
   }),
   parse(exit, args) {
-    const certificate = readWebCertificate(exit)
+    const certificate = parseWebCertificate(exit)
     if (!certificate) return certificate
-    const wanted = (member(args, 'wanted') ?? []) as readonly string[]
+    const wanted = (getProperty(args, 'wanted') ?? []) as readonly string[]
     return { expires: certificate.expires, missing: wanted.filter(name => !certificate.names.includes(name)) }
   },
 }
 
 /** Parses a served certificate's expiry and names. Returns null if none is served, undefined on failure. */
-export function readWebCertificate(
+export function parseWebCertificate(
   exit: Exit,
 ): { readonly expires: string; readonly names: readonly string[] } | null | undefined {
   if (exit.code === 4) return null
-  const fields = fieldsOf(exit.stdout)
+  const fields = parseKeyValueLines(exit.stdout)
   const endMs = Date.parse(fields.get('notAfter') ?? '')
   if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(endMs)) return undefined
   const names = (fields.get('names') ?? '')
@@ -187,15 +187,15 @@ export function readWebCertificate(
 }
 
 /** Reads the host port mapped to the controller's port 8443. The port is null while the controller is stopped. */
-export const front: Fact<{ readonly port: number | null }> = {
+export const controllerPortFact: Fact<{ readonly port: number | null }> = {
   name: 'ucp.front',
   about: "Where UCP's controller listens on a manager: null without one, else {port}.",
   scope: 'cluster',
   probe: () => ({
-    argv: ['sh', '-c', FRONT, 'runbook-ucp-front'],
+    argv: ['sh', '-c', CONTROLLER_PORTS_SCRIPT, 'runbook-ucp-front'],
   }),
   parse(exit) {
-    if (isMissing(exit, 'docker')) return null
+    if (isProgramMissing(exit, 'docker')) return null
     const lines = exit.stdout.split('\n').filter(text => text !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const line = lines.find(text => text.startsWith('ucp-controller|'))
@@ -205,36 +205,36 @@ export const front: Fact<{ readonly port: number | null }> = {
   },
 }
 
-export const webNames: Fact<{ readonly names: readonly string[] }> = {
+export const certificateNamesFact: Fact<{ readonly names: readonly string[] }> = {
   name: 'ucp.webnames',
   about:
     'The names in the web certificate that a manager serves, args {port}: null if it serves none, else {names}.',
   scope: 'cluster',
-  probe: args => webCertificate.probe(args),
+  probe: args => webCertificateFact.probe(args),
   parse(exit) {
-    const certificate = readWebCertificate(exit)
+    const certificate = parseWebCertificate(exit)
     return certificate ? { names: [...certificate.names].filter(name => name !== '').sort() } : certificate
   },
 }
 
 /** Reads the expiry of the stored licence without verifying its signature. Undefined for unknown formats. */
-export const license: Fact<{ readonly expires: string }> = {
+export const ucpLicenseFact: Fact<{ readonly expires: string }> = {
   name: 'ucp.license',
   about: 'The licence stored in the swarm, read on a manager: null without one, else {expires}, an ISO time.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', LICENSE, 'runbook-ucp-license'] }),
+  probe: () => ({ argv: ['sh', '-c', READ_LICENSE_SCRIPT, 'runbook-ucp-license'] }),
   parse(exit) {
-    if (isNoManager(exit)) return null
-    const fields = fieldsOf(exit.stdout)
+    if (isNotSwarmManager(exit)) return null
+    const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     if (fields.get('none') === '1') return null
-    const endMs = licenseEndMs(fields.get('signed') ?? '')
+    const endMs = parseLicenseExpiryMs(fields.get('signed') ?? '')
     return endMs === undefined ? undefined : { expires: new Date(endMs).toISOString() }
   },
 }
 
 /** Detects a running installation. UCP's agents keep deploying after the installer container has exited. */
-export const deploying: Fact<{ readonly atWork: boolean }> = {
+export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
   name: 'ucp.deploying',
   subject: (_, host) => `an installation of UCP on ${host}`,
   reason: (state, host) =>
@@ -243,77 +243,77 @@ export const deploying: Fact<{ readonly atWork: boolean }> = {
       : undefined,
   about: 'Whether containers of UCP run on a host, those of an installation included: {atWork}.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', DEPLOYING, 'runbook-ucp-deploying'] }),
+  probe: () => ({ argv: ['sh', '-c', COUNT_RUNNING_SCRIPT, 'runbook-ucp-deploying'] }),
   parse(exit) {
-    if (isMissing(exit, 'docker')) return { atWork: false }
-    const state = fieldsOf(exit.stdout)
+    if (isProgramMissing(exit, 'docker')) return { atWork: false }
+    const state = parseKeyValueLines(exit.stdout)
     const running = Number(state.get('running'))
     if (exit.code !== 0 || state.get('end') !== '1' || Number.isNaN(running)) return undefined
     return { atWork: running > 0 }
   },
 }
 
-export const remains: Fact<{ readonly containers: number; readonly volumes: number }> = {
+export const ucpLeftoversFact: Fact<{ readonly containers: number; readonly volumes: number }> = {
   name: 'ucp.remains',
   about:
     "What UCP has or has left on a host: {containers, volumes} as numbers, including Kubernetes' containers.",
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', REMAINS, 'runbook-ucp-remains'] }),
+  probe: () => ({ argv: ['sh', '-c', COUNT_LEFTOVERS_SCRIPT, 'runbook-ucp-remains'] }),
   parse(exit) {
-    if (isMissing(exit, 'docker')) return { containers: 0, volumes: 0 }
-    const fields = fieldsOf(exit.stdout)
+    if (isProgramMissing(exit, 'docker')) return { containers: 0, volumes: 0 }
+    const fields = parseKeyValueLines(exit.stdout)
     const [containers, volumes] = [Number(fields.get('containers')), Number(fields.get('volumes'))]
     if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(containers + volumes)) return undefined
     return { containers, volumes }
   },
 }
 
-export const facts: readonly Fact[] = [
-  node,
-  reached,
-  ping,
-  config,
-  ca,
-  certificates,
-  ownCertificate,
-  webCertificate,
-  license,
-  front,
-  webNames,
-  remains,
-  deploying,
+export const ucpFacts: readonly Fact[] = [
+  ucpNodeFact,
+  ucpMinVersionFact,
+  ucpPingFact,
+  ucpConfigFact,
+  ucpCaFact,
+  certificateFilesFact,
+  ownCertificateFact,
+  webCertificateFact,
+  ucpLicenseFact,
+  controllerPortFact,
+  certificateNamesFact,
+  ucpLeftoversFact,
+  ucpDeployingFact,
 ]
 
-export function askNode(host: HostName) {
-  return ask(node, host)
+export function askUcpNode(host: HostName) {
+  return factQuery(ucpNodeFact, host)
 }
 
 /** Returns the UCP version on a host; undefined if UCP is missing or the host could not be queried. */
-export function versionOn(host: HostName, facts: Facts): string | undefined {
-  return answerTo(askNode(host), facts)?.version
+export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
+  return lookUpAnswer(askUcpNode(host), facts)?.version
 }
 
 export function askLicense(host: HostName) {
-  return ask(license, host)
+  return factQuery(ucpLicenseFact, host)
 }
 
-export function askPing({ controllerPort }: UcpSpec, host: HostName) {
-  return ask(ping, host, { port: controllerPort })
+export function askUcpPing({ controllerPort }: UcpSpec, host: HostName) {
+  return factQuery(ucpPingFact, host, { port: controllerPort })
 }
 
 /** Queries one section of UCP's configuration with the playbook's administrator credentials. */
-export function askConfig(ucp: UcpSpec, host: HostName, section: string) {
+export function askUcpConfig(ucp: UcpSpec, host: HostName, section: string) {
   const { adminPassword, adminUsername, controllerPort } = ucp
   const password = { ...adminPassword }
-  return ask(config, host, { port: controllerPort, username: adminUsername, password, section })
+  return factQuery(ucpConfigFact, host, { port: controllerPort, username: adminUsername, password, section })
 }
 
 /** Returns a reference to UCP's CA certificate for `--ucp-ca`, which is read from `manager` at run time. */
-export function caFrom(ucp: UcpSpec, manager: HostName): Value {
-  return { fact: ask(ca, manager, { port: ucp.controllerPort }), pick: 'pem' }
+export function ucpCaRef(ucp: UcpSpec, manager: HostName): Value {
+  return { fact: factQuery(ucpCaFact, manager, { port: ucp.controllerPort }), pick: 'pem' }
 }
 
 /** Queries a manager's web certificate and the names from `ucp.sans` that the certificate lacks. */
 export function askWebCertificate({ controllerPort, sans }: UcpSpec, host: HostName) {
-  return ask(webCertificate, host, { port: controllerPort, wanted: [...sans] })
+  return factQuery(webCertificateFact, host, { port: controllerPort, wanted: [...sans] })
 }

@@ -1,24 +1,24 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
-import { isLost, tally } from '../../plan/quorum.ts'
+import { isMajorityLost, countQuorum } from '../../plan/quorum.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { leading, waysBack } from '../docker/preflight.ts'
+import { findManagersWithQuorum, describeSwarmRecovery } from '../docker/preflight.ts'
 import { askContainers } from '../docker/facts.ts'
 import type { ProductHealth } from '../product.ts'
-import { founder } from './cluster.ts'
-import { askLicense, askNode, askPing } from './facts.ts'
-import { quorums } from './quorums.ts'
+import { pickPrimaryManager } from './cluster.ts'
+import { askLicense, askUcpNode, askUcpPing } from './facts.ts'
+import { getUcpQuorums } from './quorums.ts'
 
 /** Assesses UCP's health from the quorum of its two databases and each manager's /_ping. */
-export function health(topology: Topology, facts: Facts): ProductHealth {
+export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth {
   const { ucp } = topology
   if (!ucp) throw new Error('the playbook wants no UCP')
-  const nodes = [...ucp.managers, ...ucp.workers].map(host => answerTo(askNode(host), facts))
+  const nodes = [...ucp.managers, ...ucp.workers].map(host => lookUpAnswer(askUcpNode(host), facts))
   const versions = [...new Set(nodes.flatMap(node => node?.version ?? []))].sort(compareVersions)
   const common = { product: 'UCP', versions, wanted: ucp.version }
   const withUcp = ucp.managers.filter((_, i) => nodes[i])
-  const recoveryAdvice = waysBack(facts, ucp.managers)
+  const recoveryAdvice = describeSwarmRecovery(facts, ucp.managers)
   if (withUcp.length === 0) {
     const isCertain = ucp.managers.every((_, i) => nodes[i] === null) && recoveryAdvice.length === 0
     return isCertain
@@ -26,8 +26,8 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       : { ...common, state: 'unknown', verdict: ['could not tell'] }
   }
   // A manager that could not be queried may be up, so only observed failures count towards quorum loss.
-  const lost = quorums(topology, facts).filter(quorum => isLost(tally(quorum, facts)))
-  const startAdvice = ucp.managers.flatMap(host => stillOn(host, facts))
+  const lost = getUcpQuorums(topology, facts).filter(quorum => isMajorityLost(countQuorum(quorum, facts)))
+  const startAdvice = ucp.managers.flatMap(host => suggestContainerStart(host, facts))
   const names = lost.map(quorum => quorum.name).join(' and ')
   if (lost.length > 0 && recoveryAdvice.length > 0)
     return {
@@ -37,7 +37,7 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       recipe: `${names} without a majority: ${[...recoveryAdvice, ...startAdvice].join('; ')}`,
     }
   // Restarting the stopped containers is enough only if the swarm itself still has a leader.
-  if (lost.length > 0 && startAdvice.length > 0 && leading(ucp.managers, facts).length > 0)
+  if (lost.length > 0 && startAdvice.length > 0 && findManagersWithQuorum(ucp.managers, facts).length > 0)
     return {
       ...common,
       state: 'lost',
@@ -58,7 +58,7 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       verdict: ['degraded'],
       recipe: `a manager is not well: ${[...recoveryAdvice, ...startAdvice].join('; ')}`,
     }
-  const pings = withUcp.map(host => answerTo(askPing(ucp, host), facts))
+  const pings = withUcp.map(host => lookUpAnswer(askUcpPing(ucp, host), facts))
   if (pings.some(ping => ping === null || ping?.healthy === false) || withUcp.length < ucp.managers.length)
     return {
       ...common,
@@ -75,8 +75,8 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
 const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
 /** Returns the command that starts a manager's stopped UCP containers. `ucp-reconcile` exits by design. */
-function stillOn(host: HostName, facts: Facts): readonly string[] {
-  const containers = answerTo(askContainers(host, 'ucp-'), facts)
+function suggestContainerStart(host: HostName, facts: Facts): readonly string[] {
+  const containers = lookUpAnswer(askContainers(host, 'ucp-'), facts)
   const names = Object.entries(containers ?? {})
     .filter(([name, { up }]) => !up && name !== 'ucp-reconcile' && !SWARM_TASK.test(name))
     .map(([name]) => name)
@@ -84,6 +84,6 @@ function stillOn(host: HostName, facts: Facts): readonly string[] {
 }
 
 /** Returns the extra fact that the status report needs: the licence expiry. */
-export function reports({ ucp }: Topology, facts: Facts): readonly FactRef[] {
-  return ucp?.license ? [askLicense(founder(ucp, facts))] : []
+export function ucpStatusQueries({ ucp }: Topology, facts: Facts): readonly FactRef[] {
+  return ucp?.license ? [askLicense(pickPrimaryManager(ucp, facts))] : []
 }

@@ -1,9 +1,9 @@
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { lineOf, pathAlong, releasedAs, type UpgradePath } from '../hops.ts'
+import { minorVersionOf, findUpgradePath, specAtVersion, type UpgradePath } from '../hops.ts'
 
 /** UCP's minor versions in order. An upgrade cannot skip a minor version. */
-const lines = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
+const MINOR_VERSIONS = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
 
 /** Patch release to install when an upgrade passes through a minor version. */
 const stations: { readonly [line: string]: string } = {
@@ -21,17 +21,17 @@ const stations: { readonly [line: string]: string } = {
 const entries = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
 
 /** Returns the UCP versions to install in order, including the target version. */
-export function upgradePath(from: string, to: string, newest?: string): UpgradePath {
-  return pathAlong({ lines, stations, entries }, from, to, newest)
+export function findUcpUpgradePath(from: string, to: string, newest?: string): UpgradePath {
+  return findUpgradePath({ lines: MINOR_VERSIONS, stations, entries }, from, to, newest)
 }
 
 /** Returns a copy of the UCP spec for another version. */
-export function atVersion(ucp: UcpSpec, version: string): UcpSpec {
-  return releasedAs(ucp, 'ucp', version, prefixOf)
+export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
+  return specAtVersion(ucp, 'ucp', version, getUcpImageOrganization)
 }
 
 /** Returns the Docker Hub organisation that publishes a UCP version. */
-export function prefixOf(version: string): 'docker' | 'mirantis' {
-  const first = stations[lineOf(version)]
-  return atLeast(version, '3.4.0') || (first !== undefined && atLeast(version, first)) ? 'mirantis' : 'docker'
+export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' {
+  const first = stations[minorVersionOf(version)]
+  return isVersionAtLeast(version, '3.4.0') || (first !== undefined && isVersionAtLeast(version, first)) ? 'mirantis' : 'docker'
 }

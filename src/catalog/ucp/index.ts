@@ -2,46 +2,46 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
-import { founder, isLicensed, managerChecks, schedulingIsOn, workerChecks } from './cluster.ts'
-import { facts } from './facts.ts'
-import { kinds } from './kinds.ts'
-import { health as healthAsWhole, reports } from './health.ts'
-import { model } from './model.ts'
-import { converge } from './plays/converge.ts'
-import { pages } from './pages.ts'
-import { asks, findings } from './preflight.ts'
+import { pickPrimaryManager, licenseStoredCheck, ucpManagerChecks, adminSchedulingCheck, ucpWorkerChecks } from './cluster.ts'
+import { ucpFacts } from './facts.ts'
+import { ucpStepKinds } from './kinds.ts'
+import { assessUcpHealth, ucpStatusQueries } from './health.ts'
+import { ucpModel } from './model.ts'
+import { convergeUcp } from './plays/converge.ts'
+import { ucpFindingPages } from './pages.ts'
+import { ucpPreflightQueries, checkUcp } from './preflight.ts'
 import { pages as rulePages, rules } from './rules.ts'
-import { quorums } from './quorums.ts'
-import { etcd } from './repair.ts'
-import { status } from './status.ts'
+import { getUcpQuorums } from './quorums.ts'
+import { etcdHealthFact } from './repair.ts'
+import { buildUcpStatusRows } from './status.ts'
 
 /** Universal Control Plane (UCP), later renamed Mirantis Kubernetes Engine (MKE) 3.x. */
 export const ucp: Product = {
   name: 'ucp',
   wanted: topology => topology.ucp !== undefined,
-  facts: [...facts, etcd],
-  asks,
-  plays: { converge },
-  quorums,
-  healthy: topology => healthy(topology, new Map()),
-  status,
-  health: healthAsWhole,
-  reports,
+  facts: [...ucpFacts, etcdHealthFact],
+  asks: ucpPreflightQueries,
+  plays: { converge: convergeUcp },
+  quorums: getUcpQuorums,
+  healthy: topology => clusterHealthChecks(topology, new Map()),
+  status: buildUcpStatusRows,
+  health: assessUcpHealth,
+  reports: ucpStatusQueries,
   rules,
-  findings,
-  pages: [...rulePages, ...pages],
-  kinds,
-  model,
+  findings: checkUcp,
+  pages: [...rulePages, ...ucpFindingPages],
+  kinds: ucpStepKinds,
+  model: ucpModel,
 }
 
-function healthy(topology: Topology, knownFacts: Facts): readonly Check[] {
+function clusterHealthChecks(topology: Topology, knownFacts: Facts): readonly Check[] {
   const spec = topology.ucp
   if (!spec) return []
-  const primary = founder(spec, knownFacts)
+  const primary = pickPrimaryManager(spec, knownFacts)
   return [
-    ...spec.managers.flatMap(host => managerChecks(spec, host, primary)),
-    ...spec.workers.flatMap(host => workerChecks(spec, host, primary)),
-    ...(spec.license ? [isLicensed(primary)] : []),
-    ...(topology.dtr ? [schedulingIsOn(spec, primary)] : []),
+    ...spec.managers.flatMap(host => ucpManagerChecks(spec, host, primary)),
+    ...spec.workers.flatMap(host => ucpWorkerChecks(spec, host, primary)),
+    ...(spec.license ? [licenseStoredCheck(primary)] : []),
+    ...(topology.dtr ? [adminSchedulingCheck(spec, primary)] : []),
   ]
 }

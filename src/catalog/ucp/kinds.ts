@@ -1,6 +1,6 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-export const kinds: readonly KindPage[] = [
+export const ucpStepKinds: readonly KindPage[] = [
   {
     kind: 'ucp.certificates',
     title: "Put UCP's own certificate in place",

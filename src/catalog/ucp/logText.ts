@@ -1,5 +1,5 @@
 /** Values shown in the simulated install log. The texts come from real UCP 2.x logs in test/fixtures/ucp. */
-export interface InstallTold {
+export interface InstallLogValues {
   readonly version: string
   readonly address: string
   readonly port: number
@@ -11,7 +11,7 @@ export interface InstallTold {
 }
 
 /** Returns the log lines of a successful install as [level, message] pairs. */
-export function installLines(values: InstallTold): readonly (readonly ['info', string])[] {
+export function buildInstallLogLines(values: InstallLogValues): readonly (readonly ['info', string])[] {
   const { address, instance, licensed, newSwarm, nodes, port, username, version } = values
   return [
     ['info', `Verifying your system is compatible with UCP ${version}`],
@@ -39,19 +39,19 @@ export function installLines(values: InstallTold): readonly (readonly ['info', s
   ]
 }
 
-export function installLog(values: InstallTold): string {
-  return installLines(values)
-    .map(([level, message]) => `${logLine(level, message)}\n`)
+export function formatInstallLog(values: InstallLogValues): string {
+  return buildInstallLogLines(values)
+    .map(([level, message]) => `${formatLogLine(level, message)}\n`)
     .join('')
 }
 
 /** Formats a log line in logrus key-value format, which UCP uses without a terminal. */
-export function logLine(level: 'info' | 'warning' | 'error' | 'fatal', message: string): string {
+export function formatLogLine(level: 'info' | 'warning' | 'error' | 'fatal', message: string): string {
   return `time="2024-01-01T00:00:00Z" level=${level} msg=${JSON.stringify(message)}`
 }
 
 /** Formats a log line as UCP prints it on a terminal: `INFO[0004] text`. */
-export function terminalLine(
+export function formatTerminalLogLine(
   level: 'info' | 'warning' | 'error' | 'fatal',
   seconds: number,
   message: string,
@@ -61,6 +61,6 @@ export function terminalLine(
 }
 
 /** Returns Docker's error message for an existing container named "ucp". */
-export function conflictText(): string {
+export function nameConflictMessage(): string {
   return `docker: Error response from daemon: Conflict. The container name "/ucp" is already in use by container "${'0'.repeat(64)}". You have to remove (or rename) that container to be able to reuse that name.\nSee 'docker run --help'.\n`
 }

@@ -1,17 +1,17 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { askMachine } from '../os/facts.ts'
 import { freeDataMb } from '../os/preflight.ts'
 import { askReplica } from '../dtr/questions.ts'
-import { versionOn } from './facts.ts'
+import { getUcpVersion } from './facts.ts'
 
 /** Fraction of nominal memory that a host must report, since the kernel reserves some memory. */
-const SHOWN_PART = 0.9
+const USABLE_MEMORY_RATIO = 0.9
 
 /** Vendor requirements per role. Below `leastMb` of free disk, UCP refuses to install or its kubelet fails. */
-const NEEDS = {
+const ROLE_REQUIREMENTS = {
   manager: { cpus: 2, memoryGb: 8, diskMb: 10_240, leastMb: 6_144 },
   worker: { cpus: 1, memoryGb: 4, diskMb: 500, leastMb: 500 },
 } as const
@@ -20,18 +20,18 @@ const NEEDS = {
 const REGISTRY_GB = 8
 
 /** Free disk space (MB) below which a manager's kubelet evicts pods and a worker cannot pull images. */
-const RUNNING = { manager: 4_096, worker: 500 } as const
+const MIN_FREE_DISK_MB = { manager: 4_096, worker: 500 } as const
 /** Free disk space below which a disk counts as full, because databases and logs can no longer write. */
 const FULL_MB = 200
 
 /** Reports new hosts below UCP's minimum requirements and existing nodes that are low on disk space. */
-export function minimums({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
+export function checkHostResources({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const forced = ucp.extraFlags.includes('--force-minimums')
-  const checkRole = (role: keyof typeof NEEDS) => (host: HostName) =>
-    versionOn(host, facts) === undefined ? below(role, host, facts, forced) : nearlyFull(role, host, facts)
+  const checkRole = (role: keyof typeof ROLE_REQUIREMENTS) => (host: HostName) =>
+    getUcpVersion(host, facts) === undefined ? checkRoleRequirements(role, host, facts, forced) : checkFreeDiskSpace(role, host, facts)
   const registry = (dtr?.replicas ?? [])
-    .filter(replica => !answerTo(askReplica(replica), facts))
-    .flatMap(({ host }) => tightRegistry(host, facts))
+    .filter(replica => !lookUpAnswer(askReplica(replica), facts))
+    .flatMap(({ host }) => checkDtrMemory(host, facts))
   return [
     ...ucp.managers.flatMap(checkRole('manager')),
     ...ucp.workers.flatMap(checkRole('worker')),
@@ -40,17 +40,17 @@ export function minimums({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonl
 }
 
 /** Warns about a DTR host with too little memory. DTR's installer does not check memory. */
-function tightRegistry(host: HostName, facts: Facts): readonly Finding[] {
-  const memoryMb = answerTo(askMachine(host), facts)?.memoryMb
-  if (memoryMb === undefined || memoryMb >= REGISTRY_GB * 1024 * SHOWN_PART) return []
+function checkDtrMemory(host: HostName, facts: Facts): readonly Finding[] {
+  const memoryMb = lookUpAnswer(askMachine(host), facts)?.memoryMb
+  if (memoryMb === undefined || memoryMb >= REGISTRY_GB * 1024 * USABLE_MEMORY_RATIO) return []
   const message = `${host} has ${memoryMb} MB of memory, a replica of the registry needs ${REGISTRY_GB} GB`
   const help = 'add memory: 16 GB for production and for upgrades, 32 GB where images are scanned'
   return [{ code: 'RB0843', severity: 'warning', message, path: ['hosts', host], host, help }]
 }
 
-function nearlyFull(role: keyof typeof NEEDS, host: HostName, facts: Facts): readonly Finding[] {
+function checkFreeDiskSpace(role: keyof typeof ROLE_REQUIREMENTS, host: HostName, facts: Facts): readonly Finding[] {
   const freeMb = freeDataMb(facts, host)
-  if (freeMb === undefined || freeMb >= RUNNING[role]) return []
+  if (freeMb === undefined || freeMb >= MIN_FREE_DISK_MB[role]) return []
   return [
     {
       code: 'RB0808',
@@ -63,9 +63,9 @@ function nearlyFull(role: keyof typeof NEEDS, host: HostName, facts: Facts): rea
   ]
 }
 
-function below(role: keyof typeof NEEDS, host: HostName, facts: Facts, forced: boolean): readonly Finding[] {
-  const required = NEEDS[role]
-  const { cpus, memoryMb } = answerTo(askMachine(host), facts) ?? {}
+function checkRoleRequirements(role: keyof typeof ROLE_REQUIREMENTS, host: HostName, facts: Facts, forced: boolean): readonly Finding[] {
+  const required = ROLE_REQUIREMENTS[role]
+  const { cpus, memoryMb } = lookUpAnswer(askMachine(host), facts) ?? {}
   const freeMb = freeDataMb(facts, host)
   const found: Finding[] = []
   const finding = (severity: Finding['severity'], message: string, help: string): void => {
@@ -79,7 +79,7 @@ function below(role: keyof typeof NEEDS, host: HostName, facts: Facts, forced: b
       'use a larger host, or pass --force-minimums to try things out',
     )
   }
-  if (memoryMb !== undefined && memoryMb < required.memoryGb * 1024 * SHOWN_PART) {
+  if (memoryMb !== undefined && memoryMb < required.memoryGb * 1024 * USABLE_MEMORY_RATIO) {
     finding(
       blockingSeverity,
       `${host} has ${memoryMb} MB of memory, a UCP ${role} needs ${required.memoryGb} GB`,

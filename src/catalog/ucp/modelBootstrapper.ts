@@ -1,67 +1,67 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, Model, Pending } from '../../twin/estate.ts'
+import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
 import {
-  engineState,
-  engineVersion,
-  nodeOf,
+  ensureEngineState,
+  getEngineVersion,
+  findNodeOfHost,
   peekEngine,
   startSwarm,
-  swarmOf,
+  findSwarmOfHost,
   type TwinAgent,
   type TwinSwarm,
 } from '../docker/estate.ts'
-import { osOf } from '../os/bareHost.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { CERTIFICATE_VOLUME, LICENSE_PATH } from './commands.ts'
-import { imageParts, keepLicense, settingOf, twinUcp, type TwinUcp } from './estate.ts'
-import { conflictText, installLog, logLine } from './logText.ts'
-import { unfitUpgrade } from './modelReleases.ts'
+import { splitImageTag, storeLicense, readTomlSetting, getSimulatedUcp, type TwinUcp } from './estate.ts'
+import { nameConflictMessage, formatInstallLog, formatLogLine } from './logText.ts'
+import { findUpgradeBlocker } from './modelReleases.ts'
 
 /** An install takes about a minute when the images are already pulled. */
 const INSTALL_TAKES_MS = 60_000
 
 /** Node label that holds a worker back during an upgrade. */
-export const HOLD = 'com.docker.ucp.upgrade-hold'
+export const UPGRADE_HOLD_LABEL = 'com.docker.ucp.upgrade-hold'
 
-type Line = Parameters<Model>[0]
+type Line = Parameters<CommandModel>[0]
 
 /** Simulates `ucp install` and `ucp upgrade`. `commandAt` is the subcommand's index in docker's arguments. */
-export function bootstrapper(
+export function simulateBootstrapper(
   line: Line,
   commandAt: number,
   host: string,
   estate: Estate,
-): Exit | Pending | undefined {
+): Exit | PendingCommand | undefined {
   const args = line.argv.slice(1)
   const image = args[commandAt - 1] ?? ''
   const command = args[commandAt]
-  if (command === 'upgrade') return upgrade(line, commandAt, host, estate)
+  if (command === 'upgrade') return simulateUpgrade(line, commandAt, host, estate)
   if (command !== 'install') return undefined
   if (!args.includes('/var/run/docker.sock:/var/run/docker.sock')) {
-    return fatal('unable to connect to the Docker engine: is /var/run/docker.sock mounted?')
+    return fatalExit('unable to connect to the Docker engine: is /var/run/docker.sock mounted?')
   }
-  const state = engineState(estate, host)
-  if (state.containers['ucp']) return exit(125, '', conflictText())
+  const state = ensureEngineState(estate, host)
+  if (state.containers['ucp']) return exit(125, '', nameConflictMessage())
   if (args.includes('--tty') || args.includes('-t') || args.includes('-it'))
     return exit(1, '', 'the input device is not a TTY\n')
-  const flags = flagsOf(args.slice(commandAt + 1))
+  const flags = parseFlags(args.slice(commandAt + 1))
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
-  if (password.length < 8) return fatal('Your admin password must be at least 8 characters long')
-  if (twinUcp(estate)) return fatal('UCP is already installed on this cluster')
+  if (password.length < 8) return fatalExit('Your admin password must be at least 8 characters long')
+  if (getSimulatedUcp(estate)) return fatalExit('UCP is already installed on this cluster')
   if (
     flags.has('--external-server-cert') &&
     !peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]?.files['key.pem']
   ) {
-    return fatal(`unable to find the external server certificate in volume ${CERTIFICATE_VOLUME}`)
+    return fatalExit(`unable to find the external server certificate in volume ${CERTIFICATE_VOLUME}`)
   }
-  if (nodeOf(estate, host)?.node.role === 'worker')
-    return fatal('this node is a worker of a swarm: UCP is installed on a manager')
-  if (lacksImages(flags, image, host, estate)) return fatal(`images of ${image} are missing on this node`)
+  if (findNodeOfHost(estate, host)?.node.role === 'worker')
+    return fatalExit('this node is a worker of a swarm: UCP is installed on a manager')
+  if (lacksImages(flags, image, host, estate)) return fatalExit(`images of ${image} are missing on this node`)
   state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
   // Tests set `ucpTrouble` to make the installer exit before UCP is fully deployed.
   if (estate.shared['ucpTrouble'] === 'leaves')
-    return { tookMs: 5_000, goesOn: true, finish: now => leave(now, host, image, flags, line) }
+    return { tookMs: 5_000, goesOn: true, finish: now => failInstallEarly(now, host, image, flags, line) }
   return {
     tookMs: INSTALL_TAKES_MS,
     goesOn: true,
@@ -79,11 +79,11 @@ function lacksImages(
   return flags.get('--pull')?.[0] === 'never' && !peekEngine(estate, host).images?.[image]
 }
 
-function fatal(message: string): Exit {
-  return exit(1, '', `${logLine('fatal', message)}\n`)
+function fatalExit(message: string): Exit {
+  return exit(1, '', `${formatLogLine('fatal', message)}\n`)
 }
 
-function flagsOf(args: readonly string[]): ReadonlyMap<string, readonly string[]> {
+function parseFlags(args: readonly string[]): ReadonlyMap<string, readonly string[]> {
   const flags = new Map<string, string[]>()
   args.forEach((word, i) => {
     if (!word.startsWith('--')) return
@@ -95,7 +95,7 @@ function flagsOf(args: readonly string[]): ReadonlyMap<string, readonly string[]
 }
 
 /** Simulates an installer that fails early while UCP's agents continue the deployment. */
-function leave(
+function failInstallEarly(
   estate: Estate,
   host: string,
   image: string,
@@ -104,15 +104,15 @@ function leave(
 ): Exit {
   Reflect.deleteProperty(estate.shared, 'ucpTrouble')
   finishInstall(estate, host, image, flags, line)
-  for (const agent of swarmOf(estate, host)?.swarm.agents ?? []) agent.sinceMs = estate.clockMs + 60_000
-  engineState(estate, host).containers['ucp-manager-agent.1'] = {
+  for (const agent of findSwarmOfHost(estate, host)?.swarm.agents ?? []) agent.sinceMs = estate.clockMs + 60_000
+  ensureEngineState(estate, host).containers['ucp-manager-agent.1'] = {
     image: image.replace(/ucp:/, 'ucp-agent:'),
     startsMs: estate.clockMs,
     healthyMs: null,
     exitCode: null,
     labels: {},
   }
-  return fatal('lost contact with the engine')
+  return fatalExit('lost contact with the engine')
 }
 
 function finishInstall(
@@ -122,13 +122,13 @@ function finishInstall(
   flags: ReadonlyMap<string, readonly string[]>,
   line: Line,
 ): Exit {
-  Reflect.deleteProperty(engineState(estate, host).containers, 'ucp')
-  const address = flags.get('--host-address')?.[0] ?? osOf(estate, host).address
-  const fresh = swarmOf(estate, host) === undefined
-  const swarmId = swarmOf(estate, host)?.id ?? startSwarm(estate, host, address)
-  const swarm = swarmOf(estate, host)?.swarm
-  if (!swarm) return exit(1, '', `${logLine('fatal', 'the swarm is gone')}\n`)
-  const [repository, version] = imageParts(image)
+  Reflect.deleteProperty(ensureEngineState(estate, host).containers, 'ucp')
+  const address = flags.get('--host-address')?.[0] ?? getOsState(estate, host).address
+  const fresh = findSwarmOfHost(estate, host) === undefined
+  const swarmId = findSwarmOfHost(estate, host)?.id ?? startSwarm(estate, host, address)
+  const swarm = findSwarmOfHost(estate, host)?.swarm
+  if (!swarm) return exit(1, '', `${formatLogLine('fatal', 'the swarm is gone')}\n`)
+  const [repository, version] = splitImageTag(image)
   const port = Number(flags.get('--controller-port')?.[0] ?? '443')
   const podCidr = flags.get('--pod-cidr')?.[0] ?? '192.168.0.0/16'
   const ucp: TwinUcp = {
@@ -143,21 +143,21 @@ function finishInstall(
     toml: `[auth]\n  default_new_user_role = "restrictedcontrol"\n\n[scheduling_configuration]\n  default_node_orchestrator = "swarm"\n\n[cluster_config]\n  controller_port = ${port}\n  pod_cidr = "${podCidr}"\n`,
     ca: `-----BEGIN CERTIFICATE-----\n${Buffer.from(`UCP of ${swarmId}`).toString('base64')}\n-----END CERTIFICATE-----\n`,
   }
-  const external = engineState(estate, host).volumes[CERTIFICATE_VOLUME]?.files
+  const external = ensureEngineState(estate, host).volumes[CERTIFICATE_VOLUME]?.files
   if (flags.has('--external-server-cert') && external) ucp.external = { ...external }
   estate.shared['ucp'] = ucp as unknown as NonNullable<Estate['shared'][string]>
-  swarm.agents.push(...agents(repository.replace(/\/ucp$/, ''), version, estate.clockMs))
+  swarm.agents.push(...listUcpAgents(repository.replace(/\/ucp$/, ''), version, estate.clockMs))
   swarm.configs['com.docker.ucp.config-1'] = ucp.toml
   const license = line.argv.some(word => word.endsWith(':/config/docker_subscription.lic'))
     ? estate.hosts[host]?.files[LICENSE_PATH]?.content
     : undefined
-  if (license !== undefined) keepLicense(swarm, license)
+  if (license !== undefined) storeLicense(swarm, license)
   // Backdate existing nodes so that their UCP containers are up when the install ends.
   for (const node of Object.values(swarm.nodes))
     node.joinedMs = Math.min(node.joinedMs, estate.clockMs - INSTALL_TAKES_MS)
   for (const agent of swarm.agents) agent.sinceMs = estate.clockMs - INSTALL_TAKES_MS
   const nodes = Object.entries(swarm.nodes).map(([id, node]) => ({ id, hostname: node.hostname }))
-  const log = installLog({
+  const log = formatInstallLog({
     version,
     address,
     port,
@@ -171,7 +171,7 @@ function finishInstall(
 }
 
 /** Returns UCP's containers per role, with the delays after a join until each starts and becomes healthy. */
-export function agents(repository: string, version: string, sinceMs: number): readonly TwinAgent[] {
+export function listUcpAgents(repository: string, version: string, sinceMs: number): readonly TwinAgent[] {
   const container = (
     role: 'manager' | 'worker',
     name: string,
@@ -180,7 +180,7 @@ export function agents(repository: string, version: string, sinceMs: number): re
   ): TwinAgent => ({
     role,
     name,
-    image: `${repository}/${imageOf(name)}:${version}`,
+    image: `${repository}/${getImageForContainer(name)}:${version}`,
     afterMs,
     healthyAfterMs,
     sinceMs,
@@ -199,7 +199,7 @@ export function agents(repository: string, version: string, sinceMs: number): re
   ]
 }
 
-function imageOf(container: string): string {
+function getImageForContainer(container: string): string {
   if (container === 'ucp-kv') return 'ucp-etcd'
   if (container === 'ucp-auth-api' || container === 'ucp-auth-worker') return 'ucp-auth'
   return container === 'ucp-proxy' ? 'ucp-agent' : container
@@ -212,44 +212,44 @@ export function sha256(text: string): string {
 /** Typical duration of an upgrade of a small cluster. */
 const UPGRADE_TAKES_MS = 240_000
 
-function upgrade(line: Line, commandAt: number, host: string, estate: Estate): Exit | Pending {
+function simulateUpgrade(line: Line, commandAt: number, host: string, estate: Estate): Exit | PendingCommand {
   const args = line.argv.slice(1)
   const image = args[commandAt - 1] ?? ''
-  const state = engineState(estate, host)
-  if (state.containers['ucp']) return exit(125, '', conflictText())
-  const ucp = twinUcp(estate)
-  if (!ucp) return fatal('UCP is not installed on this cluster')
-  if (nodeOf(estate, host)?.node.role !== 'manager') return fatal('this command must be run on a manager')
-  if (flagsOf(args.slice(commandAt + 1)).get('--id')?.[0] !== ucp.swarm)
-    return fatal('the instance id does not match the one of this cluster')
-  const flags = flagsOf(args.slice(commandAt + 1))
-  const [, version] = imageParts(image)
+  const state = ensureEngineState(estate, host)
+  if (state.containers['ucp']) return exit(125, '', nameConflictMessage())
+  const ucp = getSimulatedUcp(estate)
+  if (!ucp) return fatalExit('UCP is not installed on this cluster')
+  if (findNodeOfHost(estate, host)?.node.role !== 'manager') return fatalExit('this command must be run on a manager')
+  if (parseFlags(args.slice(commandAt + 1)).get('--id')?.[0] !== ucp.swarm)
+    return fatalExit('the instance id does not match the one of this cluster')
+  const flags = parseFlags(args.slice(commandAt + 1))
+  const [, version] = splitImageTag(image)
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (sha256(password) !== ucp.adminPasswordSha256)
-    return fatal('unauthorized: invalid administrator credentials')
+    return fatalExit('unauthorized: invalid administrator credentials')
   const minor = (text: string): number => Number(text.split('.')[1])
   if (minor(version) < minor(ucp.version))
-    return fatal(`unable to downgrade from ${ucp.version} to ${version}`)
+    return fatalExit(`unable to downgrade from ${ucp.version} to ${version}`)
   if (minor(version) > minor(ucp.version) + 1)
-    return fatal(`unable to upgrade from ${ucp.version} to ${version}: minor versions cannot be skipped`)
-  const blocker = unfitUpgrade(ucp.version, version, engineVersion(estate, host))
-  if (blocker !== undefined) return fatal(blocker)
-  if (settingOf(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
-    return fatal('image or trust data does not exist for the upgrade images: content trust is enforced')
+    return fatalExit(`unable to upgrade from ${ucp.version} to ${version}: minor versions cannot be skipped`)
+  const blocker = findUpgradeBlocker(ucp.version, version, getEngineVersion(estate, host))
+  if (blocker !== undefined) return fatalExit(blocker)
+  if (readTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
+    return fatalExit('image or trust data does not exist for the upgrade images: content trust is enforced')
   const unknown = [
     ...(minor(version) < 3 ? ['--force-recent-backup'] : []),
     ...(minor(version) < 2 ? ['--manual-worker-upgrade'] : []),
   ].find(name => flags.has(name))
-  if (unknown !== undefined) return fatal(`flag provided but not defined: ${unknown.slice(1)}`)
-  if (lacksImages(flags, image, host, estate)) return fatal(`images of ${image} are missing on this node`)
+  if (unknown !== undefined) return fatalExit(`flag provided but not defined: ${unknown.slice(1)}`)
+  if (lacksImages(flags, image, host, estate)) return fatalExit(`images of ${image} are missing on this node`)
   if (minor(version) >= 3 && !flags.has('--force-recent-backup') && ucp.backedUpMs === undefined)
-    return fatal('no recent backup of this cluster was found')
+    return fatalExit('no recent backup of this cluster was found')
   state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
   return {
     tookMs: UPGRADE_TAKES_MS,
     goesOn: true,
     finish: now => {
-      Reflect.deleteProperty(engineState(now, host).containers, 'ucp')
+      Reflect.deleteProperty(ensureEngineState(now, host).containers, 'ucp')
       return finishUpgrade(now, image, flags.has('--manual-worker-upgrade'))
     },
   }
@@ -257,25 +257,25 @@ function upgrade(line: Line, commandAt: number, host: string, estate: Estate): E
 
 /** Upgrades all nodes, or only the managers if `holdsWorkers` is set. Held workers get the hold label. */
 function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Exit {
-  const ucp = twinUcp(estate)
+  const ucp = getSimulatedUcp(estate)
   const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[ucp?.swarm ?? '']
-  if (!ucp || !swarm) return exit(1, '', `${logLine('fatal', 'UCP is gone')}\n`)
-  const [repository, version] = imageParts(image)
+  if (!ucp || !swarm) return exit(1, '', `${formatLogLine('fatal', 'UCP is gone')}\n`)
+  const [repository, version] = splitImageTag(image)
   ucp.version = version
   ucp.repository = repository
-  const fresh = agents(repository.replace(/\/ucp$/, ''), version, estate.clockMs - INSTALL_TAKES_MS)
-  const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({ ...agent, labelled: { name: HOLD, is } })
+  const fresh = listUcpAgents(repository.replace(/\/ucp$/, ''), version, estate.clockMs - INSTALL_TAKES_MS)
+  const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({ ...agent, labelled: { name: UPGRADE_HOLD_LABEL, is } })
   const old = swarm.agents.filter(agent => agent.role === 'worker' && agent.labelled?.is !== true)
   // A repeated upgrade must not hold back workers that were already released.
   const isRepeat = old.some(agent => agent.image.endsWith(`:${version}`))
   const held = isRepeat ? swarm.agents.filter(agent => agent.labelled?.is === true) : old
   if (holdsWorkers && !isRepeat)
-    for (const node of Object.values(swarm.nodes)) if (node.role === 'worker') node.labels[HOLD] = 'true'
+    for (const node of Object.values(swarm.nodes)) if (node.role === 'worker') node.labels[UPGRADE_HOLD_LABEL] = 'true'
   swarm.agents = holdsWorkers
     ? [
         ...fresh.map(agent => (agent.role === 'worker' ? labelled(agent, false) : agent)),
         ...held.map(agent => labelled(agent, true)),
       ]
     : [...fresh]
-  return exit(0, '', `${logLine('info', `Upgrade to ${version} complete`)}\n`)
+  return exit(0, '', `${formatLogLine('info', `Upgrade to ${version} complete`)}\n`)
 }

@@ -1,16 +1,16 @@
 import { compareVersions } from '../../plan/version.ts'
 
 /** Minimum engine per UCP version [docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations, mke4/3.9/release-notes]. */
-const leastEngine: { readonly [line: string]: string } = { '3.8': '23.0.1', '3.9': '25.0.12' }
+const MIN_ENGINE_VERSIONS: { readonly [line: string]: string } = { '3.8': '23.0.1', '3.9': '25.0.12' }
 
-const line = (version: string): string => version.split('.').slice(0, 2).join('.')
+const toMinorVersion = (version: string): string => version.split('.').slice(0, 2).join('.')
 
 /** Returns the reason why UCP would refuse the upgrade, if any. The wording is not the vendor's. */
-export function unfitUpgrade(from: string, to: string, engine = ''): string | undefined {
-  const least = leastEngine[line(to)]
+export function findUpgradeBlocker(from: string, to: string, engine = ''): string | undefined {
+  const least = MIN_ENGINE_VERSIONS[toMinorVersion(to)]
   if (least !== undefined && compareVersions(engine, least) < 0)
     return `engine ${engine} is incompatible with UCP ${to}: ${least} or later is needed`
-  if (line(to) === '3.9' && compareVersions(from, '3.8.11') < 0)
+  if (toMinorVersion(to) === '3.9' && compareVersions(from, '3.8.11') < 0)
     return `unable to upgrade from ${from} to ${to}: upgrade to 3.8.11 or later first`
   return undefined
 }
@@ -19,7 +19,7 @@ export function unfitUpgrade(from: string, to: string, engine = ''): string | un
  * True if the engine rejects UCP's API version. Engine 29.0 requires API 1.44, which MKE supports from 3.8.11
  * [docker/docs#23910]. Engine 29.7.2 reportedly accepts API 1.40 again.
  */
-export function isCutOff(ucp: string, engine = ''): boolean {
+export function isEngineTooNewForUcp(ucp: string, engine = ''): boolean {
   return (
     compareVersions(engine, '29') >= 0 &&
     compareVersions(engine, '29.7.2') < 0 &&

@@ -1,10 +1,10 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { contains, overlaps, parseCidr, parseIpv4, showCidr } from '../cidr.ts'
-import { flagValue } from '../extraFlags.ts'
-import { portsOf } from '../ports.ts'
-import { isAddress } from './address.ts'
+import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../cidr.ts'
+import { findFlagValue } from '../extraFlags.ts'
+import { listUcpPorts } from '../ports.ts'
+import { isIpAddress } from './address.ts'
 
 /** Docker's default address pool for overlay networks. */
 const swarmPool = '10.0.0.0/8'
@@ -108,41 +108,41 @@ export const networkPages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(networkPages)
+const createFinding = createFindingFactory(networkPages)
 
-export function networkRules(topology: Topology, ucp: UcpSpec): readonly Finding[] {
+export function checkUcpNetwork(topology: Topology, ucp: UcpSpec): readonly Finding[] {
   return [
-    ...podRange(topology, ucp),
-    ...hostsInOverlays(topology),
-    ...controllerPort(ucp),
-    ...byIpv6(topology),
-    ...dataPath(ucp),
+    ...checkPodCidr(topology, ucp),
+    ...checkOverlayOverlap(topology),
+    ...checkReservedPort(ucp),
+    ...checkIpv6Nodes(topology),
+    ...checkDataPathAddress(ucp),
   ]
 }
 
 /** Reports nodes with an IPv6 address, because overlay networks do not work over IPv6. */
-export function byIpv6({ hosts, docker }: Topology): readonly Finding[] {
+export function checkIpv6Nodes({ hosts, docker }: Topology): readonly Finding[] {
   return docker.hosts.flatMap(name => {
     const address = hosts[name]?.address ?? ''
     if (!address.includes(':')) return []
     const path = ['hosts', name, 'address']
     const message = `'${name}' has an IPv6 address, over which the swarm's overlay networks carry nothing`
-    return [find('RB0712', path, message, 'write its IPv4 address')]
+    return [createFinding('RB0712', path, message, 'write its IPv4 address')]
   })
 }
 
 /** Returns the value of `--data-path-addr` if it is an interface name rather than an IP address. */
-export function dataInterface({ extraFlags }: UcpSpec): string | undefined {
-  const value = flagValue(extraFlags, '--data-path-addr')?.value
-  return value === undefined || isAddress(value) ? undefined : value
+export function getDataPathInterface({ extraFlags }: UcpSpec): string | undefined {
+  const value = findFlagValue(extraFlags, '--data-path-addr')?.value
+  return value === undefined || isIpAddress(value) ? undefined : value
 }
 
-function dataPath(ucp: UcpSpec): readonly Finding[] {
-  const flag = flagValue(ucp.extraFlags, '--data-path-addr')
+function checkDataPathAddress(ucp: UcpSpec): readonly Finding[] {
+  const flag = findFlagValue(ucp.extraFlags, '--data-path-addr')
   const hasSeveralNodes = ucp.managers.length + ucp.workers.length > 1
-  if (flag === undefined || dataInterface(ucp) !== undefined || !hasSeveralNodes) return []
+  if (flag === undefined || getDataPathInterface(ucp) !== undefined || !hasSeveralNodes) return []
   return [
-    find(
+    createFinding(
       'RB0713',
       ['ucp', 'extraFlags', flag.index],
       `${flag.value} is an address of one host; the other nodes would use a different interface for container traffic`,
@@ -151,36 +151,36 @@ function dataPath(ucp: UcpSpec): readonly Finding[] {
   ]
 }
 
-function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[] {
+function checkPodCidr({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[] {
   const path = ['ucp', 'podCidr']
   const pods = parseCidr(ucp.podCidr)
   if (pods === undefined)
     return [
-      find(
+      createFinding(
         'RB0705',
         path,
         `${ucp.podCidr} is no address range`,
         'numbers from 0 to 255 with dots, and 0 to 32 behind the slash',
       ),
     ]
-  if (showCidr(pods) !== ucp.podCidr)
+  if (formatCidr(pods) !== ucp.podCidr)
     return [
-      find(
+      createFinding(
         'RB0705',
         path,
         `${ucp.podCidr} is an address inside a range, not a range`,
-        `write ${showCidr(pods)}`,
+        `write ${formatCidr(pods)}`,
       ),
     ]
   const findings: Finding[] = []
-  if (flagValue(ucp.extraFlags, '--cloud-provider')?.value.toLowerCase() === 'azure') {
+  if (findFlagValue(ucp.extraFlags, '--cloud-provider')?.value.toLowerCase() === 'azure') {
     const outside = docker.hosts.find(name => {
       const ip = parseIpv4(hosts[name]?.address ?? '')
-      return ip !== undefined && !contains(pods, ip)
+      return ip !== undefined && !rangeContains(pods, ip)
     })
     if (outside === undefined) return []
     return [
-      find(
+      createFinding(
         'RB0711',
         path,
         `on Azure this is the range of the hosts' subnet, and '${outside}' (${hosts[outside]?.address ?? ''}) is not in ${ucp.podCidr}`,
@@ -190,9 +190,9 @@ function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[]
   }
   for (const name of docker.hosts) {
     const ip = parseIpv4(hosts[name]?.address ?? '')
-    if (ip === undefined || !contains(pods, ip)) continue
+    if (ip === undefined || !rangeContains(pods, ip)) continue
     findings.push(
-      find(
+      createFinding(
         'RB0701',
         path,
         `pods (${ucp.podCidr}) would get addresses of the hosts: '${name}' is ${hosts[name]?.address ?? ''}`,
@@ -203,21 +203,21 @@ function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[]
   }
   const clashes = (range: string) => {
     const other = parseCidr(range)
-    return other !== undefined && overlaps(pods, other)
+    return other !== undefined && rangesOverlap(pods, other)
   }
   if (clashes(swarmPool))
     findings.push(
-      find(
+      createFinding(
         'RB0702',
         path,
         `pods (${ucp.podCidr}) overlap the swarm's pool ${swarmPool}: the installation would hang`,
         'choose a range outside that pool, such as the default 192.168.0.0/16',
       ),
     )
-  const services = flagValue(ucp.extraFlags, '--service-cluster-ip-range')?.value ?? serviceRangeDefault
+  const services = findFlagValue(ucp.extraFlags, '--service-cluster-ip-range')?.value ?? serviceRangeDefault
   if (clashes(services))
     findings.push(
-      find(
+      createFinding(
         'RB0703',
         path,
         `pods (${ucp.podCidr}) overlap the services (${services})`,
@@ -227,7 +227,7 @@ function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[]
   const bridge = bridges.find(clashes)
   if (bridge !== undefined)
     findings.push(
-      find(
+      createFinding(
         'RB0704',
         path,
         `pods (${ucp.podCidr}) overlap the engine's bridge ${bridge}`,
@@ -238,8 +238,8 @@ function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[]
 }
 
 /** Warns about hosts whose address lies in a range used for overlay networks. */
-export function hostsInOverlays({ hosts, docker, dtr, swarm }: Topology): readonly Finding[] {
-  const chosen = flagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
+export function checkOverlayOverlap({ hosts, docker, dtr, swarm }: Topology): readonly Finding[] {
+  const chosen = findFlagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
   const ranges =
     swarm?.defaultAddrPool ?? (chosen === undefined && !swarm ? earlyOverlays : earlyOverlays.slice(0, 1))
   return docker.hosts.flatMap(name => {
@@ -248,11 +248,11 @@ export function hostsInOverlays({ hosts, docker, dtr, swarm }: Topology): readon
     const range =
       ip === undefined
         ? undefined
-        : ranges.find(cidr => contains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
+        : ranges.find(cidr => rangeContains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
     return range === undefined
       ? []
       : [
-          find(
+          createFinding(
             'RB0707',
             ['hosts', name, 'address'],
             `'${name}' (${address}) lies in ${range}, from which overlay networks are taken`,
@@ -262,13 +262,13 @@ export function hostsInOverlays({ hosts, docker, dtr, swarm }: Topology): readon
   })
 }
 
-function controllerPort(ucp: UcpSpec): readonly Finding[] {
-  const use = portsOf(ucp.version, 'manager')[ucp.controllerPort]
+function checkReservedPort(ucp: UcpSpec): readonly Finding[] {
+  const use = listUcpPorts(ucp.version, 'manager')[ucp.controllerPort]
   const moved =
-    ucp.controllerPort === 6443 && flagValue(ucp.extraFlags, '--kube-apiserver-port') !== undefined
+    ucp.controllerPort === 6443 && findFlagValue(ucp.extraFlags, '--kube-apiserver-port') !== undefined
   if (use === undefined || moved) return []
   return [
-    find(
+    createFinding(
       'RB0709',
       ['ucp', 'controllerPort'],
       `port ${ucp.controllerPort} is UCP's own (${use})`,

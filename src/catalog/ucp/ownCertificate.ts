@@ -1,10 +1,10 @@
-import { ask, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Value } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
-import { fieldsOf, isMissing, textArg } from '../os/text.ts'
+import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
 
 /** Prints the digests of the certificate files and whether the controller on port $1 serves that certificate. */
-export const OWN_CERTIFICATE = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
+export const READ_CERTIFICATE_SCRIPT = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
 for name in ca.pem cert.pem; do if [ -f "$name" ]; then echo "$name=$(sha256sum < "$name" | cut -d ' ' -f 1)"; fi; done
@@ -15,7 +15,7 @@ if [ -z "$there" ]; then echo served=none; elif [ "$there" = "$mine" ]; then ech
 echo end=1`
 
 /** Backs up the certificate files as `.before-$1.*`, unless already done, and deletes older backups. */
-export const KEEP = `set -u; umask 077
+export const BACKUP_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
 for old in .before-*; do case $old in ".before-$1."*|'.before-*') ;; *) rm -f "$old" ;; esac; done
@@ -25,7 +25,7 @@ for name in ca.pem cert.pem key.pem; do
 done`
 
 /** Restores the certificate files from the backup tagged $1. */
-export const BACK = `set -u; umask 077
+export const RESTORE_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
 for name in ca.pem cert.pem key.pem; do
@@ -33,7 +33,7 @@ for name in ca.pem cert.pem key.pem; do
   cp -p ".before-$1.$name" ".new.$name" && mv -f ".new.$name" "$name" || exit
 done`
 
-export const ownCertificate: Fact<{
+export const ownCertificateFact: Fact<{
   readonly ca: string | null
   readonly cert: string | null
   readonly key: boolean
@@ -45,11 +45,11 @@ export const ownCertificate: Fact<{
     "UCP's certificate files on a manager, args {port}: null without their volume, else {ca, cert} as sha256 or null, {key} and {served}: whether the controller serves this certificate ('none': nothing answers).",
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', OWN_CERTIFICATE, 'runbook-ucp-owncertificate', textArg(args, 'port')],
+    argv: ['sh', '-c', READ_CERTIFICATE_SCRIPT, 'runbook-ucp-owncertificate', textArg(args, 'port')],
   }),
   parse(exit) {
-    if (exit.code !== 3 && (isMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr))) return null
-    const fields = fieldsOf(exit.stdout)
+    if (exit.code !== 3 && (isProgramMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr))) return null
+    const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     const served = fields.get('served') ?? 'none'
     return {
@@ -62,11 +62,11 @@ export const ownCertificate: Fact<{
 }
 
 export function askOwnCertificate({ controllerPort }: UcpSpec, host: HostName) {
-  return ask(ownCertificate, host, { port: controllerPort })
+  return factQuery(ownCertificateFact, host, { port: controllerPort })
 }
 
 /** Checks that the manager stores and serves the playbook's certificate. */
-export function isInForce(ucp: UcpSpec, { ca, cert }: CertificateSpec, host: HostName): Check {
+export function certificateServedCheck(ucp: UcpSpec, { ca, cert }: CertificateSpec, host: HostName): Check {
   return {
     ...askOwnCertificate(ucp, host),
     is: { ca: ca.sha256, cert: cert.sha256, key: true, served: true },
@@ -74,15 +74,15 @@ export function isInForce(ucp: UcpSpec, { ca, cert }: CertificateSpec, host: Hos
 }
 
 /** Backs up the current certificate files. `tag` identifies the replacement certificate. */
-export const keepCommand = (tag: string): Command => ({
-  argv: ['sh', '-c', KEEP, 'runbook-ucp-certificate-keep', tag],
+export const backupCertificateCommand = (tag: string): Command => ({
+  argv: ['sh', '-c', BACKUP_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-keep', tag],
 })
 
-export const backCommand = (tag: string): Command => ({
-  argv: ['sh', '-c', BACK, 'runbook-ucp-certificate-back', tag],
+export const restoreCertificateCommand = (tag: string): Command => ({
+  argv: ['sh', '-c', RESTORE_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-back', tag],
 })
 
 /** Restarts the controller so that it reloads its certificate. The controller is down for a few seconds. */
-export const restartCommand: Command & { readonly argv: readonly Value[] } = {
+export const restartControllerCommand: Command & { readonly argv: readonly Value[] } = {
   argv: ['docker', 'restart', '--time', '10', 'ucp-controller'],
 }

@@ -1,9 +1,9 @@
 import type { RulePage } from '../../plan/finding.ts'
-import { pages as upgradePages } from '../upgrades/findings.ts'
+import { upgradeOrderPages } from '../upgrades/findings.ts'
 
 /** `runbook explain` pages for the findings about UCP and swarm hosts. */
-export const pages: readonly RulePage[] = [
-  ...upgradePages,
+export const ucpFindingPages: readonly RulePage[] = [
+  ...upgradeOrderPages,
   {
     code: 'RB0810',
     title: 'The swarm on a host is locked',

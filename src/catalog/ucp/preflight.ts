@@ -1,90 +1,90 @@
-import { answerTo, ask, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { names } from '../backup/facts.ts'
-import { asksBackup, unlessBackedUp } from '../backup/wanted.ts'
-import { askNodes, askOwnLabels, askSwarm, members } from '../docker/swarmFacts.ts'
-import { askPods, askRegistry, askRegistryNetwork, atOdds } from './atOdds.ts'
-import { foreignSwarms } from '../swarm/foreign.ts'
-import { newcomers } from '../swarm/newcomers.ts'
-import { drained, haltedNodes, lastBridge } from '../swarm/nodeFindings.ts'
-import { hostsToLeave } from './leavers.ts'
-import { isAddress } from './address.ts'
-import { askStoredLicense, founder } from './cluster.ts'
+import { applyAcceptances } from '../accept.ts'
+import { backupNamesFact } from '../backup/facts.ts'
+import { backupQueries, downgradeIfBackedUp } from '../backup/wanted.ts'
+import { askNodes, askOwnLabels, askSwarm, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { podRangeQueries, askDtrContainers, askDtrNetwork, checkUcpDrift } from './atOdds.ts'
+import { checkForeignSwarms } from '../swarm/foreign.ts'
+import { checkJoinKeepsQuorum } from '../swarm/newcomers.ts'
+import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from '../swarm/nodeFindings.ts'
+import { findHostsToRemove } from './leavers.ts'
+import { isIpAddress } from './address.ts'
+import { askStoredLicense, pickPrimaryManager } from './cluster.ts'
 import { askBootstrapper } from './commands.ts'
-import { askConfig, askLicense, askNode, askWebCertificate, versionOn } from './facts.ts'
-import { licenseEndMs } from './licenseEnd.ts'
-import { minimums } from './minimums.ts'
+import { askUcpConfig, askLicense, askUcpNode, askWebCertificate, getUcpVersion } from './facts.ts'
+import { parseLicenseExpiryMs } from './licenseEnd.ts'
+import { checkHostResources } from './minimums.ts'
 import { askOwnCertificate } from './ownCertificate.ts'
-import { pages } from './pages.ts'
-import { runningVersion, wayOf } from './plays/upgrade.ts'
-import { trustOf, trustSwitchedOff } from './trust.ts'
-import { findings as upgradeFindings } from '../upgrades/findings.ts'
+import { ucpFindingPages } from './pages.ts'
+import { getOldestUcpVersion, planUcpUpgradePath } from './plays/upgrade.ts'
+import { getContentTrustSetting, getContentTrustOffConfig } from './trust.ts'
+import { checkUpgrades } from '../upgrades/findings.ts'
 
 /** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
-export function asks(topology: Topology): readonly FactRef[] {
+export function ucpPreflightQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   if (!ucp) return []
-  const leaving = hostsToLeave(topology, ucp)
+  const leaving = findHostsToRemove(topology, ucp)
   return [
     ...(ucp.certificates
       ? ucp.managers.flatMap(host => [{ fact: 'ucp.certificates', host }, askOwnCertificate(ucp, host)])
       : []),
     ...ucp.managers.flatMap(host => [askWebCertificate(ucp, host), askOwnLabels(host)]),
-    ...leaving.flatMap(host => [askSwarm(host), ...(topology.dtr ? [] : [askRegistry(host)])]),
-    ...ucp.managers.map(askRegistryNetwork),
-    ...asksBackup(topology),
-    ...(topology.backup ? ucp.managers.map(host => ask(names, host)) : []),
-    ...askPods(topology),
+    ...leaving.flatMap(host => [askSwarm(host), ...(topology.dtr ? [] : [askDtrContainers(host)])]),
+    ...ucp.managers.map(askDtrNetwork),
+    ...backupQueries(topology),
+    ...(topology.backup ? ucp.managers.map(host => factQuery(backupNamesFact, host)) : []),
+    ...podRangeQueries(topology),
     ...ucp.managers.flatMap(host => [
       askNodes(host),
-      ask(members, host),
-      askNode(host),
+      factQuery(swarmMembersFact, host),
+      askUcpNode(host),
       ...(ucp.license ? [askStoredLicense(host)] : []),
-      ...(licenseEndMs(ucp.license?.signed ?? '') === undefined ? [] : [askLicense(host)]),
+      ...(parseLicenseExpiryMs(ucp.license?.signed ?? '') === undefined ? [] : [askLicense(host)]),
       askBootstrapper(host),
     ]),
   ]
 }
 
 /** Runs all preflight checks for UCP against the facts collected from the hosts. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
-  const primary = founder(ucp, facts)
-  return settle(topology, pages, [
-    ...haltedNodes(topology, facts),
-    ...foreignSwarms(topology, ucp, primary, facts),
-    ...atOdds(topology, ucp, primary, facts),
-    ...versions(topology, ucp, primary, facts),
-    ...upgradeFindings(topology, facts),
-    ...leftovers(ucp, facts),
-    ...minimums(topology, ucp, facts),
-    ...login(topology, ucp, primary, facts),
-    ...address(topology, primary),
-    ...drained(topology, ucp, facts),
-    ...lastBridge(topology, ucp, facts),
-    ...newcomers(topology, ucp, facts),
+  const primary = pickPrimaryManager(ucp, facts)
+  return applyAcceptances(topology, ucpFindingPages, [
+    ...checkSwarmOutages(topology, facts),
+    ...checkForeignSwarms(topology, ucp, primary, facts),
+    ...checkUcpDrift(topology, ucp, primary, facts),
+    ...checkVersionChange(topology, ucp, primary, facts),
+    ...checkUpgrades(topology, facts),
+    ...checkLeftoverInstaller(ucp, facts),
+    ...checkHostResources(topology, ucp, facts),
+    ...checkAdminLogin(topology, ucp, primary, facts),
+    ...checkInstallAddress(topology, primary),
+    ...checkDrainedNodes(topology, ucp, facts),
+    ...checkOneManagerRemains(topology, ucp, facts),
+    ...checkJoinKeepsQuorum(topology, ucp, facts),
   ])
 }
 
 /** Code of the finding that an operator accepts to confirm that verified backups exist. */
-const BACKUP = 'RB0830'
+const BACKUP_FINDING_CODE = 'RB0830'
 
-function versions(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
-  const from = runningVersion(ucp, facts)
+function checkVersionChange(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
+  const from = getOldestUcpVersion(ucp, facts)
   const path = ['ucp', 'version']
   const newer = [...ucp.managers, ...ucp.workers].flatMap((host): readonly Finding[] => {
-    const version = versionOn(host, facts)
+    const version = getUcpVersion(host, facts)
     if (version === undefined || compareVersions(version, ucp.version) <= 0) return []
     const message = `${host} runs UCP ${version}, the playbook wants ${ucp.version}`
     const help = `write ${version}: UCP cannot be downgraded`
     return [{ code: 'RB0841', severity: 'error', message, path, host, help }]
   })
-  const route = wayOf(ucp, facts)
+  const route = planUcpUpgradePath(ucp, facts)
   if (newer.length > 0 || from === undefined || route === undefined) return newer
   if (route.kind === 'no-station')
     return [
@@ -100,7 +100,7 @@ function versions(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Fa
   const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
   const forced = ucp.upgrade?.forceRecentBackup === true || !needsUcpBackup
   return [
-    ...(trustOf(ucp, primary, facts) === true && trustSwitchedOff(ucp) === undefined
+    ...(getContentTrustSetting(ucp, primary, facts) === true && getContentTrustOffConfig(ucp) === undefined
       ? [
           {
             code: 'RB0832',
@@ -111,13 +111,13 @@ function versions(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Fa
           } as const,
         ]
       : []),
-    unlessBackedUp(
+    downgradeIfBackedUp(
       {
-        code: BACKUP,
+        code: BACKUP_FINDING_CODE,
         severity: 'error',
         message: `UCP goes from ${[from, ...route.versions].join(' to ')}, and nothing leads back but a backup`,
         path,
-        help: `back up swarm and UCP, verify both, then accept ${BACKUP} with where they are as the reason${forced ? '' : '; UCP 3.3 and later looks for a recent backup of its own: see ucp.upgrade.forceRecentBackup'}`,
+        help: `back up swarm and UCP, verify both, then accept ${BACKUP_FINDING_CODE} with where they are as the reason${forced ? '' : '; UCP 3.3 and later looks for a recent backup of its own: see ucp.upgrade.forceRecentBackup'}`,
       },
       topology,
       facts,
@@ -125,9 +125,9 @@ function versions(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Fa
   ]
 }
 
-function leftovers(ucp: UcpSpec, facts: Facts): readonly Finding[] {
+function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return ucp.managers.flatMap((host): readonly Finding[] => {
-    const state = answerTo(askBootstrapper(host), facts)?.state
+    const state = lookUpAnswer(askBootstrapper(host), facts)?.state
     if (state === undefined) return []
     const running = state === 'running'
     return [
@@ -147,9 +147,9 @@ function leftovers(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   })
 }
 
-function login(topology: Topology, ucp: UcpSpec, host: HostName, facts: Facts): readonly Finding[] {
+function checkAdminLogin(topology: Topology, ucp: UcpSpec, host: HostName, facts: Facts): readonly Finding[] {
   if (!topology.dtr) return []
-  if (answerTo(askConfig(ucp, host, 'scheduling_configuration'), facts)?.login !== 'refused') return []
+  if (lookUpAnswer(askUcpConfig(ucp, host, 'scheduling_configuration'), facts)?.login !== 'refused') return []
   return [
     {
       code: 'RB0845',
@@ -162,9 +162,9 @@ function login(topology: Topology, ucp: UcpSpec, host: HostName, facts: Facts): 
   ]
 }
 
-function address(topology: Topology, host: HostName): readonly Finding[] {
+function checkInstallAddress(topology: Topology, host: HostName): readonly Finding[] {
   const configured = topology.hosts[host]?.address ?? ''
-  if (isAddress(configured)) return []
+  if (isIpAddress(configured)) return []
   return [
     {
       code: 'RB0847',

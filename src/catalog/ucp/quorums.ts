@@ -1,12 +1,12 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Quorum } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { otherVoters } from './leavers.ts'
+import { findUnlistedVoters } from './leavers.ts'
 import { askContainers } from '../docker/facts.ts'
 
 /** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */
-export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
-  const others = otherVoters(topology, facts)
+export function getUcpQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
+  const others = findUnlistedVoters(topology, facts)
   const database = (name: string, container: string): Quorum => ({
     name,
     voters: [

@@ -1,8 +1,8 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Command, HostName, Value } from '../../plan/step.ts'
-import { LEAVE_OLD } from '../docker/refound.ts'
-import { UNLOCK } from '../docker/unlock.ts'
-import { SWEEP } from './scripts.ts'
+import { LEAVE_STALE_SWARM_SCRIPT } from '../docker/refound.ts'
+import { UNLOCK_FUNCTION } from '../docker/unlock.ts'
+import { CLEANUP_SCRIPT } from './scripts.ts'
 
 /** Commands that repair UCP's databases on the surviving manager, with their sources. */
 export const repairCommands = [
@@ -29,7 +29,7 @@ export const repairCommands = [
 ] as const
 
 /** Patterns of known transient errors, after which the repair scripts retry. */
-export const benign = {
+export const retryableErrors = {
   /** On this error the script restarts Docker once and recreates the container. */
   etcd: 'OCI runtime create failed',
   /** On these errors the script restarts the auth store container and retries. */
@@ -40,9 +40,9 @@ export const benign = {
  * Rebuilds etcd as a single-member cluster while UCP's agent is paused. Always restarts ucp-kv and the agent.
  * Arguments: IMAGE, retryable error pattern. Stdin: the swarm's unlock key, or an empty line.
  */
-export const ETCD_ALONE = `set -u
+export const REBUILD_ETCD_SCRIPT = `set -u
 IFS= read -r key
-${UNLOCK}
+${UNLOCK_FUNCTION}
 node=$(docker info --format '{{.Swarm.NodeID}}') || exit
 docker node update --label-add com.docker.ucp.agent-pause=true "$node" >/dev/null || exit
 leave() {
@@ -79,7 +79,7 @@ done
 docker stop runbook-etcd >/dev/null`
 
 /** Sets the replica count of UCP's auth store. Arguments: IMAGE, ADDRESS, COUNT, retryable error pattern. */
-export const AUTH_ALONE = `set -u
+export const REPAIR_AUTH_STORE_SCRIPT = `set -u
 i=0
 while :; do
   said=$(docker container run --rm --volume ucp-auth-store-certs:/tls "$1" "--db-addr=$2:12383" --debug reconfigure-db --num-replicas "$3" --emergency-repair 2>&1) && exit 0
@@ -91,8 +91,8 @@ while :; do
 done`
 
 /** Makes a former manager leave its stale swarm, then removes UCP's containers and volumes. */
-export const CLEAR = `${LEAVE_OLD}
-${SWEEP}`
+export const CLEAR_MANAGER_SCRIPT = `${LEAVE_STALE_SWARM_SCRIPT}
+${CLEANUP_SCRIPT}`
 
 /** Tries the etcdctl v2 syntax first, then v3, which is the default from etcd 3.4 (etcd-io/etcd#9600). */
 const ETCD_HEALTH = `at=https://127.0.0.1:2379 tls=/etc/docker/ssl
@@ -105,7 +105,7 @@ esac
 printf '%s\\n' "$said"
 exit $code`
 
-export const etcd: Fact = {
+export const etcdHealthFact: Fact = {
   name: 'ucp.etcd',
   about:
     "UCP's etcd as its own tool on a manager reports it: null without a running container, else {healthy}.",
@@ -123,20 +123,20 @@ export const etcd: Fact = {
 }
 
 /** `key` unlocks the swarm if the script has to restart Docker. */
-export function etcdAlone(image: string, key: Value): Command {
-  return { argv: ['sh', '-c', ETCD_ALONE, 'runbook-ucp-etcd-alone', image, benign.etcd], stdin: key }
+export function rebuildEtcdCommand(image: string, key: Value): Command {
+  return { argv: ['sh', '-c', REBUILD_ETCD_SCRIPT, 'runbook-ucp-etcd-alone', image, retryableErrors.etcd], stdin: key }
 }
 
 /** `address` is the manager's swarm address, where its auth store listens. */
-export function authAlone(image: string, address: Value): Command {
-  return { argv: ['sh', '-c', AUTH_ALONE, 'runbook-ucp-auth-alone', image, address, '1', benign.authStore] }
+export function repairAuthStoreCommand(image: string, address: Value): Command {
+  return { argv: ['sh', '-c', REPAIR_AUTH_STORE_SCRIPT, 'runbook-ucp-auth-alone', image, address, '1', retryableErrors.authStore] }
 }
 
-export function clearCommand(): Command {
-  return { argv: ['sh', '-c', CLEAR, 'runbook-ucp-clear'] }
+export function clearManagerCommand(): Command {
+  return { argv: ['sh', '-c', CLEAR_MANAGER_SCRIPT, 'runbook-ucp-clear'] }
 }
 
 /** Returns a reference to the address that the host advertises in the swarm. */
-export function addressOf(host: HostName): Value {
+export function nodeAddressRef(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'nodeAddr' }
 }

@@ -1,11 +1,11 @@
-import { finder } from '../../plan/finder.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { settle } from '../accept.ts'
-import { extraFlagPages, extraFlagRules } from '../extraFlags.ts'
-import { managerCount, managerSites, sizingPages as managerPages } from '../swarm/sizing.ts'
-import { ucpVersionRules, versionPages } from '../versions.ts'
-import { networkPages, networkRules } from './networkRules.ts'
+import { applyAcceptances } from '../accept.ts'
+import { extraFlagPages, checkExtraFlags } from '../extraFlags.ts'
+import { checkManagerCount, checkManagerSites, sizingPages as managerPages } from '../swarm/sizing.ts'
+import { checkUcpVersion, versionPages } from '../versions.ts'
+import { networkPages, checkUcpNetwork } from './networkRules.ts'
 
 const sizingPages: readonly RulePage[] = [
   {
@@ -29,28 +29,28 @@ export const pages: readonly RulePage[] = [
   ...extraFlagPages,
 ]
 
-const find = finder(sizingPages)
+const createFinding = createFindingFactory(sizingPages)
 
 /** Validates the `ucp` section of the playbook without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []
-  return settle(topology, pages, [
-    ...sizing(topology, ucp),
-    ...networkRules(topology, ucp),
-    ...ucpVersionRules(topology),
-    ...extraFlagRules('ucp', ucp.extraFlags),
+  return applyAcceptances(topology, pages, [
+    ...checkClusterSize(topology, ucp),
+    ...checkUcpNetwork(topology, ucp),
+    ...checkUcpVersion(topology),
+    ...checkExtraFlags('ucp', ucp.extraFlags),
   ])
 }
 
-function sizing(topology: Topology, { managers }: UcpSpec): readonly Finding[] {
+function checkClusterSize(topology: Topology, { managers }: UcpSpec): readonly Finding[] {
   const path = ['ucp', 'managers']
   const count = managers.length
-  const findings = [...managerCount(path, count)]
+  const findings = [...checkManagerCount(path, count)]
   const replicas = topology.dtr?.replicas.length ?? 0
   if (replicas >= 3 && count < 3)
     findings.push(
-      find(
+      createFinding(
         'RB0325',
         path,
         `${replicas} registry replicas, but ${count} ${count === 1 ? 'manager' : 'managers'}: the registry needs UCP to log in`,
@@ -59,12 +59,12 @@ function sizing(topology: Topology, { managers }: UcpSpec): readonly Finding[] {
     )
   if (count >= 3 && replicas > 0 && replicas < 3)
     findings.push(
-      find(
+      createFinding(
         'RB0325',
         ['dtr', 'replicas'],
         `${count} managers, but ${replicas} registry ${replicas === 1 ? 'replica' : 'replicas'}`,
         'use 3 replicas',
       ),
     )
-  return [...findings, ...managerSites(topology, path, managers)]
+  return [...findings, ...checkManagerSites(topology, path, managers)]
 }

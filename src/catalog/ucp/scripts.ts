@@ -11,20 +11,20 @@ token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')
 as_admin() { printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -sSk --fail --max-time 60 --config - "$@"; }`
 
 /** Go template that finds the swarm config holding ucp.toml. UCP 3.0 has no configuration API. */
-const AGENTS = `'{{range .Spec.TaskTemplate.ContainerSpec.Configs}}{{if eq "/etc/ucp/ucp.toml" .File.Name}}{{.ConfigName}}{{end}}{{end}}'`
+const AGENT_CONFIG_TEMPLATE = `'{{range .Spec.TaskTemplate.ContainerSpec.Configs}}{{if eq "/etc/ucp/ucp.toml" .File.Name}}{{.ConfigName}}{{end}}{{end}}'`
 
 /** Reads UCP's configuration into $all. Sets $name if the configuration came from a swarm config (UCP 3.0). */
-const READ = `name=
+const READ_CONFIG = `name=
 all=$(as_admin -H 'Accept: application/toml' "$url/api/ucp/config-toml") || {
   code=$?
-  name=$(docker service inspect --format ${AGENTS} ucp-agent 2>/dev/null) && [ -n "$name" ] || exit "$code"
+  name=$(docker service inspect --format ${AGENT_CONFIG_TEMPLATE} ucp-agent 2>/dev/null) && [ -n "$name" ] || exit "$code"
   all=$(docker config inspect --format '{{printf "%s" .Spec.Data}}' "$name") || exit "$code"
 }`
 
 /** Prints section $2 of UCP's configuration and the pod range. $1 is the port; stdin has the credentials. */
 export const CONFIG_GET = `body=$(cat)
 ${LOGIN}
-${READ}
+${READ_CONFIG}
 printf '%s\\n' "$all" | awk -v want="[$2]" '{ line = $0; gsub(/[ \\t\\r]/, "", line) } line ~ /^\\[/ { on = (line == want); next } line ~ /^pod_cidr=/ { pods = line } on { print } END { if (pods) print "# " pods; print "# end" }'`
 
 /**
@@ -36,7 +36,7 @@ body=$(cat)
 ${LOGIN}
 new=$(mktemp) || exit
 trap 'rm -f "$new"' EXIT
-${READ}
+${READ_CONFIG}
 printf '%s\\n' "$all" | value=$4 awk -v want="[$2]" -v key="$3" '
   BEGIN { value = ENVIRON["value"] }
   { line = $0; gsub(/[ \\t\\r]/, "", line) }
@@ -69,36 +69,36 @@ folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-
 cat > "$folder/.$1.new" && mv -f "$folder/.$1.new" "$folder/$1"`
 
 /** Prints the SHA-256 of ca.pem and cert.pem, and whether key.pem exists. */
-export const CERTIFICATES = `folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
+export const LIST_CERTIFICATES_SCRIPT = `folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
 for name in ca.pem cert.pem; do if [ -f "$name" ]; then echo "$name=$(sha256sum < "$name" | cut -d ' ' -f 1)"; fi; done
 if [ -s key.pem ]; then echo key.pem=yes; fi
 echo end=1`
 
 /** Removes the upgrade-hold label from node $1. Checks first, because docker fails on a missing label. */
-export const RELEASE = `labels=$(docker node inspect --format '{{json .Spec.Labels}}' "$1") || exit
+export const RELEASE_WORKER_SCRIPT = `labels=$(docker node inspect --format '{{json .Spec.Labels}}' "$1") || exit
 case $labels in *'"com.docker.ucp.upgrade-hold"'*) docker node update --label-rm com.docker.ucp.upgrade-hold "$1" ;; esac`
 
 /** Removes UCP's containers and volumes from a host. Refuses if the host is still in a swarm. */
-export const SWEEP = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
+export const CLEANUP_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 [ "$state" = inactive ] || { echo "this host is still in a swarm ($state)" >&2; exit 1; }
 docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)' | while read -r id; do docker rm --force --volumes "$id" || exit; done
 docker volume ls --quiet --filter name=ucp- | grep '^ucp-' | while read -r name; do docker volume rm "$name" || exit; done`
 
 /** Counts UCP's running containers, including the installer. */
-export const DEPLOYING = `running=$(docker ps --quiet --filter 'name=^/?ucp(-|$)') || exit
+export const COUNT_RUNNING_SCRIPT = `running=$(docker ps --quiet --filter 'name=^/?ucp(-|$)') || exit
 echo "running=$(printf '%s' "$running" | grep -c .)"
 echo end=1`
 
 /** Counts the containers and volumes that UCP left on a host. */
-export const REMAINS = `containers=$(docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)') || exit
+export const COUNT_LEFTOVERS_SCRIPT = `containers=$(docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)') || exit
 volumes=$(docker volume ls --quiet --filter name=ucp-) || exit
 echo "containers=$(printf '%s' "$containers" | grep -c .)"
 echo "volumes=$(printf '%s\\n' "$volumes" | grep -c '^ucp-')"
 echo end=1`
 
 /** Prints the signed, non-secret part of the swarm's newest licence, or `none=1` [docker/licensing: storage.go]. */
-export const LICENSE = `names=$(docker config ls --format '{{.Name}}') || exit
+export const READ_LICENSE_SCRIPT = `names=$(docker config ls --format '{{.Name}}') || exit
 name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
 [ -n "$name" ] || { echo none=1; echo end=1; exit 0; }
 data=$(docker config inspect --format '{{json .Spec.Data}}' "$name") || exit
@@ -110,7 +110,7 @@ esac
 echo end=1`
 
 /** Prints the name and published ports of the UCP controller container. */
-export const FRONT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
+export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
 
 /** Prints the expiry and alternative names of the certificate served on port $1. */

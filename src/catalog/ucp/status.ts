@@ -1,31 +1,31 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { haltedAs } from '../docker/preflight.ts'
+import { getSwarmOutage } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
-import { haltedText, heardOf, nodeRow } from '../swarm/status.ts'
-import { founder, isLicensed } from './cluster.ts'
-import { askLicense, askNode, askPing, askWebCertificate, versionOn } from './facts.ts'
+import { swarmOutageLabels, answerUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
+import { pickPrimaryManager, licenseStoredCheck } from './cluster.ts'
+import { askLicense, askUcpNode, askUcpPing, askWebCertificate, getUcpVersion } from './facts.ts'
 
-export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { ucp } = topology
   if (!ucp) return []
-  const primary = founder(ucp, facts)
+  const primary = pickPrimaryManager(ucp, facts)
   return [
-    ...ucp.managers.map(host => managerRow(ucp, host, facts)),
-    ...ucp.workers.map(host => workerRow(ucp, host, primary, facts)),
-    ...ucp.managers.flatMap(host => certificateRow(ucp, host, facts)),
-    ...(ucp.license ? [licenseRow(primary, facts)] : []),
+    ...ucp.managers.map(host => managerStatusRow(ucp, host, facts)),
+    ...ucp.workers.map(host => workerStatusRow(ucp, host, primary, facts)),
+    ...ucp.managers.flatMap(host => certificateStatusRows(ucp, host, facts)),
+    ...(ucp.license ? [licenseStatusRow(primary, facts)] : []),
   ]
 }
 
-function managerRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
+function managerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
   const item = 'UCP manager'
-  const node = answerTo(askNode(host), facts)
-  const ping = answerTo(askPing(ucp, host), facts)
+  const node = lookUpAnswer(askUcpNode(host), facts)
+  const ping = lookUpAnswer(askUcpPing(ucp, host), facts)
   if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
-  const halted = haltedAs(facts, host)
-  if (halted) return { item, host, state: 'degraded', detail: haltedText[halted] }
+  const halted = getSwarmOutage(facts, host)
+  if (halted) return { item, host, state: 'degraded', detail: swarmOutageLabels[halted] }
   if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node
   if (ping === undefined)
@@ -39,10 +39,10 @@ function managerRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
     : { item, host, state: 'degraded', detail: `${version}, wanted ${ucp.version}` }
 }
 
-function workerRow(ucp: UcpSpec, host: HostName, primary: HostName, facts: Facts): StatusRow {
-  const row = nodeRow('UCP worker', host, primary, facts)
+function workerStatusRow(ucp: UcpSpec, host: HostName, primary: HostName, facts: Facts): StatusRow {
+  const row = buildNodeStatusRow('UCP worker', host, primary, facts)
   if (!row.detail.startsWith('ready')) return row
-  const version = versionOn(host, facts)
+  const version = getUcpVersion(host, facts)
   if (version === undefined) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
   return {
     ...row,
@@ -51,20 +51,20 @@ function workerRow(ucp: UcpSpec, host: HostName, primary: HostName, facts: Facts
   }
 }
 
-function licenseRow(primary: HostName, facts: Facts): StatusRow {
+function licenseStatusRow(primary: HostName, facts: Facts): StatusRow {
   const item = 'UCP licence'
-  const stored = heardOf(isLicensed(primary), facts)
+  const stored = answerUnlessSwarmDown(licenseStoredCheck(primary), facts)
   if (stored === undefined) return { item, state: 'unknown', detail: 'could not be told' }
   if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
-  const endsAt = answerTo(askLicense(primary), facts)?.expires
+  const endsAt = lookUpAnswer(askLicense(primary), facts)?.expires
   return endsAt !== undefined
     ? { item, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
     : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
 }
 
 /** Returns a status row with the expiry of a manager's web certificate, or no row if the expiry is unknown. */
-function certificateRow(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
-  const certificate = answerTo(askWebCertificate(ucp, host), facts)
+function certificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
+  const certificate = lookUpAnswer(askWebCertificate(ucp, host), facts)
   if (!certificate) return []
   const { expires, missing } = certificate
   const lacks = missing.length > 0

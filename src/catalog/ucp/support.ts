@@ -1,7 +1,7 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
 /** Release lines of UCP (later MKE), oldest first. */
-export const lines: readonly SupportLine[] = [
+export const ucpReleaseLines: readonly SupportLine[] = [
   { line: '3.0' },
   { line: '3.1', ends: '2020-11-06', source: DOCKER_LIFECYCLE },
   { line: '3.2', ends: '2021-07-21', source: 'https://docs.mirantis.com/docker-enterprise' },

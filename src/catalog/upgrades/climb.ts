@@ -1,78 +1,78 @@
-import { answerTo, factKey, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { outdated } from '../docker/upgrade.ts'
-import { upgradePath as dtrPath } from '../dtr/hops.ts'
-import { membersOf } from '../dtr/members.ts'
-import { askReplica, wantedOf } from '../dtr/questions.ts'
-import { askNode, versionOn } from '../ucp/facts.ts'
-import { upgradePath as ucpPath } from '../ucp/hops.ts'
+import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
+import { dtrUpgradePath } from '../dtr/hops.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { askUcpNode, getUcpVersion } from '../ucp/facts.ts'
+import { findUcpUpgradePath } from '../ucp/hops.ts'
 import { usedHosts } from '../usedHosts.ts'
-import { isPlain, type Move, type UpgradeOrder, upgradeOrder, type Ways } from './order.ts'
-import type { Station } from './rules.ts'
+import { isSequentialOrder, type ComponentUpgrade, type UpgradeOrder, searchUpgradeOrder, type RemainingVersions } from './order.ts'
+import type { VersionCombination } from './rules.ts'
 
 /** An upgrade that alternates between engine, UCP and DTR to keep their versions compatible at every stage. */
-export interface Climb {
-  readonly moves: readonly Move[]
+export interface InterleavedUpgrade {
+  readonly moves: readonly ComponentUpgrade[]
   /** The facts expected after the upgrade. */
   readonly facts: Facts
 }
 
-export function climbOf(topology: Topology, facts: Facts): Climb | undefined {
-  const order = orderOf(topology, facts)
-  if (order?.kind !== 'moves' || isPlain(order.moves)) return undefined
+export function planInterleavedUpgrade(topology: Topology, facts: Facts): InterleavedUpgrade | undefined {
+  const order = findUpgradeOrder(topology, facts)
+  if (order?.kind !== 'moves' || isSequentialOrder(order.moves)) return undefined
   return {
     moves: order.moves,
-    facts: order.moves.reduce((predicted, move) => after(topology, predicted, move), facts),
+    facts: order.moves.reduce((predicted, move) => predictFactsAfter(topology, predicted, move), facts),
   }
 }
 
 /** Returns the order of upgrades to the playbook's versions; undefined if UCP is not running or no path exists. */
-export function orderOf(topology: Topology, facts: Facts): UpgradeOrder | undefined {
+export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder | undefined {
   const { ucp, docker } = topology
   const nodes = [...(ucp?.managers ?? []), ...(ucp?.workers ?? [])]
-  const running = nodes.flatMap(host => versionOn(host, facts) ?? []).sort(compareVersions)
+  const running = nodes.flatMap(host => getUcpVersion(host, facts) ?? []).sort(compareVersions)
   const [from] = running
   if (!ucp || from === undefined) return undefined
-  const wanted = wantedOf(topology)
-  const registry = wanted && membersOf(wanted, facts)
+  const wanted = asDtrTopology(topology)
+  const registry = wanted && observeMembership(wanted, facts)
   const engines = nodes
-    .flatMap(host => answerTo(askEngine(topology, host), facts)?.version ?? [])
-    .map(plainEngine)
+    .flatMap(host => lookUpAnswer(askEngine(topology, host), facts)?.version ?? [])
+    .map(stripBuildSuffix)
     .sort(compareVersions)
   const [engine] = engines
-  const ucpWay = ucpPath(from, ucp.version, running.at(-1))
+  const ucpWay = findUcpUpgradePath(from, ucp.version, running.at(-1))
   const dtrWay =
     wanted && registry?.version !== undefined
-      ? dtrPath(registry.version, wanted.dtr.version, registry.newest)
+      ? dtrUpgradePath(registry.version, wanted.dtr.version, registry.newest)
       : ({ kind: 'hops', versions: [] } as const)
   if (engine === undefined || ucpWay.kind !== 'hops' || dtrWay.kind !== 'hops') return undefined
-  const current: Station = {
+  const current: VersionCombination = {
     engine,
     ucp: from,
     ...(registry?.version !== undefined && { dtr: registry.version }),
   }
-  const upgradesEngine = docker.install !== undefined && outdated(topology, facts).length > 0
+  const upgradesEngine = docker.install !== undefined && findOutdatedEngineHosts(topology, facts).length > 0
   const through = (docker.through ?? []).map(stopover => stopover.version)
-  const ways: Ways = {
+  const ways: RemainingVersions = {
     engine: upgradesEngine
       ? [...through.filter(version => compareVersions(version, engine) > 0), docker.version]
       : [],
     ucp: ucpWay.versions,
     dtr: dtrWay.versions,
   }
-  return upgradeOrder(current, ways)
+  return searchUpgradeOrder(current, ways)
 }
 
 /** Strips the build suffix, such as '+dfsg1' in '20.10.24+dfsg1'. */
-function plainEngine(version: string): string {
+function stripBuildSuffix(version: string): string {
   return version.replace(/[+~-].*$/, '')
 }
 
 /** Returns the facts with the versions that are expected after one upgrade. */
-export function after(topology: Topology, facts: Facts, { part, to }: Move): Facts {
+export function predictFactsAfter(topology: Topology, facts: Facts, { part, to }: ComponentUpgrade): Facts {
   const predicted = new Map<string, Json>(facts)
   const updateFact = (
     question: Parameters<typeof factKey>[0],
@@ -91,7 +91,7 @@ export function after(topology: Topology, facts: Facts, { part, to }: Move): Fac
       }))
   if (part === 'ucp')
     for (const host of [...(topology.ucp?.managers ?? []), ...(topology.ucp?.workers ?? [])])
-      updateFact(askNode(host), answer => ({ ...answer, version: to }))
+      updateFact(askUcpNode(host), answer => ({ ...answer, version: to }))
   if (part === 'dtr')
     for (const host of usedHosts(topology))
       updateFact(askReplica({ host }), replicas =>

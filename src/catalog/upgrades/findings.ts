@@ -1,16 +1,16 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import { atLeast } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine, haltedAs } from '../docker/preflight.ts'
-import { membersOf } from '../dtr/members.ts'
-import { wantedOf } from '../dtr/questions.ts'
-import { askPing, versionOn } from '../ucp/facts.ts'
-import { climbOf, orderOf } from './climb.ts'
-import { saying } from './rules.ts'
+import { askEngine, getSwarmOutage } from '../docker/preflight.ts'
+import { observeMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/questions.ts'
+import { askUcpPing, getUcpVersion } from '../ucp/facts.ts'
+import { planInterleavedUpgrade, findUpgradeOrder } from './climb.ts'
+import { formatCompatibilityRule } from './rules.ts'
 
 /** Help pages for upgrades that alternate between engine, UCP and DTR. */
-export const pages: readonly RulePage[] = [
+export const upgradeOrderPages: readonly RulePage[] = [
   {
     code: 'RB0815',
     title: 'No allowed order of upgrades leads to these versions',
@@ -42,13 +42,13 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
-  return [...orderFindings(topology, facts), ...restartFindings(topology, facts)]
+export function checkUpgrades(topology: Topology, facts: Facts): readonly Finding[] {
+  return [...checkUpgradeOrder(topology, facts), ...checkWorkerRestarts(topology, facts)]
 }
 
-function restartFindings({ ucp }: Topology, facts: Facts): readonly Finding[] {
-  if (!ucp || !atLeast(ucp.version, '3.8')) return []
-  const older = ucp.workers.filter(host => !atLeast(versionOn(host, facts) ?? ucp.version, '3.8'))
+function checkWorkerRestarts({ ucp }: Topology, facts: Facts): readonly Finding[] {
+  if (!ucp || !isVersionAtLeast(ucp.version, '3.8')) return []
+  const older = ucp.workers.filter(host => !isVersionAtLeast(getUcpVersion(host, facts) ?? ucp.version, '3.8'))
   if (older.length < 2 || (ucp.upgrade?.workersAtOnce ?? Infinity) < older.length) return []
   return [
     {
@@ -62,8 +62,8 @@ function restartFindings({ ucp }: Topology, facts: Facts): readonly Finding[] {
 }
 
 /** Reports obstacles to an interleaved upgrade; none if each product can be upgraded in one go. */
-function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  const order = orderOf(topology, facts)
+function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[] {
+  const order = findUpgradeOrder(topology, facts)
   if (order?.kind === 'blocked') {
     const { engine, ucp, dtr } = order.at
     const at = [`Docker Engine ${engine}`, `UCP ${ucp}`, ...(dtr === undefined ? [] : [`DTR ${dtr}`])]
@@ -71,7 +71,7 @@ function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
       {
         code: 'RB0815',
         severity: 'error',
-        message: `the way ends at ${at.join(', ')}: ${order.by.map(saying).join('; ')}`,
+        message: `the way ends at ${at.join(', ')}: ${order.by.map(formatCompatibilityRule).join('; ')}`,
         path: ['ucp', 'version'],
         help: order.by.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
           ? 'name an engine that goes with both sides: docker.upgrade: {through: [{version: …, packages: […]}]}'
@@ -79,7 +79,7 @@ function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
       },
     ]
   }
-  const unhealthy = climbOf(topology, facts) ? unwell(topology, facts) : []
+  const unhealthy = planInterleavedUpgrade(topology, facts) ? listUnhealthyMembers(topology, facts) : []
   if (unhealthy.length === 0) return []
   return [
     {
@@ -93,20 +93,20 @@ function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
 }
 
 /** Lists unhealthy members. Products with mixed versions are ignored, because the next upgrade repairs them. */
-function unwell(topology: Topology, facts: Facts): readonly string[] {
+function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology
   if (!ucp) return []
-  const installed = [...ucp.managers, ...ucp.workers].filter(host => versionOn(host, facts) !== undefined)
+  const installed = [...ucp.managers, ...ucp.workers].filter(host => getUcpVersion(host, facts) !== undefined)
   const stopped = [...ucp.managers, ...ucp.workers].filter(
     host =>
-      answerTo(askEngine(topology, host), facts)?.running === false || haltedAs(facts, host) !== undefined,
+      lookUpAnswer(askEngine(topology, host), facts)?.running === false || getSwarmOutage(facts, host) !== undefined,
   )
-  const isMixed = new Set(installed.map(host => versionOn(host, facts))).size > 1
+  const isMixed = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers.filter(
-    host => installed.includes(host) && answerTo(askPing(ucp, host), facts)?.healthy === false,
+    host => installed.includes(host) && lookUpAnswer(askUcpPing(ucp, host), facts)?.healthy === false,
   )
-  const wanted = wantedOf(topology)
-  const census = wanted && membersOf(wanted, facts)
+  const wanted = asDtrTopology(topology)
+  const census = wanted && observeMembership(wanted, facts)
   return [
     ...stopped.map(host => `the engine of ${host} takes no part`),
     ...(isMixed

@@ -1,45 +1,45 @@
-import { brokenAt, type Part, type Rule, type Station } from './rules.ts'
+import { findViolatedRules, type UpgradeComponent, type CompatibilityRule, type VersionCombination } from './rules.ts'
 
 /** The upgrade of one component to its next version. */
-export interface Move {
-  readonly part: Part
+export interface ComponentUpgrade {
+  readonly part: UpgradeComponent
   readonly from: string
   readonly to: string
 }
 
 /** The remaining versions of each component, including the target. Intermediate engine versions may be skipped. */
-export type Ways = { readonly [part in Part]: readonly string[] }
+export type RemainingVersions = { readonly [part in UpgradeComponent]: readonly string[] }
 
 export type UpgradeOrder =
-  | { readonly kind: 'moves'; readonly moves: readonly Move[] }
+  | { readonly kind: 'moves'; readonly moves: readonly ComponentUpgrade[] }
   /** Every possible next upgrade breaks a compatibility rule. */
-  | { readonly kind: 'blocked'; readonly at: Station; readonly by: readonly Rule[] }
+  | { readonly kind: 'blocked'; readonly at: VersionCombination; readonly by: readonly CompatibilityRule[] }
 
 /** The upgrade order in the vendor's manual, preferred whenever the rules allow it. */
-const parts: readonly Part[] = ['engine', 'ucp', 'dtr']
+const PREFERRED_ORDER: readonly UpgradeComponent[] = ['engine', 'ucp', 'dtr']
 
 /**
  * Finds an order that keeps all versions compatible, with the fewest engine upgrades. Ignores rules that the current or
  * target versions already break; playbook validation reports the latter.
  */
-export function upgradeOrder(now: Station, ways: Ways): UpgradeOrder {
-  const wanted = { ...now, ...Object.fromEntries(parts.flatMap(part => last(part, ways))) }
-  const tolerated = new Set([...brokenAt(now), ...brokenAt(wanted)])
-  const cache = new Map<string, Found>()
-  let furthest: { readonly at: Station; readonly by: readonly Rule[]; readonly left: number } | undefined
+export function searchUpgradeOrder(now: VersionCombination, ways: RemainingVersions): UpgradeOrder {
+  const wanted = { ...now, ...Object.fromEntries(PREFERRED_ORDER.flatMap(part => targetVersionEntry(part, ways))) }
+  const tolerated = new Set([...findViolatedRules(now), ...findViolatedRules(wanted)])
+  const cache = new Map<string, SearchResult>()
+  let furthest: { readonly at: VersionCombination; readonly by: readonly CompatibilityRule[]; readonly left: number } | undefined
 
-  const search = (at: Station, left: Ways): Found => {
-    const key = parts.map(part => left[part].length).join()
+  const search = (at: VersionCombination, left: RemainingVersions): SearchResult => {
+    const key = PREFERRED_ORDER.map(part => left[part].length).join()
     const known = cache.get(key)
     if (known) return known
-    const remainingCount = parts.reduce((sum, part) => sum + left[part].length, 0)
-    let best: Found = remainingCount === 0 ? { moves: [], engines: 0 } : undefinedFound
-    const by: Rule[] = []
-    for (const part of parts)
+    const remainingCount = PREFERRED_ORDER.reduce((sum, part) => sum + left[part].length, 0)
+    let best: SearchResult = remainingCount === 0 ? { moves: [], engines: 0 } : NO_SOLUTION
+    const by: CompatibilityRule[] = []
+    for (const part of PREFERRED_ORDER)
       for (const [skipped, to] of left[part].entries()) {
         if (skipped > 0 && part !== 'engine') break
         const next = { ...at, [part]: to }
-        const broken = brokenAt(next).filter(rule => !tolerated.has(rule))
+        const broken = findViolatedRules(next).filter(rule => !tolerated.has(rule))
         if (broken.length > 0) {
           by.push(...broken)
           continue
@@ -49,33 +49,33 @@ export function upgradeOrder(now: Station, ways: Ways): UpgradeOrder {
         if (engines < best.engines)
           best = { moves: [{ part, from: at[part] ?? '', to }, ...rest.moves], engines }
       }
-    if (best === undefinedFound && by.length > 0 && remainingCount < (furthest?.left ?? Infinity))
+    if (best === NO_SOLUTION && by.length > 0 && remainingCount < (furthest?.left ?? Infinity))
       furthest = { at, by: [...new Set(by)], left: remainingCount }
     cache.set(key, best)
     return best
   }
 
   const found = search(now, ways)
-  if (found !== undefinedFound) return { kind: 'moves', moves: found.moves }
+  if (found !== NO_SOLUTION) return { kind: 'moves', moves: found.moves }
   return { kind: 'blocked', at: furthest?.at ?? now, by: furthest?.by ?? [] }
 }
 
-interface Found {
-  readonly moves: readonly Move[]
+interface SearchResult {
+  readonly moves: readonly ComponentUpgrade[]
   /** Number of engine upgrades, each of which restarts all engines. */
   readonly engines: number
 }
 
-const undefinedFound: Found = { moves: [], engines: Infinity }
+const NO_SOLUTION: SearchResult = { moves: [], engines: Infinity }
 
-function last(part: Part, ways: Ways): readonly (readonly [Part, string])[] {
+function targetVersionEntry(part: UpgradeComponent, ways: RemainingVersions): readonly (readonly [UpgradeComponent, string])[] {
   const version = ways[part].at(-1)
   return version === undefined ? [] : [[part, version]]
 }
 
 /** True if the order is simply all engine upgrades, then UCP, then DTR. */
-export function isPlain(moves: readonly Move[]): boolean {
+export function isSequentialOrder(moves: readonly ComponentUpgrade[]): boolean {
   return moves.every(
-    (move, i) => i === 0 || parts.indexOf(move.part) >= parts.indexOf(moves[i - 1]?.part ?? 'engine'),
+    (move, i) => i === 0 || PREFERRED_ORDER.indexOf(move.part) >= PREFERRED_ORDER.indexOf(moves[i - 1]?.part ?? 'engine'),
   )
 }

@@ -1,18 +1,18 @@
-import { components } from '../../plan/version.ts'
+import { parseVersionNumbers } from '../../plan/version.ts'
 
-export type Part = 'engine' | 'ucp' | 'dtr'
+export type UpgradeComponent = 'engine' | 'ucp' | 'dtr'
 
 /** The versions that run together at one time. A partial version such as '25.0' means any 25.0.x. */
-export interface Station {
+export interface VersionCombination {
   readonly engine: string
   readonly ucp: string
   readonly dtr?: string
 }
 
 /** A compatibility rule: from a given version on, one component requires a minimum version of another. */
-export interface Rule {
-  readonly from: readonly [Part, string]
-  readonly wants: readonly [Part, string]
+export interface CompatibilityRule {
+  readonly from: readonly [UpgradeComponent, string]
+  readonly wants: readonly [UpgradeComponent, string]
   readonly source: string
 }
 
@@ -29,7 +29,7 @@ const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibil
  * Minimum versions between components. Where the vendor names none, the previous release is assumed: engine, UCP and
  * DTR are upgraded in this order, so each must work with the old version of the next.
  */
-export const rules: readonly Rule[] = [
+export const compatibilityRules: readonly CompatibilityRule[] = [
   { from: ['ucp', '3.0'], wants: ['engine', '17.06.2'], source: DOCKER_LEAST },
   { from: ['ucp', '3.2'], wants: ['engine', '18.09'], source: DOCKER_LEAST },
   { from: ['ucp', '3.3'], wants: ['engine', '19.03'], source: DOCKER_ORDER },
@@ -52,34 +52,34 @@ export const rules: readonly Rule[] = [
 ]
 
 /** Returns the compatibility rules that a combination of versions violates. */
-export function brokenAt(station: Station): readonly Rule[] {
-  return rules.filter(({ from: [component, since], wants: [other, minimum] }) => {
+export function findViolatedRules(station: VersionCombination): readonly CompatibilityRule[] {
+  return compatibilityRules.filter(({ from: [component, since], wants: [other, minimum] }) => {
     const [actual, partner] = [station[component], station[other]]
     return (
-      actual !== undefined && partner !== undefined && !isBelow(actual, since) && isBelow(partner, minimum)
+      actual !== undefined && partner !== undefined && !isOlderThan(actual, since) && isOlderThan(partner, minimum)
     )
   })
 }
 
 /** Compares only the components that both versions have: '25.0' is not below '25.0.12', but '25.0.3' is. */
-function isBelow(version: string, minimum: string): boolean {
-  const [actual, wanted] = [parsed(version), parsed(minimum)]
+function isOlderThan(version: string, minimum: string): boolean {
+  const [actual, wanted] = [parseVersionCached(version), parseVersionCached(minimum)]
   const i = actual.findIndex((component, at) => component !== (wanted[at] ?? component))
   return i >= 0 && (actual[i] ?? 0) < (wanted[i] ?? 0)
 }
 
 /** Cache of parsed versions; the search for an upgrade order compares the same versions many times. */
-const known = new Map<string, readonly number[]>()
+const parsedVersions = new Map<string, readonly number[]>()
 
-function parsed(version: string): readonly number[] {
-  const found = known.get(version) ?? components(version)
-  known.set(version, found)
+function parseVersionCached(version: string): readonly number[] {
+  const found = parsedVersions.get(version) ?? parseVersionNumbers(version)
+  parsedVersions.set(version, found)
   return found
 }
 
-const names: { readonly [part in Part]: string } = { engine: 'Docker Engine', ucp: 'UCP', dtr: 'DTR' }
+const componentNames: { readonly [part in UpgradeComponent]: string } = { engine: 'Docker Engine', ucp: 'UCP', dtr: 'DTR' }
 
 /** Formats a rule, such as 'UCP 3.9 wants Docker Engine 25.0.12 or later'. */
-export function saying({ from: [component, since], wants: [other, minimum] }: Rule): string {
-  return `${names[component]} ${since} wants ${names[other]} ${minimum} or later`
+export function formatCompatibilityRule({ from: [component, since], wants: [other, minimum] }: CompatibilityRule): string {
+  return `${componentNames[component]} ${since} wants ${componentNames[other]} ${minimum} or later`
 }

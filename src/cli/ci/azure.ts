@@ -1,9 +1,9 @@
-import { authorship, caller, type Forge, type Job, needed, objects, textOf } from './forge.ts'
+import { createAuthorCheck, createApiClient, type Forge, type CiJob, requireEnvVars, filterObjects, getStringField } from './forge.ts'
 
 const VERSION = 'api-version=7.1'
 
 /** Creates an Azure DevOps client (REST API 7.1) that uses pull request threads and statuses. */
-export function azure(job: Job): Forge {
+export function createAzureForge(job: CiJob): Forge {
   const { env } = job
   const {
     SYSTEM_COLLECTIONURI: collection,
@@ -11,7 +11,7 @@ export function azure(job: Job): Forge {
     BUILD_REPOSITORY_ID: repository,
     SYSTEM_PULLREQUEST_PULLREQUESTID: number,
     SYSTEM_ACCESSTOKEN: token,
-  } = needed(env, [
+  } = requireEnvVars(env, [
     'SYSTEM_COLLECTIONURI',
     'SYSTEM_TEAMPROJECT',
     'BUILD_REPOSITORY_ID',
@@ -19,22 +19,22 @@ export function azure(job: Job): Forge {
     'SYSTEM_ACCESSTOKEN',
   ])
   const pull = `${collection.replace(/\/$/, '')}/${encodeURIComponent(project)}/_apis/git/repositories/${repository}/pullRequests/${number}`
-  const call = caller(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
+  const call = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
   const account = `${collection.replace(/\/$/, '')}/_apis/connectionData`
-  const isOurs = authorship(call, account, 'id', answer => objects([answer])[0]?.['authenticatedUser'])
+  const isOurs = createAuthorCheck(call, account, 'id', answer => filterObjects([answer])[0]?.['authenticatedUser'])
   return {
     name: 'azure',
     commentBudget: 140_000,
     html: true,
     async find(marker) {
       const answer = (await call('GET', `${pull}/threads?${VERSION}`)) as { readonly value?: unknown } | null
-      for (const thread of objects(answer?.value)) {
-        const first = objects(thread['comments'])[0]
-        if (thread['isDeleted'] === true || !textOf(first, 'content').startsWith(marker)) continue
+      for (const thread of filterObjects(answer?.value)) {
+        const first = filterObjects(thread['comments'])[0]
+        if (thread['isDeleted'] === true || !getStringField(first, 'content').startsWith(marker)) continue
         if (!(await isOurs(first?.['author'], true))) continue
         return {
-          id: `${textOf(thread, 'id')}/comments/${textOf(first, 'id')}`,
-          body: textOf(first, 'content'),
+          id: `${getStringField(thread, 'id')}/comments/${getStringField(first, 'id')}`,
+          body: getStringField(first, 'content'),
         }
       }
       return undefined

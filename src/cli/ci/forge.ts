@@ -1,17 +1,17 @@
 import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/world.ts'
-import { fetchThrough } from '../../workflow/reach/http/proxy.ts'
-import { retried } from '../../workflow/reach/http/retry.ts'
+import { createProxyFetch } from '../../workflow/reach/http/proxy.ts'
+import { sendWithRetries } from '../../workflow/reach/http/retry.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
 /** A pull request comment that runbook posted earlier. */
-export interface Found {
+export interface ExistingComment {
   readonly id: string
   readonly body: string
 }
 
 /** Result of a CI check, as reported to the code hosting service. */
-export interface Verdict {
+export interface CheckResult {
   readonly name: string
   readonly state: 'success' | 'neutral' | 'failure'
   readonly title: string
@@ -34,14 +34,14 @@ export interface Forge {
   readonly html: boolean
   /** Escapes text that the service would otherwise run as a command. */
   written?(text: string): string
-  find(marker: string): Promise<Found | undefined>
+  find(marker: string): Promise<ExistingComment | undefined>
   create(body: string): Promise<void>
-  update(found: Found, body: string): Promise<void>
-  check(verdict: Verdict): Promise<void>
+  update(found: ExistingComment, body: string): Promise<void>
+  check(verdict: CheckResult): Promise<void>
 }
 
 /** Environment variables and clock of the CI job. */
-export interface Job {
+export interface CiJob {
   readonly env: NodeJS.ProcessEnv
   readonly clock: Clock
 }
@@ -66,11 +66,11 @@ const TIMEOUT_MS = 30_000
 /** Total retry wait. Must exceed the one minute that GitHub asks rate-limited clients to wait. */
 const WAIT_MS = 150_000
 /** Maximum number of comment pages to search. */
-export const MOST_PAGES = 30
+export const MAX_COMMENT_PAGES = 30
 
 /** Creates a JSON API client with retries. Error messages include the request and response, but never the token. */
-export function caller({ env, clock }: Job, headers: { readonly [name: string]: string }): Call {
-  const fetch = fetchThrough(env)
+export function createApiClient({ env, clock }: CiJob, headers: { readonly [name: string]: string }): Call {
+  const fetch = createProxyFetch(env)
   return async (method, url, body, isRepeatable = method !== 'POST') => {
     const createError = (detail: string, kind = Quit): Quit =>
       new kind(
@@ -92,10 +92,10 @@ export function caller({ env, clock }: Job, headers: { readonly [name: string]: 
       })
       return { status: response.status, headers: response.headers, text: await response.text() }
     }
-    const { status, text } = await retried(clock, { isRepeatable, waitMs: WAIT_MS }, send).catch(
+    const { status, text } = await sendWithRetries(clock, { isRepeatable, waitMs: WAIT_MS }, send).catch(
       (error: unknown) => {
         throw createError(
-          error instanceof Error ? `${error.message}${causeOf(error)}` : String(error),
+          error instanceof Error ? `${error.message}${formatRootCause(error)}` : String(error),
           Unanswered,
         )
       },
@@ -118,7 +118,7 @@ export function caller({ env, clock }: Job, headers: { readonly [name: string]: 
  * @param url API endpoint that returns the token's account
  * @param key field that identifies an account
  */
-export function authorship(
+export function createAuthorCheck(
   call: Call,
   url: string,
   key: string,
@@ -126,7 +126,7 @@ export function authorship(
 ): (author: unknown, isUnknownOurs: boolean) => Promise<boolean> {
   let lookup: Promise<string> | undefined
   return async (author, isUnknownOurs) => {
-    const nameOf = (account: unknown): string => textOf(objects([account])[0], key)
+    const nameOf = (account: unknown): string => getStringField(filterObjects([account])[0], key)
     // Some services do not let job tokens look up their own account.
     lookup ??= call('GET', url).then(
       answer => nameOf(ownAccount(answer)),
@@ -138,19 +138,19 @@ export function authorship(
 }
 
 /** Formats the root cause of an error, such as a proxy refusing the connection. */
-function causeOf(error: Error): string {
+function formatRootCause(error: Error): string {
   let reason = error
   while (reason.cause instanceof Error) reason = reason.cause
   return reason === error ? '' : ` (${reason.message})`
 }
 
 /** Returns the sanitized form of a name, with a hash appended if sanitizing changed the name, so that it stays unique. */
-export function identifier(name: string, sanitized: string): string {
+export function toUniqueIdentifier(name: string, sanitized: string): string {
   return sanitized === name ? name : `${sanitized}.${digest(name).slice(0, 8)}`
 }
 
 /** Returns the objects in a JSON array, or an empty list if the value is not an array. */
-export function objects(list: unknown): readonly { readonly [key: string]: unknown }[] {
+export function filterObjects(list: unknown): readonly { readonly [key: string]: unknown }[] {
   if (!Array.isArray(list)) return []
   return list.filter(
     (item): item is { readonly [key: string]: unknown } => typeof item === 'object' && item !== null,
@@ -158,13 +158,13 @@ export function objects(list: unknown): readonly { readonly [key: string]: unkno
 }
 
 /** Returns a string or number field as a string, and '' for any other type. */
-export function textOf(object: { readonly [key: string]: unknown } | undefined, key: string): string {
+export function getStringField(object: { readonly [key: string]: unknown } | undefined, key: string): string {
   const value = object?.[key]
   return typeof value === 'string' ? value : typeof value === 'number' ? String(value) : ''
 }
 
 /** Reads required environment variables. Throws `NotAllowed` if only tokens are missing, and `Quit` otherwise. */
-export function needed<Name extends string>(
+export function requireEnvVars<Name extends string>(
   env: NodeJS.ProcessEnv,
   names: readonly Name[],
 ): { readonly [name in Name]: string } {

@@ -1,20 +1,20 @@
-import { authorship, caller, type Forge, type Job, MOST_PAGES, needed, objects, textOf } from './forge.ts'
+import { createAuthorCheck, createApiClient, type Forge, type CiJob, MAX_COMMENT_PAGES, requireEnvVars, filterObjects, getStringField } from './forge.ts'
 
 /** Creates a GitLab client (API v4). Requires GITLAB_TOKEN because the job token cannot write merge request notes. */
-export function gitlab(job: Job): Forge {
+export function createGitlabForge(job: CiJob): Forge {
   const { env } = job
   const {
     CI_API_V4_URL: api,
     CI_PROJECT_ID: project,
     GITLAB_TOKEN: token,
-  } = needed(env, ['CI_API_V4_URL', 'CI_PROJECT_ID', 'GITLAB_TOKEN'])
+  } = requireEnvVars(env, ['CI_API_V4_URL', 'CI_PROJECT_ID', 'GITLAB_TOKEN'])
   const base = `${api}/projects/${encodeURIComponent(project)}`
   // A fork's pipeline runs in the fork, but the merge request belongs to the target project.
   const target = env['CI_MERGE_REQUEST_PROJECT_ID'] || project
   const notes = (): string =>
-    `${api}/projects/${encodeURIComponent(target)}/merge_requests/${needed(env, ['CI_MERGE_REQUEST_IID']).CI_MERGE_REQUEST_IID}/notes`
-  const call = caller(job, { 'PRIVATE-TOKEN': token, Accept: 'application/json' })
-  const isOurs = authorship(call, `${api}/user`, 'username')
+    `${api}/projects/${encodeURIComponent(target)}/merge_requests/${requireEnvVars(env, ['CI_MERGE_REQUEST_IID']).CI_MERGE_REQUEST_IID}/notes`
+  const call = createApiClient(job, { 'PRIVATE-TOKEN': token, Accept: 'application/json' })
+  const isOurs = createAuthorCheck(call, `${api}/user`, 'username')
   return {
     name: 'gitlab',
     commentBudget: 900_000,
@@ -24,11 +24,11 @@ export function gitlab(job: Job): Forge {
     // https://docs.gitlab.com/user/project/quick_actions/
     written: text => text.replace(/^\//gm, ' /'),
     async find(marker) {
-      for (let page = 1; page <= MOST_PAGES; page++) {
-        const list = objects(await call('GET', `${notes()}?per_page=100&page=${page}`))
+      for (let page = 1; page <= MAX_COMMENT_PAGES; page++) {
+        const list = filterObjects(await call('GET', `${notes()}?per_page=100&page=${page}`))
         for (const note of list)
-          if (textOf(note, 'body').startsWith(marker) && (await isOurs(note['author'], true)))
-            return { id: textOf(note, 'id'), body: textOf(note, 'body') }
+          if (getStringField(note, 'body').startsWith(marker) && (await isOurs(note['author'], true)))
+            return { id: getStringField(note, 'id'), body: getStringField(note, 'body') }
         if (list.length === 0) return undefined
       }
       return undefined
@@ -40,7 +40,7 @@ export function gitlab(job: Job): Forge {
       await call('PUT', `${notes()}/${id}`, { body })
     },
     async check({ name, state, title }) {
-      const { CI_COMMIT_SHA: sha } = needed(env, ['CI_COMMIT_SHA'])
+      const { CI_COMMIT_SHA: sha } = requireEnvVars(env, ['CI_COMMIT_SHA'])
       await call(
         'POST',
         `${base}/statuses/${sha}`,

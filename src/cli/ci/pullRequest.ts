@@ -1,18 +1,18 @@
 import { Quit } from '../../workflow/terminal/exit.ts'
-import { azure } from './azure.ts'
-import { bitbucket } from './bitbucket.ts'
-import type { Forge, Job } from './forge.ts'
-import { gitea, github, isPullFromFork, pushedSha } from './github.ts'
-import { gitlab } from './gitlab.ts'
+import { createAzureForge } from './azure.ts'
+import { createBitbucketForge } from './bitbucket.ts'
+import type { Forge, CiJob } from './forge.ts'
+import { createGiteaForge, createGithubForge, isPullFromFork, getPushedSha } from './github.ts'
+import { createGitlabForge } from './gitlab.ts'
 
 /** Detects the CI service from environment variables and returns its client. Throws if none is recognized. */
-export function forgeOf(job: Job): Forge {
+export function detectForge(job: CiJob): Forge {
   const { env } = job
-  if (isSet(env, 'GITEA_ACTIONS') || isSet(env, 'FORGEJO_ACTIONS')) return gitea(job)
-  if (isSet(env, 'GITHUB_ACTIONS')) return github(job)
-  if (isSet(env, 'GITLAB_CI')) return gitlab(job)
-  if (isSet(env, 'BITBUCKET_BUILD_NUMBER')) return bitbucket(job)
-  if (isSet(env, 'TF_BUILD')) return ofPipeline(job)
+  if (isEnvFlagSet(env, 'GITEA_ACTIONS') || isEnvFlagSet(env, 'FORGEJO_ACTIONS')) return createGiteaForge(job)
+  if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return createGithubForge(job)
+  if (isEnvFlagSet(env, 'GITLAB_CI')) return createGitlabForge(job)
+  if (isEnvFlagSet(env, 'BITBUCKET_BUILD_NUMBER')) return createBitbucketForge(job)
+  if (isEnvFlagSet(env, 'TF_BUILD')) return detectAzurePipelinesForge(job)
   throw new Quit(
     'usage',
     'this is no job of GitHub, GitLab, Bitbucket, Azure DevOps or Gitea',
@@ -24,7 +24,7 @@ export function forgeOf(job: Job): Forge {
  * Picks the client for an Azure Pipelines job, whose repository may be on GitHub, Bitbucket or Azure DevOps.
  * @see https://learn.microsoft.com/en-us/azure/devops/pipelines/build/variables
  */
-function ofPipeline({ env, clock }: Job): Forge {
+function detectAzurePipelinesForge({ env, clock }: CiJob): Forge {
   const number = env['SYSTEM_PULLREQUEST_PULLREQUESTNUMBER'] || env['SYSTEM_PULLREQUEST_PULLREQUESTID']
   const commit = env['SYSTEM_PULLREQUEST_SOURCECOMMITID'] || env['BUILD_SOURCEVERSION']
   const name = env['BUILD_REPOSITORY_NAME'] ?? ''
@@ -41,20 +41,20 @@ function ofPipeline({ env, clock }: Job): Forge {
       GITHUB_REF: `refs/pull/${number ?? ''}/merge`,
       GITHUB_SHA: commit,
     }
-    return github({ env: { ...own, ...env, ...repository }, clock })
+    return createGithubForge({ env: { ...own, ...env, ...repository }, clock })
   }
   if (provider === 'bitbucket') {
     const [workspace, slug] = name.split('/')
     const own = { BITBUCKET_WORKSPACE: workspace, BITBUCKET_REPO_SLUG: slug, BITBUCKET_PR_ID: number }
-    return bitbucket({ env: { ...env, ...own, BITBUCKET_COMMIT: commit }, clock })
+    return createBitbucketForge({ env: { ...env, ...own, BITBUCKET_COMMIT: commit }, clock })
   }
-  return azure({ env, clock })
+  return createAzureForge({ env, clock })
 }
 
 /** Returns the commit that the author pushed, rather than the temporary merge commit that many CI services check out. */
-export function commitOf(env: NodeJS.ProcessEnv): string | undefined {
-  const sha = isSet(env, 'GITHUB_ACTIONS')
-    ? pushedSha(env)
+export function getPushedCommit(env: NodeJS.ProcessEnv): string | undefined {
+  const sha = isEnvFlagSet(env, 'GITHUB_ACTIONS')
+    ? getPushedSha(env)
     : ((env['CI_MERGE_REQUEST_SOURCE_BRANCH_SHA'] || env['CI_COMMIT_SHA']) ??
       env['BITBUCKET_COMMIT'] ??
       env['SYSTEM_PULLREQUEST_SOURCECOMMITID'])
@@ -64,13 +64,13 @@ export function commitOf(env: NodeJS.ProcessEnv): string | undefined {
 /** True if the pull request comes from a fork. Such jobs get no secrets and may have no token. */
 export function isFromFork(env: NodeJS.ProcessEnv): boolean {
   const { CI_MERGE_REQUEST_PROJECT_ID: target, CI_MERGE_REQUEST_SOURCE_PROJECT_ID: source } = env
-  if (isSet(env, 'GITHUB_ACTIONS')) return isPullFromFork(env)
+  if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return isPullFromFork(env)
   return (
     env['SYSTEM_PULLREQUEST_ISFORK']?.toLowerCase() === 'true' ||
     (target !== undefined && source !== undefined && target !== source)
   )
 }
 
-function isSet(env: NodeJS.ProcessEnv, name: string): boolean {
+function isEnvFlagSet(env: NodeJS.ProcessEnv, name: string): boolean {
   return (env[name] ?? '') !== '' && env[name] !== 'false'
 }

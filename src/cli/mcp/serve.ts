@@ -1,32 +1,32 @@
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js'
 import type { Transport } from '@modelcontextprotocol/sdk/shared/transport.js'
 import { CallToolRequestSchema, ListToolsRequestSchema } from '@modelcontextprotocol/sdk/types.js'
-import { maskAllMet } from '../../run/redact.ts'
-import { harmless } from '../../views/harmless.ts'
+import { maskKnownSecrets } from '../../run/redact.ts'
+import { escapeControlsExceptColours } from '../../views/harmless.ts'
 import { noPaint } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { withValues } from '../../workflow/terminal/givenValues.ts'
+import { addSetFlags } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
-import { nameOf, verbTable } from '../verbTable.ts'
-import { type Given, type Tool, tools } from './tools.ts'
+import { getCommandName, verbTable } from '../verbTable.ts'
+import { type ToolArguments, type Tool, mcpTools } from './tools.ts'
 
 /** A playbook that the MCP server exposes, as it was when the server started. */
-export interface Served {
+export interface ServedPlaybook {
   readonly file: string
   readonly path: string
   /** Hash of the resolved playbook. Editing comments does not change it. */
   readonly digest: string
 }
 
-interface Answer {
+interface ToolResult {
   readonly [key: string]: unknown
   readonly content: { readonly type: 'text'; readonly text: string }[]
   readonly isError?: true
 }
 
 /** Serves MCP requests until the client disconnects. */
-export async function serve(served: readonly Served[], io: Io, transport: Transport): Promise<void> {
+export async function serveMcp(served: readonly ServedPlaybook[], io: Io, transport: Transport): Promise<void> {
   // Use the low-level server, because the high-level tool API would need every schema repeated in zod.
   const { server } = new McpServer(
     { name: 'runbook', version: packageVersion() },
@@ -35,9 +35,9 @@ export async function serve(served: readonly Served[], io: Io, transport: Transp
       instructions: `Looks at clusters and changes nothing. Playbooks: ${served.map(({ file }) => file).join(', ')}. A change is planned here and carried out by a person: runbook apply.`,
     },
   )
-  server.setRequestHandler(ListToolsRequestSchema, () => ({ tools: tools.map(described) }))
+  server.setRequestHandler(ListToolsRequestSchema, () => ({ tools: mcpTools.map(toToolDefinition) }))
   server.setRequestHandler(CallToolRequestSchema, ({ params }) =>
-    answer(params.name, params.arguments ?? {}, served, io),
+    callTool(params.name, params.arguments ?? {}, served, io),
   )
   const gone = new Promise<void>(resolve => {
     server.onclose = resolve
@@ -46,7 +46,7 @@ export async function serve(served: readonly Served[], io: Io, transport: Transp
   await gone
 }
 
-function described({ name, does, takes, needs = [] }: Tool) {
+function toToolDefinition({ name, does, takes, needs = [] }: Tool) {
   return {
     name,
     description: does,
@@ -62,12 +62,12 @@ function described({ name, does, takes, needs = [] }: Tool) {
   }
 }
 
-async function answer(
+async function callTool(
   name: string,
   args: { readonly [key: string]: unknown },
-  served: readonly Served[],
+  served: readonly ServedPlaybook[],
   io: Io,
-): Promise<Answer> {
+): Promise<ToolResult> {
   let output = ''
   const write = (text: string): void => void (output += text)
   const capturingIo: Io = {
@@ -84,9 +84,9 @@ async function answer(
   }
   let code: number = exits.ok
   try {
-    const tool = tools.find(candidate => candidate.name === name)
-    if (!tool) throw refused(name)
-    code = await tool.answer(checked(tool, args, served), withoutPager(capturingIo))
+    const tool = mcpTools.find(candidate => candidate.name === name)
+    if (!tool) throw unknownToolError(name)
+    code = await tool.answer(validateToolArguments(tool, args, served), withoutPager(capturingIo))
   } catch (error) {
     code = error instanceof Quit ? exits[error.exit] : exits.bug
     const help = error instanceof Quit && error.help !== undefined ? `\n  = help: ${error.help}` : ''
@@ -94,7 +94,7 @@ async function answer(
       `${output === '' || output.endsWith('\n') ? '' : '\n'}${error instanceof Error ? error.message : String(error)}${help}\n`,
     )
   }
-  const text = harmless(maskAllMet(withValues(output)))
+  const text = escapeControlsExceptColours(maskKnownSecrets(addSetFlags(output)))
   const isFailure = code !== exits.ok && code !== exits.unsteady && code !== exits.lost
   return { content: [{ type: 'text', text }], ...(isFailure && { isError: true }) }
 }
@@ -103,26 +103,26 @@ function withoutPager({ page: _, ...io }: Io): Io {
   return io
 }
 
-function refused(name: string): Quit {
-  const isCommand = verbTable.some(entry => nameOf(entry) === name)
+function unknownToolError(name: string): Quit {
+  const isCommand = verbTable.some(entry => getCommandName(entry) === name)
   return isCommand
     ? new Quit(
         'refused',
         `this server only looks, so there is no ${name}`,
         `plan the change here; a person then types runbook ${name}`,
       )
-    : new Quit('usage', `there is no tool '${name}'`, tools.map(tool => tool.name).join(', '))
+    : new Quit('usage', `there is no tool '${name}'`, mcpTools.map(tool => tool.name).join(', '))
 }
 
 /** Validates a tool's arguments, and checks that the requested playbook is one that the server exposes. */
-function checked(
+function validateToolArguments(
   { name, takes, needs = [] }: Tool,
   args: { readonly [key: string]: unknown },
-  served: readonly Served[],
-): Given {
+  served: readonly ServedPlaybook[],
+): ToolArguments {
   const wrong = Object.entries(args).find(([key, value]) => !(key in takes) || typeof value !== 'string')
   if (wrong) throw new Quit('usage', `${name} takes no such '${wrong[0]}'`, Object.keys(takes).join(', '))
-  const given = args as Given
+  const given = args as ToolArguments
   const missing = needs.find(key => given[key] === undefined)
   if (missing !== undefined) throw new Quit('usage', `${name} needs '${missing}'`)
   const { playbook, text } = given
@@ -144,7 +144,7 @@ function checked(
  */
 function requireServed(
   { path, digest }: { readonly path: string; readonly digest: string },
-  served: readonly Served[],
+  served: readonly ServedPlaybook[],
 ): void {
   const known = served.find(playbook => playbook.path === path)
   if (known?.digest === digest) return

@@ -1,10 +1,10 @@
 import { products } from '../../catalog/index.ts'
-import { diagnosticsJson, hasErrors } from '../../playbook/diagnostic.ts'
-import { countLine, renderDiagnostics } from '../../playbook/frame.ts'
+import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/frame.ts'
 import { noPaint } from '../../views/layout.ts'
-import { checkText } from '../../workflow/reach/load.ts'
-import { offline } from '../../workflow/reach/survey.ts'
-import { render, toSave } from '../../workflow/review/planFile.ts'
+import { checkPlaybookText } from '../../workflow/reach/load.ts'
+import { surveyOffline } from '../../workflow/reach/survey.ts'
+import { renderPlan, buildSavedPlan } from '../../workflow/review/planFile.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { RUNS_DIR } from '../../workflow/terminal/options.ts'
@@ -16,7 +16,7 @@ import { status } from '../verbs/status.ts'
 import { validate } from '../verbs/validate.ts'
 
 /** String arguments of a tool call, by name. */
-export type Given = { readonly [name: string]: string }
+export type ToolArguments = { readonly [name: string]: string }
 
 /** A read-only tool that the MCP server offers. */
 export interface Tool {
@@ -25,7 +25,7 @@ export interface Tool {
   /** Descriptions of the tool's string parameters, by name. */
   readonly takes: { readonly [name: string]: string }
   readonly needs?: readonly string[]
-  readonly answer: (given: Given, io: Io) => Promise<number> | number
+  readonly answer: (given: ToolArguments, io: Io) => Promise<number> | number
 }
 
 const PLAYBOOK = 'One of the playbooks that this server was started with, as `playbooks` names it'
@@ -33,15 +33,15 @@ const TEXT =
   'In place of `playbook`: the text of a playbook. No host is asked, and files that it names are not read'
 const drillsDir = '.runbook/drills'
 
-export const tools: readonly Tool[] = [
+export const mcpTools: readonly Tool[] = [
   {
     name: 'validate',
     does: 'Lists all problems in a playbook, each with its location, cause and fix',
     takes: { playbook: PLAYBOOK, text: TEXT },
     async answer({ playbook, text }, io) {
       if (text === undefined) return validate({ file: playbook ?? '', json: false }, io)
-      const { diagnostics } = await checkText(text)
-      io.out(diagnostics.length > 0 ? renderDiagnostics(diagnostics, false) : countLine(diagnostics))
+      const { diagnostics } = await checkPlaybookText(text)
+      io.out(diagnostics.length > 0 ? renderDiagnostics(diagnostics, false) : formatDiagnosticCounts(diagnostics))
       return hasErrors(diagnostics) ? exits.invalid : exits.ok
     },
   },
@@ -52,20 +52,20 @@ export const tools: readonly Tool[] = [
     async answer({ playbook, text }, io) {
       if (text === undefined)
         return plan({ file: playbook ?? '', format: 'md', offline: false, detailedExitcode: false }, io)
-      const { diagnostics, topology, digest } = await checkText(text)
+      const { diagnostics, topology, digest } = await checkPlaybookText(text)
       if (topology === undefined || digest === undefined) {
-        io.out(JSON.stringify(diagnosticsJson(diagnostics)))
+        io.out(JSON.stringify(diagnosticsToJson(diagnostics)))
         return exits.invalid
       }
       const common = { file: 'text', path: 'text', folder: '.', set: [], without: [] }
-      const place = (findings: Parameters<typeof toSave>[1]['findings']) =>
+      const place = (findings: Parameters<typeof buildSavedPlan>[1]['findings']) =>
         findings.map(finding => ({ finding }))
-      const saved = toSave(
+      const saved = buildSavedPlan(
         { ...common, topology, digest, place },
-        offline(topology, digest, products),
+        surveyOffline(topology, digest, products),
         'offline',
       )
-      io.out(await render(saved, 'md', noPaint))
+      io.out(await renderPlan(saved, 'md', noPaint))
       return exits.ok
     },
   },

@@ -1,13 +1,13 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { flagsOf } from '../../workflow/reach/choose.ts'
+import { scopeFlagsOf } from '../../workflow/reach/choose.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
-import { discardRun, giveUp, keptRun } from '../../workflow/runs/runFolder.ts'
+import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
-import { rememberValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { requireConfirmation } from '../confirm.ts'
-import { said } from '../said.ts'
+import { formatScopeFlags } from '../said.ts'
 
 interface AbandonArgs {
   readonly run?: string
@@ -17,15 +17,15 @@ interface AbandonArgs {
 
 /** Abandons a stopped run and releases its locks. Changes are not undone, and commands still running on hosts continue. */
 export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
-  const kept = keptRun(resolve(io.cwd, args.runsDir), args.run)
+  const kept = loadRun(resolve(io.cwd, args.runsDir), args.run)
   const { at, origin, plan } = kept
-  rememberValues(origin.playbook, origin.named, origin.set)
+  rememberSetValues(origin.playbook, origin.named, origin.set)
   if (!args.yes) await requireConfirmation(`Give up run ${at.id}? Nothing it did is undone.`, io)
   const { freed, untold: unreachable } = await releaseRun(kept, 'abandoned', io)
-  giveUp(at)
+  markAbandoned(at)
   if (unreachable.length === 0) discardRun(at)
   io.out(`${at.id} is given up; ${freed === 1 ? '1 host it held is' : `${freed} hosts it held are`} free\n`)
   for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
-  io.err(`next: runbook plan ${quote(origin.named)}${origin.by === undefined ? said(flagsOf(plan)) : ''}\n`)
+  io.err(`next: runbook plan ${quote(origin.named)}${origin.by === undefined ? formatScopeFlags(scopeFlagsOf(plan)) : ''}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path'
 import { abortJob } from '../../hosts/protocol/abort.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { clean } from '../../views/clean.ts'
-import { openCommands, unheardCommands } from '../../workflow/runs/openCommands.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { listOpenCommands, listPossiblyStartedCommands } from '../../workflow/runs/openCommands.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { newNonce, self } from '../../workflow/runs/lock.ts'
+import { newNonce, identifyController } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { keptRun, typedRun } from '../../workflow/runs/runFolder.ts'
+import { loadRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
 import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
 import { requireConfirmation } from '../confirm.ts'
 
@@ -23,26 +23,26 @@ export interface AbortArgs {
  * unknown outcome.
  */
 export async function abort(args: AbortArgs, io: Io): Promise<number> {
-  const kept = keptRun(resolve(io.cwd, args.runsDir), args.run)
+  const kept = loadRun(resolve(io.cwd, args.runsDir), args.run)
   const { at, plan, origin } = kept
   if (args.step !== undefined && !plan.steps.some(({ id }) => id === args.step))
     throw new Quit('usage', `run ${at.id} has no step '${args.step}'`, `runbook abort ${at.id}`)
   const chosen =
     args.step === undefined
-      ? openCommands(kept)
-      : unheardCommands(kept).filter(({ step }) => step.id === args.step)
+      ? listOpenCommands(kept)
+      : listPossiblyStartedCommands(kept).filter(({ step }) => step.id === args.step)
   if (chosen.length === 0) {
     io.out(`no command of ${args.step ?? at.id} is at work, by its journal\n`)
     return exits.ok
   }
-  for (const { step, host, shown } of chosen) io.err(`${clean(`${step.id} on ${host}: ${shown}`)}\n`)
+  for (const { step, host, shown } of chosen) io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes)
     await requireConfirmation('Kill this? How far it got will be in doubt, and nothing is undone.', io)
   const { world, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {
     for (const command of chosen) {
-      const { who, from } = self(io.env)
+      const { who, from } = identifyController(io.env)
       const now = new Date(world.clock.now()).toISOString()
       const why = args.reason === undefined ? '' : `: ${args.reason}`
       const audit = { at: now, who, from, did: 'aborted', run: at.id, step: command.step.id }
@@ -54,21 +54,21 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
         const session = await sessions.to(command.host)
         const end = await abortJob(session, command.job, `${at.id}.abort-${newNonce()}`, record)
         if (end === undefined) code = exits.inDoubt
-        io.out(`${command.step.id} on ${command.host}: ${wordsOf(end)}\n`)
+        io.out(`${command.step.id} on ${command.host}: ${describeAbortResult(end)}\n`)
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         code = exits.unreachable
-        io.err(`${command.host} could not be told: ${clean(error.message)}\n`)
+        io.err(`${command.host} could not be told: ${sanitizeOutput(error.message)}\n`)
       }
     }
   } finally {
     await sessions.closeAll()
   }
-  io.err(`next: runbook resume ${typedRun(at, io.cwd)}\n`)
+  io.err(`next: runbook resume ${formatRunArgument(at, io.cwd)}\n`)
   return code
 }
 
-function wordsOf(result: Awaited<ReturnType<typeof abortJob>>): string {
+function describeAbortResult(result: Awaited<ReturnType<typeof abortJob>>): string {
   switch (result?.state) {
     case 'aborted':
       return 'killed with its process group; its step is in doubt'

@@ -4,17 +4,17 @@ import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { PlanReport } from '../../views/text.ts'
 import { planAndRun, type PlanRequest, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
-import { flagsOf } from '../../workflow/reach/choose.ts'
+import { scopeFlagsOf } from '../../workflow/reach/choose.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { tolerating } from '../../workflow/reach/mayFail.ts'
+import { applyMayFail } from '../../workflow/reach/mayFail.ts'
 import { requireApprovals } from '../../workflow/review/approvals.ts'
-import { choose, requireSamePlan, whatMoved } from '../../workflow/review/stale.ts'
-import { consent, requireWord } from '../../workflow/terminal/consent.ts'
+import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/review/stale.ts'
+import { confirmPlan, requireAnswer } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
-import { rememberValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { wakeThenRun } from '../../workflow/wakeThenRun.ts'
-import { said } from '../said.ts'
+import { formatScopeFlags } from '../said.ts'
 
 export interface ApplyArgs extends RunArgs {
   readonly file: string
@@ -42,17 +42,17 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
     throw new Quit(
       'usage',
       'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
-      `runbook apply ${quote(args.file)}${said(args)} --yes, or --dry-run to see the plan`,
+      `runbook apply ${quote(args.file)}${formatScopeFlags(args)} --yes, or --dry-run to see the plan`,
     )
   }
   requireValidArgs(args, io)
-  const { playbook, saved } = choose(args, io)
+  const { playbook, saved } = resolveApplyInput(args, io)
   const prune = args.prune === true || saved?.prune === true
-  const kept = saved && flagsOf(saved.plan)
+  const kept = saved && scopeFlagsOf(saved.plan)
   const [without, only] = [args.without ?? kept?.without, args.only ?? kept?.only]
-  rememberValues(resolve(io.cwd, playbook), playbook, saved?.set)
+  rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
-  const validPlaybook = tolerating(loaded, args.mayFail ?? saved?.mayFail)
+  const validPlaybook = applyMayFail(loaded, args.mayFail ?? saved?.mayFail)
   // When replanning, do not require the host keys recorded in the saved plan.
   const pins = args.replan === true ? undefined : saved?.hostKeys
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
@@ -67,13 +67,13 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
     ...(args.brief !== undefined && { brief: args.brief }),
     compare(now, show) {
       if (saved === undefined) return
-      if (isReplanned(now)) show(whatMoved(saved, now, paint))
+      if (isReplanned(now)) show(describePlanChanges(saved, now, paint))
       else requireSamePlan(saved, now)
     },
     agree(report, now) {
       requireApprovals(args, playbook, now, io)
-      if (isReplanned(now)) return agreeTo(report, io)
-      return args.yes ? undefined : consent(report, io)
+      if (isReplanned(now)) return confirmChangedPlan(report, io)
+      return args.yes ? undefined : confirmPlan(report, io)
     },
   }
   // A saved plan or an `--only` selection runs exactly as given, without preparatory steps.
@@ -82,7 +82,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
 }
 
 /** Asks the user to confirm a plan that differs from the saved one, even if `--yes` was given. */
-async function agreeTo(report: PlanReport, io: Io): Promise<void> {
+async function confirmChangedPlan(report: PlanReport, io: Io): Promise<void> {
   if (!io.interactive) {
     throw new Quit(
       'unanswered',
@@ -91,5 +91,5 @@ async function agreeTo(report: PlanReport, io: Io): Promise<void> {
     )
   }
   const { name } = report.plan
-  await requireWord(name, `\nApply this plan in place of the saved one? Type ${name}: `, report, io)
+  await requireAnswer(name, `\nApply this plan in place of the saved one? Type ${name}: `, report, io)
 }

@@ -1,20 +1,20 @@
 import { sshHome } from '../../hosts/login/home.ts'
-import { localUser } from '../../hosts/login/localUser.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
 import { quote } from '../../plan/quote.ts'
-import { planHead } from '../../views/text.ts'
+import { renderPlanHeader } from '../../views/text.ts'
 import { approvalsPath, approvePlan } from '../../workflow/review/approvals.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { readSaved, reportOfSaved } from '../../workflow/review/planFile.ts'
+import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
 
 /** Signs the hash of a saved plan with the user's SSH key, so that the approval is valid for this plan only. */
 export function approve(
   args: { readonly plan: string; readonly key?: string; readonly as?: string },
   io: Io,
 ): number {
-  const saved = readSaved(args.plan, io)
-  io.err(`${planHead(reportOfSaved(saved), io.errPaint)}\n`)
-  const by = args.as ?? localUser()
+  const saved = loadSavedPlan(args.plan, io)
+  io.err(`${renderPlanHeader(getPlanReport(saved), io.errPaint)}\n`)
+  const by = args.as ?? localUserName()
   approvePlan(args.plan, saved, by, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
   io.out(`${by} approves plan ${saved.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)
   io.err(`next: runbook apply ${quote(args.plan)}\n`)

@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto'
 import { showStore } from '../../plan/show.ts'
-import { sizeText } from '../../plan/size.ts'
-import { clean } from '../../views/clean.ts'
+import { formatBytes } from '../../plan/size.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import {
-  chosenSet,
+  chooseBackupSet,
   openBackups,
-  orQuit,
-  productsForSet,
+  quitOnStoreError,
+  createBackupProducts,
   pruneBackups,
-  specOf,
-  wrongWith,
+  requireBackupSpec,
+  findSetProblems,
 } from '../../workflow/backups.ts'
 import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { type SeenSet, seenSets } from '../../workflow/reach/store/sets.ts'
-import { consent } from '../../workflow/terminal/consent.ts'
+import { type SetSummary, listSetSummaries } from '../../workflow/reach/store/sets.ts'
+import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -29,16 +29,16 @@ export interface BackupArgs extends RunArgs {
 
 /** Creates, verifies or lists backup sets. */
 export async function backup(args: BackupArgs, io: Io): Promise<number> {
-  if (args.what === 'create') return create(args, io)
-  return args.what === 'list' ? list(args, io) : verify(args, io)
+  if (args.what === 'create') return createBackupSet(args, io)
+  return args.what === 'list' ? listBackupSets(args, io) : verifyBackupSet(args, io)
 }
 
 /** Plans and runs the creation of a backup set, then prunes old sets. */
-async function create(args: BackupArgs, io: Io): Promise<number> {
+async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
-  specOf(playbook)
-  const set = args.set ?? newName(io.clock.now())
+  requireBackupSpec(playbook)
+  const set = args.set ?? generateSetName(io.clock.now())
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(set))
     throw new Quit(
       'usage',
@@ -46,11 +46,11 @@ async function create(args: BackupArgs, io: Io): Promise<number> {
       'letters, digits, dots and dashes, 64 at most',
     )
   const isNew = args.continues === undefined
-  if (isNew && args.set !== undefined) await requireNew(args.set, args.file, io)
+  if (isNew && args.set !== undefined) await requireUnusedSetName(args.set, args.file, io)
   const { code, steps } = await planAndRun(
     {
       playbook,
-      of: productsForSet(playbook, set),
+      of: createBackupProducts(playbook, set),
       by: { verb: 'backup', set },
       // An unreachable worker must not block a nightly backup.
       withoutIdle: true,
@@ -58,13 +58,13 @@ async function create(args: BackupArgs, io: Io): Promise<number> {
         finding.code === 'RB0860'
           ? { ...finding, help: 'the backup set is still complete: it needs no data from these hosts' }
           : finding,
-      agree: report => (args.yes ? undefined : consent(report, io)),
+      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
     },
     args,
     io,
   )
   if (code !== exits.ok || args.dryRun) return code
-  if (isNew && steps === 0) throw taken(set, 'was made before, as its hosts remember')
+  if (isNew && steps === 0) throw setNameTakenError(set, 'was made before, as its hosts remember')
   await pruneBackups(args.file, set, io)
   return code
 }
@@ -73,22 +73,22 @@ async function create(args: BackupArgs, io: Io): Promise<number> {
  * Returns a name such as '20261122T223000Z-1c07'. The random suffix avoids collisions between clusters that share a
  * store.
  */
-function newName(nowMs: number): string {
+function generateSetName(nowMs: number): string {
   const time = new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')
   return `${time}Z-${randomBytes(2).toString('hex')}`
 }
 
 /** Throws if a backup set with this name exists, since reusing the name would mix old and new archives. */
-async function requireNew(set: string, file: string, io: Io): Promise<void> {
+async function requireUnusedSetName(set: string, file: string, io: Io): Promise<void> {
   const { store, sessions } = await openBackups(file, io)
   try {
-    if ((await orQuit(store.folders())).includes(set)) throw taken(set, 'is there already')
+    if ((await quitOnStoreError(store.folders())).includes(set)) throw setNameTakenError(set, 'is there already')
   } finally {
     await sessions.closeAll()
   }
 }
 
-function taken(set: string, why: string): Quit {
+function setNameTakenError(set: string, why: string): Quit {
   return new Quit(
     'usage',
     `set ${set} ${why}; no backup was made`,
@@ -96,10 +96,10 @@ function taken(set: string, why: string): Quit {
   )
 }
 
-async function list(args: BackupArgs, io: Io): Promise<number> {
+async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const backupSets = await orQuit(seenSets(opened.store))
+    const backupSets = await quitOnStoreError(listSetSummaries(opened.store))
     if (args.json) {
       const sets = backupSets.map(({ name, keptAt, bytes, missing, parts }) => ({
         set: name,
@@ -119,44 +119,44 @@ async function list(args: BackupArgs, io: Io): Promise<number> {
     }
     if (backupSets.length === 0) io.out(`no set in ${showStore(opened.spec.store)}\n`)
     const { name } = opened.playbook.topology
-    for (const backupSet of backupSets) io.out(line(backupSet, name, opened.spec.maxAgeSeconds, io))
+    for (const backupSet of backupSets) io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
     return exits.ok
   } finally {
     await opened.sessions.closeAll()
   }
 }
 
-function line(
-  { name, keptAt, bytes, missing, set }: SeenSet,
+function formatBackupSet(
+  { name, keptAt, bytes, missing, set }: SetSummary,
   cluster: string,
   maxAgeSeconds: number,
   io: Io,
 ): string {
   const ageSeconds = keptAt === undefined ? undefined : (io.clock.now() - Date.parse(keptAt)) / 1000
-  const age = ageSeconds === undefined ? 'age unknown' : `${ageText(ageSeconds)} old`
+  const age = ageSeconds === undefined ? 'age unknown' : `${formatBackupAge(ageSeconds)} old`
   const state =
     missing.length > 0
       ? `incomplete: ${missing.join('; ')}`
       : ageSeconds !== undefined && ageSeconds > maxAgeSeconds
         ? 'complete, and older than backup.maxAgeHours'
         : 'complete'
-  const clusterNote = set === undefined || set.cluster === cluster ? '' : `, of ${clean(set.cluster)}`
+  const clusterNote = set === undefined || set.cluster === cluster ? '' : `, of ${sanitizeOutput(set.cluster)}`
   const contents = set === undefined ? '' : ` ${set.parts.join(' ')}${clusterNote}`
-  return `${name}  ${age}  ${sizeText(bytes)} ${contents}\n  ${state}\n`
+  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}\n`
 }
 
-function ageText(seconds: number): string {
+function formatBackupAge(seconds: number): string {
   const hours = Math.floor(Math.max(0, seconds) / 3600)
   if (hours >= 48) return `${String(Math.floor(hours / 24))} days`
   return hours >= 1 ? `${String(hours)} h` : `${String(Math.floor(Math.max(0, seconds) / 60))} min`
 }
 
-async function verify(args: BackupArgs, io: Io): Promise<number> {
+async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const backupSet = await orQuit(chosenSet(opened, args.set))
-    const problems = await orQuit(
-      wrongWith(opened, backupSet, text => {
+    const backupSet = await quitOnStoreError(chooseBackupSet(opened, args.set))
+    const problems = await quitOnStoreError(
+      findSetProblems(opened, backupSet, text => {
         io.err(`${text}\n`)
       }),
     )

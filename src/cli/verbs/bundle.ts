@@ -1,16 +1,16 @@
 import { join, relative, resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import type { Release } from '../../catalog/images/release.ts'
-import { wantedReleases } from '../../catalog/images/wanted.ts'
+import { listNeededReleases } from '../../catalog/images/wanted.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
-import { sizeText } from '../../plan/size.ts'
+import { formatBytes } from '../../plan/size.ts'
 import { BUNDLE_LIST } from '../../playbook/resolveBundle.ts'
 import { makeBundle } from '../../workflow/bundle/make.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { offline } from '../../workflow/reach/survey.ts'
-import { simulatedHosts, surveySimulated } from '../../workflow/review/rehearsal.ts'
-import { readSnapshot, surveyOf } from '../../workflow/review/snapshot.ts'
+import { surveyOffline } from '../../workflow/reach/survey.ts'
+import { createSimulatedHosts, surveySimulated } from '../../workflow/review/rehearsal.ts'
+import { readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -41,8 +41,8 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       `${args.file} has no UCP, so there are no images to bundle`,
       'name a playbook with `ucp:`',
     )
-  const bare = offline(topology, playbook.digest, products).facts
-  const wanted = [bare, ...(await seen(playbook, args, io))].flatMap(facts => wantedReleases(topology, facts))
+  const bare = surveyOffline(topology, playbook.digest, products).facts
+  const wanted = [bare, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts => listNeededReleases(topology, facts))
   const releases = new Map(wanted.map(({ host: _host, ...one }): [string, Release] => [one.image, one]))
   const { folder: own, store } = loaded.topology.bundle ?? {}
   const folder =
@@ -52,7 +52,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const { archives, packages } = await makeBundle(folder, [...releases.values()], topology, io)
   const shown = relative(io.cwd, folder) || '.'
   const bytes = [...archives, ...packages].reduce((sum, one) => sum + one.bytes, 0)
-  io.out(`${shown}: ${archives.map(one => `${one.product} ${one.version}`).join(', ')}; ${sizeText(bytes)}\n`)
+  io.out(`${shown}: ${archives.map(one => `${one.product} ${one.version}`).join(', ')}; ${formatBytes(bytes)}\n`)
   const { install, version } = topology.docker
   if (install && packages.length === 0)
     io.err(
@@ -69,10 +69,10 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
 }
 
 /** Returns the facts about the hosts' current state, if `--from` or `--after` was given. */
-async function seen(playbook: ValidPlaybook, { after, from }: BundleArgs, io: Io): Promise<readonly Facts[]> {
-  if (from !== undefined) return [surveyOf(playbook.topology, playbook.digest, readSnapshot(from, io)).facts]
+async function loadCurrentFacts(playbook: ValidPlaybook, { after, from }: BundleArgs, io: Io): Promise<readonly Facts[]> {
+  if (from !== undefined) return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(from, io)).facts]
   if (after === undefined) return []
-  const { estate } = await simulatedHosts(playbook, withoutBundle(await loadValidPlaybook(after, io)))
+  const { estate } = await createSimulatedHosts(playbook, withoutBundle(await loadValidPlaybook(after, io)))
   return [(await surveySimulated(playbook, estate)).facts]
 }
 

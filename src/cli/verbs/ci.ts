@@ -1,25 +1,25 @@
 import { appendFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
-import { isClean } from '../../plan/rehearsed.ts'
+import { isRehearsalClean } from '../../plan/rehearsed.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { StepId } from '../../plan/step.ts'
-import { type Annotation, annotations } from '../../views/annotation.ts'
-import { fitted, type MarkdownOptions } from '../../views/markdown.ts'
-import { movingSteps } from '../../views/overview.ts'
-import { counts, planSummary } from '../../views/text.ts'
-import { type Forge, identifier, NotAllowed, Unanswered, type Verdict } from '../ci/forge.ts'
-import { commitOf, forgeOf, isFromFork } from '../ci/pullRequest.ts'
+import { type Annotation, buildAnnotations } from '../../views/annotation.ts'
+import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/markdown.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import { countForecasts, renderPlanSummary } from '../../views/text.ts'
+import { type Forge, toUniqueIdentifier, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
+import { getPushedCommit, detectForge, isFromFork } from '../ci/pullRequest.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { readSaved, reportOfSaved } from '../../workflow/review/planFile.ts'
-import { age } from '../../workflow/review/snapshot.ts'
+import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
+import { formatAge } from '../../workflow/review/snapshot.ts'
 
-export const ciDeeds = ['comment', 'summary', 'check'] as const
+export const ciActions = ['comment', 'summary', 'check'] as const
 export const thresholds = ['error', 'irreversible', 'interrupts', 'changes'] as const
 
 export interface CiArgs {
-  readonly what: (typeof ciDeeds)[number]
+  readonly what: (typeof ciActions)[number]
   readonly plan: string
   /** Saved plan of the previous push, for comparison. */
   readonly previous?: string
@@ -38,58 +38,58 @@ const MOST_ANNOTATIONS = 10
 
 /** Publishes a saved plan as a pull request comment, job summary or check. Contacts no host. */
 export async function ci(args: CiArgs, io: Io): Promise<number> {
-  const saved = readSaved(args.plan, io)
-  if (args.what === 'comment') return comment(args, saved, io)
-  if (args.what === 'summary') return summary(args, saved, io)
-  return check(args, saved, io)
+  const saved = loadSavedPlan(args.plan, io)
+  if (args.what === 'comment') return publishComment(args, saved, io)
+  if (args.what === 'summary') return writeJobSummary(args, saved, io)
+  return publishCheck(args, saved, io)
 }
 
-async function comment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
+async function publishComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   try {
-    return await keepComment(args, saved, io)
+    return await upsertComment(args, saved, io)
   } catch (error) {
     // A missing token is an error, except in pull requests from forks, which never get one.
     if (!(error instanceof NotAllowed) || (error.exit === 'usage' && !isFromFork(io.env))) throw error
-    leaveOut('comment', error, io)
+    reportMissingPermission('comment', error, io)
     return exits.ok
   }
 }
 
-async function keepComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
+async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   if (io.env['GITHUB_EVENT_NAME'] === 'merge_group') {
     io.err(
       'no comment was posted: this job runs in a merge queue, and the plan is already on the pull request\n',
     )
     return exits.ok
   }
-  const forge = forgeOf(io)
-  const report = reportOfSaved(saved)
-  const marked = (named: typeof identifier): string => {
+  const forge = detectForge(io)
+  const report = getPlanReport(saved)
+  const marked = (named: typeof toUniqueIdentifier): string => {
     const encode = (name: string): string => named(name, name.replace(/[^\w./-]/g, '_'))
     const id = `runbook:plan v1 file=${encode(saved.playbook)} env=${encode(saved.plan.name)}`
     return forge.html ? `<!-- ${id} -->` : `[//]: # (${id})`
   }
-  const marker = marked(identifier)
+  const marker = marked(toUniqueIdentifier)
   // Also look for the marker format of older releases, which had no hash suffix.
   const legacyMarker = marked((_, form) => form)
   const found =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
-  const { run, depend } = counts(report.outlooks)
+  const { run, depend } = countForecasts(report.outlooks)
   if (run + depend === 0 && found === undefined) {
     io.err('the plan has no changes, so no comment was posted\n')
     return exits.ok
   }
-  const text = fitted(report, optionsOf(args, saved, io), forge.commentBudget - marker.length - 1)
-  const body = `${marker}\n${forge.written?.(text) ?? plain(text, forge.html)}`
+  const text = renderMarkdownWithinBudget(report, buildMarkdownOptions(args, saved, io), forge.commentBudget - marker.length - 1)
+  const body = `${marker}\n${forge.written?.(text) ?? stripHtmlIfUnsupported(text, forge.html)}`
   if (found?.body.trim() === body.trim()) io.err(`the comment at ${forge.name} is already up to date\n`)
-  else if (found === undefined) await create(forge, marker, body)
+  else if (found === undefined) await createCommentOnce(forge, marker, body)
   else await forge.update(found, body)
   io.err(`${found === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)
   return exits.ok
 }
 
 /** Posts a comment. If the outcome is unknown, checks whether the comment exists before retrying, to avoid a duplicate. */
-async function create(forge: Forge, marker: string, body: string): Promise<void> {
+async function createCommentOnce(forge: Forge, marker: string, body: string): Promise<void> {
   try {
     await forge.create(body)
   } catch (error) {
@@ -99,15 +99,15 @@ async function create(forge: Forge, marker: string, body: string): Promise<void>
 }
 
 /** Prints a notice that the comment or check was skipped because the job's token lacks permission. */
-function leaveOut(what: string, { message }: NotAllowed, io: Io): void {
+function reportMissingPermission(what: string, { message }: NotAllowed, io: Io): void {
   const text = `no ${what} was written, which this job may not do: ${message}`
-  if (io.env['GITHUB_ACTIONS'] === 'true') io.out(`::notice title=runbook::${data(text)}\n`)
+  if (io.env['GITHUB_ACTIONS'] === 'true') io.out(`::notice title=runbook::${escapeCommandData(text)}\n`)
   else io.err(`${text}\n`)
 }
 
-function summary(args: CiArgs, saved: SavedPlan, io: Io): number {
-  const report = reportOfSaved(saved)
-  const text = fitted(report, optionsOf(args, saved, io), SUMMARY_BYTES, bytesOf)
+function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
+  const report = getPlanReport(saved)
+  const text = renderMarkdownWithinBudget(report, buildMarkdownOptions(args, saved, io), SUMMARY_BYTES, countBytes)
   const path = io.env['GITHUB_STEP_SUMMARY']
   if (path === undefined || path === '') io.out(text)
   else {
@@ -116,17 +116,17 @@ function summary(args: CiArgs, saved: SavedPlan, io: Io): number {
     } catch (error) {
       throw new Quit('usage', `the job summary cannot be written: ${(error as Error).message}`)
     }
-    io.out(workflowCommands(annotations(report, saved.playbook, saved.places)))
+    io.out(formatWorkflowCommands(buildAnnotations(report, saved.playbook, saved.places)))
   }
   return exits.ok
 }
 
-async function check(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
-  const report = reportOfSaved(saved)
-  const moving = movingSteps(report)
+async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
+  const report = getPlanReport(saved)
+  const moving = listPendingSteps(report)
   const hasErrors =
     report.findings.some(({ finding }) => finding.severity === 'error') ||
-    (report.rehearsed !== undefined && !isClean(report.rehearsed))
+    (report.rehearsed !== undefined && !isRehearsalClean(report.rehearsed))
   const reached = {
     error: false,
     irreversible: moving.some(step => step.risk === 'irreversible'),
@@ -134,13 +134,13 @@ async function check(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
     changes: moving.length > 0,
   }[args.failOn]
   const state = hasErrors || reached ? 'failure' : moving.length === 0 ? 'neutral' : 'success'
-  const title = (planSummary(report).split('\nplan ')[0] ?? '').replaceAll(/\s*\n\s*/g, ' ')
-  const verdict: Verdict = {
+  const title = (renderPlanSummary(report).split('\nplan ')[0] ?? '').replaceAll(/\s*\n\s*/g, ' ')
+  const verdict: CheckResult = {
     name: `runbook ${saved.playbook}`,
     state,
     title,
-    summary: fitted(report, optionsOf(args, saved, io), CHECK_BYTES, bytesOf),
-    annotations: annotations(report, saved.playbook, saved.places)
+    summary: renderMarkdownWithinBudget(report, buildMarkdownOptions(args, saved, io), CHECK_BYTES, countBytes),
+    annotations: buildAnnotations(report, saved.playbook, saved.places)
       .slice(0, MOST_ANNOTATIONS)
       .map(annotation => ({
         file: annotation.file,
@@ -151,63 +151,63 @@ async function check(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
       })),
   }
   try {
-    await forgeOf(io).check(verdict)
+    await detectForge(io).check(verdict)
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error
-    leaveOut('check', error, io)
+    reportMissingPermission('check', error, io)
   }
   io.err(`${state}: ${title}\n`)
   return state === 'failure' ? exits.refused : exits.ok
 }
 
-function optionsOf(args: CiArgs, saved: SavedPlan, io: Io): Omit<MarkdownOptions, 'degree'> {
-  const previous = args.previous === undefined ? undefined : readSaved(args.previous, io)
-  const base = args.base === undefined ? undefined : readSaved(args.base, io)
-  const commit = commitOf(io.env)
+function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): Omit<MarkdownOptions, 'degree'> {
+  const previous = args.previous === undefined ? undefined : loadSavedPlan(args.previous, io)
+  const base = args.base === undefined ? undefined : loadSavedPlan(args.base, io)
+  const commit = getPushedCommit(io.env)
   return {
     playbook: saved.playbook,
     ...(commit !== undefined && { commit }),
     saved: args.plan.split('/').at(-1) ?? args.plan,
-    ...(saved.seen !== undefined && { age: age(saved.seen.at, io.clock.now()) }),
+    ...(saved.seen !== undefined && { age: formatAge(saved.seen.at, io.clock.now()) }),
     ...(previous !== undefined && { previous: previous.plan }),
-    ...(base !== undefined && { drift: driftOf(saved, base) }),
+    ...(base !== undefined && { drift: findDriftSteps(saved, base) }),
     ...(args.link !== undefined && { link: args.link }),
   }
 }
 
 /** Returns the steps that the base branch would run too. These are caused by drift, not by the pull request. */
-function driftOf(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
-  const baseDigests = new Map(movingSteps(reportOfSaved(base)).map(step => [step.id, digest(step)]))
-  return movingSteps(reportOfSaved(saved))
+function findDriftSteps(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
+  const baseDigests = new Map(listPendingSteps(getPlanReport(base)).map(step => [step.id, digest(step)]))
+  return listPendingSteps(getPlanReport(saved))
     .filter(step => baseDigests.get(step.id) === digest(step))
     .map(step => step.id)
 }
 
 /** Formats annotations as GitHub workflow commands. GitHub shows only ten, so the rest are counted in a notice. */
-function workflowCommands(entries: readonly Annotation[]): string {
+function formatWorkflowCommands(entries: readonly Annotation[]): string {
   const omitted = entries.length - MOST_ANNOTATIONS
   return [
     ...entries.slice(0, MOST_ANNOTATIONS).map(entry => {
       const kind = entry.severity === 'note' ? 'notice' : entry.severity
-      const location = `file=${property(entry.file)},line=${entry.line},col=${entry.column},title=${property(entry.code)}`
-      return `::${kind} ${location}::${data(entry.message)}\n`
+      const location = `file=${escapeCommandProperty(entry.file)},line=${entry.line},col=${entry.column},title=${escapeCommandProperty(entry.code)}`
+      return `::${kind} ${location}::${escapeCommandData(entry.message)}\n`
     }),
     ...(omitted > 0 ? [`::notice title=runbook::${omitted} more in the job summary\n`] : []),
   ].join('')
 }
 
-const bytesOf = (text: string): number => Buffer.byteLength(text)
+const countBytes = (text: string): number => Buffer.byteLength(text)
 
-function data(text: string): string {
+function escapeCommandData(text: string): string {
   return text.replaceAll('%', '%25').replaceAll('\r', '%0D').replaceAll('\n', '%0A')
 }
 
-function property(text: string): string {
-  return data(text).replaceAll(':', '%3A').replaceAll(',', '%2C')
+function escapeCommandProperty(text: string): string {
+  return escapeCommandData(text).replaceAll(':', '%3A').replaceAll(',', '%2C')
 }
 
 /** Replaces `<details>` blocks with bold headings for services that do not render HTML. */
-function plain(text: string, html: boolean): string {
+function stripHtmlIfUnsupported(text: string, html: boolean): string {
   if (html) return text
   return text
     .replace(/^<details><summary>(.*)<\/summary>$/gm, '**$1**')

@@ -1,7 +1,7 @@
 import { collectProducts } from '../../catalog/registry/collecting.ts'
 import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { consent } from '../../workflow/terminal/consent.ts'
+import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -34,7 +34,7 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
       playbook,
       of: collectProducts,
       by: { verb: 'collect' },
-      agree: report => (args.yes ? undefined : consent(report, io)),
+      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
     },
     { ...args, onFailure: 'rollback' },
     io,

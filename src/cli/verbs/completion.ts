@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { complete } from '../completion.ts'
+import { completeCommandLine } from '../completion.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -8,7 +8,7 @@ import type { Io } from '../../workflow/terminal/io.ts'
  * Shell completion scripts. Each script calls runbook with the command line in RUNBOOK_COMPLETE and reads one
  * "word<TAB>description" per line. Patterns such as '*.yml' are expanded by the shell.
  */
-const scripts = {
+const COMPLETION_SCRIPTS = {
   bash: `# runbook in bash: eval "$(runbook completion bash)"
 _runbook() {
   local line=\${COMP_LINE:0:COMP_POINT} word about file
@@ -59,20 +59,20 @@ complete -c runbook -f -k -a '(__runbook_complete)'
 } as const
 
 /** Prints the completion script for a shell or, when called by that script, the completion candidates. */
-export function completion(args: { readonly shell: keyof typeof scripts }, io: Io): number {
+export function completion(args: { readonly shell: keyof typeof COMPLETION_SCRIPTS }, io: Io): number {
   const { RUNBOOK_COMPLETE: line } = io.env
   if (line === undefined) {
-    io.out(scripts[args.shell])
+    io.out(COMPLETION_SCRIPTS[args.shell])
     return exits.ok
   }
-  const { words, files = [] } = complete(line, folder => idsIn(join(io.cwd, folder)))
+  const { words, files = [] } = completeCommandLine(line, folder => listRunIds(join(io.cwd, folder)))
   for (const { word, about } of words) io.out(`${word}\t${about}\n`)
   for (const pattern of files) io.out(`${pattern}\n`)
   return exits.ok
 }
 
 /** Lists the run or drill ids in a folder, recognized by their timestamp prefix. */
-function idsIn(folder: string): readonly string[] {
+function listRunIds(folder: string): readonly string[] {
   try {
     return readdirSync(folder)
       .filter(name => /^\d{8}-\d{6}-/.test(name))

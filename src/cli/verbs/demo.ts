@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Connect } from '../../hosts/session.ts'
-import { duration } from '../../views/layout.ts'
+import { formatDuration } from '../../views/layout.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { simulateCluster } from '../../workflow/review/simulated.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { isHandledBeside } from '../../hosts/signalEnds.ts'
+import { hasOtherSignalHandler } from '../../hosts/signalEnds.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OutputKind } from '../../workflow/terminal/options.ts'
-import { packageRoot } from '../../workflow/terminal/package.ts'
+import { findPackageRoot } from '../../workflow/terminal/package.ts'
 import { apply } from './apply.ts'
 import { plan } from './plan.ts'
 import { resume } from './resume.ts'
@@ -22,7 +22,7 @@ interface DemoArgs {
 }
 
 /** Number of simulated seconds per real second. */
-const FASTER = 40
+const SPEED_FACTOR = 40
 const file = 'dtr-ha.yml'
 
 /** Demonstrates plan, apply, resume and status on a simulated cluster, using real SSH on the loopback interface. */
@@ -37,10 +37,10 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   process.stdout.once('error', () => process.exit())
   process.once('exit', cleanUp).once('SIGINT', () => {
     // During a run, the run's own signal handler deals with the interrupt.
-    if (!isHandledBeside('SIGINT')) process.exit(exits.interrupted)
+    if (!hasOtherSignalHandler('SIGINT')) process.exit(exits.interrupted)
   })
   mkdirSync(folder, { recursive: true })
-  const playbooks = join(packageRoot(), 'playbooks')
+  const playbooks = join(findPackageRoot(), 'playbooks')
   mkdirSync(join(folder, 'files'), { recursive: true })
   // Copy contents rather than files: copies from a read-only installation could not be deleted.
   for (const name of [file, ...readdirSync(join(playbooks, 'files')).map(one => join('files', one))])
@@ -52,14 +52,14 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const { io: here, close } = await simulateCluster(
     topology,
     { ...io, ...gone, cwd: folder, env },
-    { faster: FASTER, spoil },
+    { faster: SPEED_FACTOR, spoil },
   )
   const say = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
   const running = { output: args.output, parallel: 10, runsDir: '.runbook/runs' }
   const applying = { ...running, file, dryRun: false, yes: true, brief: true }
   try {
     say(
-      `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${FASTER} times as fast`,
+      `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${SPEED_FACTOR} times as fast`,
     )
     say(`runbook plan ${file}   (its steps are left out here)`)
     expectExit(
@@ -76,7 +76,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     expectExit(await status({ file, json: false }, here), exits.ok)
     const where =
       args.keep === undefined ? 'nothing is left behind' : `playbook and journals are in ${folder}`
-    say(`That was ${duration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
+    say(`That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
     return exits.ok
   } finally {
     await close()

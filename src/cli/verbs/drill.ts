@@ -1,34 +1,34 @@
 import { spawnSync } from 'node:child_process'
 import { dirname, resolve } from 'node:path'
-import { isFounding } from '../../catalog/faults/givenUp.ts'
+import { startsNewCluster } from '../../catalog/faults/givenUp.ts'
 import { quote } from '../../plan/quote.ts'
 import type { DrillOutcome } from '../../run/drillEvent.ts'
-import { drillFigures, verdicts } from '../../drills/engine/figures.ts'
-import { drillState } from '../../drills/engine/state.ts'
+import { computeDrillMetrics, evaluateObjectives } from '../../drills/engine/figures.ts'
+import { computeDrillState } from '../../drills/engine/state.ts'
 import type { Event } from '../../run/event.ts'
-import { openJournal, type Past, Unwritable } from '../../run/journal.ts'
-import { drillLines } from '../../drills/report/lines.ts'
+import { openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
+import { createDrillLogger } from '../../drills/report/lines.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { onInterrupt } from '../../workflow/terminal/signals.ts'
+import { handleInterrupts } from '../../workflow/terminal/signals.ts'
 import { requireTrustedJob } from '../../workflow/terminal/trusted.ts'
-import { asksPeople, readAnswers, requireAnswers } from '../../drills/answers.ts'
+import { needsHumanAnswer, readAnswers, requireAnswers } from '../../drills/answers.ts'
 import { rehearseDrill } from '../../drills/carry.ts'
 import {
-  allDrills,
-  discardDrill,
+  readAllDrills,
+  removeUnstartedDrill,
   type DrillFolder,
-  keepPlan,
-  type KeptDrill,
-  keptDrill,
-  keptPlan,
-  newDrill,
+  savePhasePlan,
+  type SavedDrill,
+  readSavedDrill,
+  readPhasePlan,
+  createDrillFolder,
 } from '../../drills/folder.ts'
-import { liveDrill } from '../../drills/live.ts'
+import { runDrillWithLocks } from '../../drills/live.ts'
 import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
 import { writeReports } from '../../drills/reports.ts'
-import { tabletopDrill } from '../../drills/tabletop.ts'
+import { runTabletopDrill } from '../../drills/tabletop.ts'
 
 export interface DrillRunArgs {
   readonly file: string
@@ -44,12 +44,12 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   const loaded = await loadValidDrill(args.file, io, args.mode)
   const { drill, playbook } = loaded
   const answers = readAnswers(args.answers, io)
-  const real = isReal(drill)
+  const real = affectsRealHosts(drill)
   if (real) requireTrustedJob(io.env)
   requireAnswers(drill, answers, io, real && drill.require.includes('on-call-acked') ? ['on-call'] : [])
-  if (real && !args.yes) await consent(loaded, io)
-  const commit = commitOf(playbook.folder)
-  const at = newDrill(
+  if (real && !args.yes) await confirmDrill(loaded, io)
+  const commit = getHeadCommit(playbook.folder)
+  const at = createDrillFolder(
     resolve(io.cwd, args.drillsDir),
     {
       drill,
@@ -62,7 +62,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
     },
     io.clock.now(),
   )
-  return carry(loaded, at, undefined, args, io)
+  return runDrillGuarded(loaded, at, undefined, args, io)
 }
 
 export interface DrillResumeArgs {
@@ -74,9 +74,9 @@ export interface DrillResumeArgs {
 
 /** Resumes a stopped or killed drill from its journal. */
 export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number> {
-  const { at, record, past } = keptDrill(resolve(io.cwd, args.drillsDir), args.drill)
-  if (args.drill === undefined) requireOne({ at, record }, allDrills(resolve(io.cwd, args.drillsDir), io.err))
-  const state = drillState(past.events)
+  const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  if (args.drill === undefined) requireUnambiguousDrill({ at, record }, readAllDrills(resolve(io.cwd, args.drillsDir), io.err))
+  const state = computeDrillState(past.events)
   if (state.ended === 'done') {
     io.out(`${at.id} is done already\n`)
     return exits.ok
@@ -94,7 +94,7 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
       `${at.id} was a ${record.drill.mode}: nothing of it is left to go on with`,
       `runbook drill run ${record.file} begins anew`,
     )
-  rememberValues(record.playbook, record.playbook, record.set)
+  rememberSetValues(record.playbook, record.playbook, record.set)
   const loaded = await loadValidDrill(record.file, io, record.drill.mode)
   if (loaded.identity.file !== record.identity.file)
     throw new Quit(
@@ -109,15 +109,15 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
   )
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   try {
-    return await carry(loaded, at, past, args, io)
+    return await runDrillGuarded(loaded, at, past, args, io)
   } catch (error) {
-    if (!(error instanceof WentOn)) throw error
+    if (!(error instanceof DrillContinuedElsewhere)) throw error
     return drillResume({ ...args, drill: at.id }, io)
   }
 }
 
 /** Thrown if another process continued the drill while this process was waiting for the host locks. */
-class WentOn extends Quit {
+class DrillContinuedElsewhere extends Quit {
   constructor(id: string) {
     super('stale', `${id} was gone on with by another process`, `runbook drill resume ${id}`)
   }
@@ -127,9 +127,9 @@ class WentOn extends Quit {
  * Throws if another cluster also has an unfinished drill. Resuming breaks hosts on purpose, so the user must name the
  * drill.
  */
-function requireOne({ at, record }: Pick<KeptDrill, 'at' | 'record'>, drills: readonly KeptDrill[]): void {
+function requireUnambiguousDrill({ at, record }: Pick<SavedDrill, 'at' | 'record'>, drills: readonly SavedDrill[]): void {
   const others = drills.filter(other => {
-    const { ended = 'stopped' } = drillState(other.past.events)
+    const { ended = 'stopped' } = computeDrillState(other.past.events)
     return other.record.playbook !== record.playbook && ended === 'stopped'
   })
   if (others.length === 0) return
@@ -141,22 +141,22 @@ function requireOne({ at, record }: Pick<KeptDrill, 'at' | 'record'>, drills: re
 }
 
 /** Runs the drill. If the journal becomes unwritable, reports how to undo the faults that are still active. */
-async function carry(...[loaded, at, ...more]: Parameters<typeof carryOut>): Promise<number> {
+async function runDrillGuarded(...[loaded, at, ...more]: Parameters<typeof executeDrill>): Promise<number> {
   try {
-    return await carryOut(loaded, at, ...more)
+    return await executeDrill(loaded, at, ...more)
   } catch (error) {
-    if (!(error instanceof Unwritable)) throw error
-    const help = isReal(loaded.drill)
+    if (!(error instanceof JournalWriteError)) throw error
+    const help = affectsRealHosts(loaded.drill)
       ? `runbook drill stop ${quote(loaded.path)} undoes what is on; or make room there, then runbook drill resume ${at.id}`
       : 'make room there, and begin anew'
     throw new Quit('inDoubt', error.message, help)
   }
 }
 
-async function carryOut(
+async function executeDrill(
   loaded: ValidDrill,
   at: DrillFolder,
-  before: Past | undefined,
+  before: JournalContents | undefined,
   args: { readonly answers?: string; readonly lockTimeout?: string; readonly drillsDir: string },
   io: Io,
 ): Promise<number> {
@@ -164,8 +164,8 @@ async function carryOut(
   const journal = openJournal(at.journal, before)
   const past = before?.events ?? []
   const events: Event[] = [...past]
-  const show = drillLines(io.err)
-  const interrupt = onInterrupt(
+  const show = createDrillLogger(io.err)
+  const interrupt = handleInterrupts(
     () =>
       io.err(
         `stops when what runs now has ended; the faults stay on until \`runbook drill stop ${quote(loaded.path)}\` or their timers\n`,
@@ -192,13 +192,13 @@ async function carryOut(
     },
     signal: interrupt.signal,
     onHeld: (): void => {
-      if (before !== undefined && keptDrill(dirname(at.folder), at.id).past.bytes !== before.bytes)
-        throw new WentOn(at.id)
+      if (before !== undefined && readSavedDrill(dirname(at.folder), at.id).past.bytes !== before.bytes)
+        throw new DrillContinuedElsewhere(at.id)
     },
     io: asking,
-    kept: (phase: string) => keptPlan(at, phase),
-    keep: (phase: string, made: { readonly plan: Parameters<typeof keepPlan>[2] }) => {
-      keepPlan(at, phase, made.plan)
+    kept: (phase: string) => readPhasePlan(at, phase),
+    keep: (phase: string, made: { readonly plan: Parameters<typeof savePhasePlan>[2] }) => {
+      savePhasePlan(at, phase, made.plan)
     },
     ...(args.lockTimeout !== undefined && { lockTimeout: args.lockTimeout }),
   }
@@ -208,29 +208,29 @@ async function carryOut(
       drill.mode === 'rehearse'
         ? await rehearseDrill(job)
         : drill.mode === 'tabletop'
-          ? await tabletopDrill(job)
-          : await liveDrill(job, asking)
+          ? await runTabletopDrill(job)
+          : await runDrillWithLocks(job, asking)
   } finally {
     interrupt.release()
     journal.close()
-    if (events.length === 0) discardDrill(at)
+    if (events.length === 0) removeUnstartedDrill(at)
   }
   const written = writeReports(at, io)
-  const missed = verdicts(drillFigures(events, drill), drill).filter(verdict => verdict.met === false)
+  const missed = evaluateObjectives(computeDrillMetrics(events, drill), drill).filter(verdict => verdict.met === false)
   io.out(written.summary)
   if (outcome !== 'stopped') io.err(`report: ${written.files.join(' ')}\n`)
-  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop') io.err(leftOf(at.id, loaded, outcome, events))
-  return exitOf(outcome, missed.length, events, interrupt.stoppedBy())
+  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop') io.err(describeRemainingFaults(at.id, loaded, outcome, events))
+  return getDrillExitCode(outcome, missed.length, events, interrupt.stoppedBy())
 }
 
 /** Describes the faults that are still active and the commands to run next. */
-export function leftOf(
+export function describeRemainingFaults(
   id: string,
   { file, playbook }: Pick<ValidDrill, 'file' | 'playbook'>,
   outcome: DrillOutcome,
   events: readonly Event[],
 ): string {
-  const { faults, off } = drillState(events)
+  const { faults, off } = computeDrillState(events)
   const on = faults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
   const next = [
     ...(outcome === 'stopped' || outcome === 'failed' ? [`runbook drill resume ${id}`] : []),
@@ -239,7 +239,7 @@ export function leftOf(
   ]
   return [
     ...(on === '' ? [] : [`still on, until undone by its timer: ${on}\n`]),
-    ...(on !== '' && events.some(event => event.kind === 'step-started' && isFounding(event.step))
+    ...(on !== '' && events.some(event => event.kind === 'step-started' && startsNewCluster(event.step))
       ? [
           `a recovery had begun to go on without members: neither timers nor anybody else brings those back by undoing; \`runbook drill stop ${file}\` names them, and the way back where that recovery came to nothing\n`,
         ]
@@ -253,7 +253,7 @@ export function leftOf(
   ].join('')
 }
 
-function exitOf(
+function getDrillExitCode(
   outcome: DrillOutcome,
   missed: number,
   events: readonly Event[],
@@ -268,10 +268,10 @@ function exitOf(
 }
 
 /** Asks the user to confirm the drill by typing the cluster's name. */
-async function consent({ drill, path, playbook }: ValidDrill, io: Io): Promise<void> {
+async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Promise<void> {
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
-  const people = drill.phases.filter(phase => asksPeople(phase, drill.mode)).length
+  const people = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
   if (!io.interactive)
     throw new Quit(
       'usage',
@@ -285,11 +285,11 @@ async function consent({ drill, path, playbook }: ValidDrill, io: Io): Promise<v
   if (answer !== playbook.topology.name) throw new Quit('unanswered', 'not agreed to; nothing was done')
 }
 
-function isReal({ mode }: ValidDrill['drill']): boolean {
+function affectsRealHosts({ mode }: ValidDrill['drill']): boolean {
   return mode === 'live' || mode === 'isolated'
 }
 
-function commitOf(folder: string): string | undefined {
+function getHeadCommit(folder: string): string | undefined {
   const result = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: folder, encoding: 'utf8' })
   return result.status === 0 ? result.stdout.trim() : undefined
 }

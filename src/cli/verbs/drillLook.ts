@@ -1,27 +1,27 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { drillModes } from '../../plan/drill.ts'
-import { drillState } from '../../drills/engine/state.ts'
-import { drillText } from '../../drills/report/formats.ts'
-import { time } from '../../drills/report/words.ts'
-import { table } from '../../views/layout.ts'
-import { allDrills, keptDrill } from '../../drills/folder.ts'
+import { computeDrillState } from '../../drills/engine/state.ts'
+import { renderDrillSummary } from '../../drills/report/formats.ts'
+import { formatSeconds } from '../../drills/report/words.ts'
+import { alignColumns } from '../../views/layout.ts'
+import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
-import { daysSince, reportsOn } from '../../drills/overdue.ts'
-import { formOf, type ReportForm, reportOf, writeReports } from '../../drills/reports.ts'
+import { daysSinceLastCompleted, buildReportsForHosts } from '../../drills/overdue.ts'
+import { renderSavedDrill, type ReportFormat, buildSavedDrillReport, writeReports } from '../../drills/reports.ts'
 import { signReport, verifyReport } from '../../drills/sign.ts'
-import { envelopeOf, statementOf } from '../../drills/statement.ts'
+import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-interface Place {
+interface DrillsDirArgs {
   readonly drillsDir: string
 }
 
 /** Prints a drill's progress and the faults that its journal records as active. */
-export function drillStatus(args: Place & { readonly drill?: string }, io: Io): number {
-  const { at, record, past } = keptDrill(resolve(io.cwd, args.drillsDir), args.drill)
-  const state = drillState(past.events)
+export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, io: Io): number {
+  const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  const state = computeDrillState(past.events)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   io.out(`${at.id} (${record.drill.mode}): ${state.ended ?? 'not ended'}\n`)
   for (const { id, title } of record.drill.phases)
@@ -44,9 +44,9 @@ export function drillStatus(args: Place & { readonly drill?: string }, io: Io): 
   return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
 }
 
-export interface DrillReportArgs extends Place {
+export interface DrillReportArgs extends DrillsDirArgs {
   readonly drill?: string
-  readonly format: ReportForm | 'text' | 'in-toto'
+  readonly format: ReportFormat | 'text' | 'in-toto'
   readonly sign: boolean
   readonly key?: string
   readonly verify?: string
@@ -54,7 +54,7 @@ export interface DrillReportArgs extends Place {
 
 /** Prints, signs or verifies the report of a drill. */
 export function drillReportVerb(args: DrillReportArgs, io: Io): number {
-  const kept = keptDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  const kept = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (kept.past.events.length === 0)
     throw new Quit(
       'usage',
@@ -70,22 +70,22 @@ export function drillReportVerb(args: DrillReportArgs, io: Io): number {
   }
   if (args.format === 'in-toto') {
     if (args.key === undefined) throw new Quit('usage', 'name the private key to sign with: --key drill.pem')
-    const statement = statementOf(reportOf(kept), formOf(kept, 'json'))
-    io.out(envelopeOf(statement, resolve(io.cwd, args.key)))
+    const statement = buildInTotoStatement(buildSavedDrillReport(kept), renderSavedDrill(kept, 'json'))
+    io.out(signDsseEnvelope(statement, resolve(io.cwd, args.key)))
     return exits.ok
   }
-  io.out(args.format === 'text' ? drillText(reportOf(kept), io.outPaint) : formOf(kept, args.format))
+  io.out(args.format === 'text' ? renderDrillSummary(buildSavedDrillReport(kept), io.outPaint) : renderSavedDrill(kept, args.format))
   return exits.ok
 }
 
 /** Lists past drills, oldest first, with the trend of their recovery times. */
 export function drillHistory(
-  args: Place & { readonly json: boolean; readonly name?: string },
+  args: DrillsDirArgs & { readonly json: boolean; readonly name?: string },
   io: Io,
 ): number {
-  const all = allDrills(resolve(io.cwd, args.drillsDir), io.err)
+  const all = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
     .filter(({ record }) => args.name === undefined || record.drill.name === args.name)
-    .map(reportOf)
+    .map(buildSavedDrillReport)
   if (args.json) {
     const drills = all.map(({ id, name, mode, outcome, passed, startedAt, figures }) => ({
       ...{ id, name, mode, outcome, passed, startedAt, figures },
@@ -113,25 +113,25 @@ export function drillHistory(
       report.mode,
       report.outcome,
       report.passed === null ? 'not told' : report.passed ? 'passed' : 'MISSED',
-      `${time(rto(report, 'pull'))}${trend(rto(report, 'pull'), before && rto(before, 'pull'))}`,
-      `${time(rto(report, 'push'))}${trend(rto(report, 'push'), before && rto(before, 'push'))}`,
-      `${time(report.figures.workSeconds)}${trend(report.figures.workSeconds, before?.figures.workSeconds)}`,
+      `${formatSeconds(rto(report, 'pull'))}${formatTrend(rto(report, 'pull'), before && rto(before, 'pull'))}`,
+      `${formatSeconds(rto(report, 'push'))}${formatTrend(rto(report, 'push'), before && rto(before, 'push'))}`,
+      `${formatSeconds(report.figures.workSeconds)}${formatTrend(report.figures.workSeconds, before?.figures.workSeconds)}`,
       String(lost),
     ]
   })
   const head = ['drill', 'mode', 'outcome', 'objectives', 'pull', 'push', 'work', 'lost']
-  io.out(`${table([head, ...rows]).join('\n')}\n`)
+  io.out(`${alignColumns([head, ...rows]).join('\n')}\n`)
   return exits.ok
 }
 
-function trend(now: number | null, before: number | null | undefined): string {
+function formatTrend(now: number | null, before: number | null | undefined): string {
   if (now === null || before === null || before === undefined || now === before) return ''
-  return now > before ? ` (+${time(now - before)})` : ` (-${time(before - now)})`
+  return now > before ? ` (+${formatSeconds(now - before)})` : ` (-${formatSeconds(before - now)})`
 }
 
 /** Checks that each drill was completed within its configured interval. Exits with 18 if any drill is overdue. */
 export async function drillCheck(
-  args: Place & { readonly file: string; readonly count?: string },
+  args: DrillsDirArgs & { readonly file: string; readonly count?: string },
   io: Io,
 ): Promise<number> {
   const path = resolve(io.cwd, args.file)
@@ -147,7 +147,7 @@ export async function drillCheck(
   const unknown = counted.find(mode => !drillModes.some(known => known === mode))
   if (unknown !== undefined)
     throw new Quit('usage', `--count: there is no mode '${unknown}'`, `modes: ${drillModes.join(', ')}`)
-  const drills = allDrills(resolve(io.cwd, args.drillsDir), io.err)
+  const drills = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
   let late = 0
   for (const file of files) {
     const { drill, playbook } = await loadValidDrill(file, io)
@@ -155,8 +155,8 @@ export async function drillCheck(
       io.out(`${drill.name}: no cadence\n`)
       continue
     }
-    const reports = reportsOn(playbook.topology.hosts, drills)
-    const days = daysSince(drill.name, reports, counted, io.clock.now())
+    const reports = buildReportsForHosts(playbook.topology.hosts, drills)
+    const days = daysSinceLastCompleted(drill.name, reports, counted, io.clock.now())
     const isLate = days === undefined || days > drill.cadenceDays
     if (isLate) late += 1
     const when =

@@ -2,8 +2,8 @@ import { quote } from '../../plan/quote.ts'
 import type { Plan } from '../../plan/step.ts'
 import type { Drill } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
-import { drillPlanReport, drillPlanText } from '../../drills/report/planText.ts'
-import { asksPeople, supposedAnswers } from '../../drills/answers.ts'
+import { buildDrillPlanReport, renderDrillPlan } from '../../drills/report/planText.ts'
+import { needsHumanAnswer, assumeAnswers } from '../../drills/answers.ts'
 import { rehearseDrill } from '../../drills/carry.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
@@ -24,7 +24,7 @@ export async function drillPlan(
   await rehearseDrill({
     of: { ...loaded, drill: simulated },
     id: 'plan',
-    answers: supposedAnswers(simulated),
+    answers: assumeAnswers(simulated),
     past: [],
     emit: event => void events.push(event),
     signal: new AbortController().signal,
@@ -32,10 +32,10 @@ export async function drillPlan(
     kept: phase => plans.get(phase),
     keep: (phase, { plan }) => void plans.set(phase, plan),
   })
-  const report = drillPlanReport(loaded.drill, events, plans)
-  io.out(args.json ? `${JSON.stringify(report, null, 1)}\n` : drillPlanText(report, io.outPaint))
+  const report = buildDrillPlanReport(loaded.drill, events, plans)
+  io.out(args.json ? `${JSON.stringify(report, null, 1)}\n` : renderDrillPlan(report, io.outPaint))
   if (report.stopped !== undefined) return exits.refused
-  const people = loaded.drill.phases.filter(phase => asksPeople(phase, loaded.drill.mode))
+  const people = loaded.drill.phases.filter(phase => needsHumanAnswer(phase, loaded.drill.mode))
   const answers = people.length === 0 || io.interactive ? '' : ' --answers FILE'
   io.err(`next: runbook drill run ${quote(args.file)} --mode ${loaded.drill.mode}${answers}\n`)
   if (answers !== '')

@@ -1,21 +1,21 @@
 import { usedHosts } from '../../catalog/usedHosts.ts'
 import { resolve } from 'node:path'
-import { drill as product } from '../../catalog/faults/index.ts'
+import { drillProduct } from '../../catalog/faults/index.ts'
 import { products } from '../../catalog/index.ts'
 import { factKey } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
-import { asked, unique } from '../../plan/refs.ts'
-import { FAULTS, faultsSeen } from '../../drills/engine/watch.ts'
+import { listPlanQueries, uniqueQueries } from '../../plan/refs.ts'
+import { FAULTS_FACT, getObservedFaults } from '../../drills/engine/watch.ts'
 import { execute } from '../../run/execute.ts'
-import { observe } from '../../run/observe.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions } from '../../run/world.ts'
 import { loadDrill } from '../../drills/file/read.ts'
-import { clean } from '../../views/clean.ts'
-import { undoPlanOf } from '../../drills/phasePlan.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { buildUndoPlan } from '../../drills/phasePlan.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
+import { fetchSecrets, listSecretReferences } from '../../workflow/reach/secrets.ts'
 import { connectWorld } from '../../workflow/reach/connect.ts'
 
 /**
@@ -27,16 +27,16 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
   const playbook = read.file === undefined ? args.file : resolve(io.cwd, args.file, '..', read.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
   const { topology, folder } = validPlaybook
-  const secret = await fetchSecrets(secretsIn([topology.hosts]), { env: io.env, folder })
+  const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
   const world = connectWorld({
     ...{ hosts: topology.hosts, ssh: topology.ssh, folder, secret, io },
-    products: [...products, product],
+    products: [...products, drillProduct],
     may: 'change',
   })
   const sessions = openSessions(topology.hosts, world.connect)
   try {
     const refs = usedHosts(topology).map(host => ({ fact: 'drill.faults', host }))
-    const { facts, unreachable } = await observe(refs, world, sessions)
+    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
     const activeFaults = refs.flatMap(ref => {
       const faultStates = facts.get(factKey(ref)) as
         | { readonly [id: string]: { readonly state: string } }
@@ -47,24 +47,24 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       )
     })
     const silent = refs.filter(ref => !facts.has(factKey(ref))).map(ref => ref.host)
-    const plan = undoPlanOf(validPlaybook, activeFaults, 'stop')
+    const plan = buildUndoPlan(validPlaybook, activeFaults, 'stop')
     const run = await execute(plan, world, {
       runId: `stop-${new Date(io.clock.now()).toISOString().replaceAll(/[^0-9]/g, '')}`,
-      observed: { facts, refs: asked(plan) },
+      observed: { facts, refs: listPlanQueries(plan) },
       width: 20,
       emit: () => undefined,
       signal: new AbortController().signal,
       sessions,
     })
-    const { facts: after } = await observe(
-      unique(activeFaults.map(({ host }) => ({ fact: FAULTS, host }))),
+    const { facts: after } = await readFactsFromHosts(
+      uniqueQueries(activeFaults.map(({ host }) => ({ fact: FAULTS_FACT, host }))),
       world,
       sessions,
     )
     const off = new Set<string>()
     for (const { fault, host } of activeFaults) {
       const done = run.steps.get(`drill.undo@${host}:${fault}`)?.state === 'done'
-      if (faultsSeen(after, host)?.[fault]?.off) off.add(host)
+      if (getObservedFaults(after, host)?.[fault]?.off) off.add(host)
       io.out(`${host}: ${fault} ${done ? 'undone' : 'could NOT be undone'}\n`)
     }
     if (off.size > 0)
@@ -76,7 +76,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
     for (const host of silent) {
       const why = unreachable.get(host)
       io.err(
-        `${host}: could not be asked${why === undefined ? ' about its faults' : ` (${clean(why.message)})`}; a fault there is undone by its own timer\n`,
+        `${host}: could not be asked${why === undefined ? ' about its faults' : ` (${sanitizeOutput(why.message)})`}; a fault there is undone by its own timer\n`,
       )
     }
     io.err(

@@ -5,17 +5,17 @@ import { Unreachable } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
-import { nearest } from '../../plan/nearest.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { fenced } from '../../run/lease.ts'
+import { fenceSessions } from '../../run/lease.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { lockHosts, self, unlockHosts } from '../../workflow/runs/lock.ts'
+import { lockHosts, identifyController, unlockHosts } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
-import { secondsOf } from '../../workflow/terminal/seconds.ts'
+import { fetchSecrets, listSecretReferences } from '../../workflow/reach/secrets.ts'
+import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
 import { connectWorld } from '../../workflow/reach/connect.ts'
 import { requireConfirmation } from '../confirm.ts'
 
@@ -34,7 +34,7 @@ export interface ExecArgs {
 }
 
 /** Result of the command on one host. */
-type Ended = Exit | Unreachable
+type HostResult = Exit | Unreachable
 
 /**
  * Runs a command on the selected hosts. The hosts are locked only with `--write`; otherwise the command is trusted to
@@ -47,13 +47,13 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     throw new Quit('usage', 'exec needs a command after --', `runbook exec ${args.where} -- docker ps`)
   if (args.write && !args.yes && !io.interactive)
     throw new Quit('usage', '--write needs confirmation, but there is no terminal to ask on', 'add --yes')
-  const timeoutMs = secondsOf(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
+  const timeoutMs = parseDurationFlag(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
   const { topology, folder } = await loadValidPlaybook(args.playbook, io)
-  const hosts = chosen(args.where, topology)
+  const hosts = selectHosts(args.where, topology)
   const { ssh } = topology
-  const secret = await fetchSecrets(secretsIn([topology.hosts]), { env: io.env, folder })
+  const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
   const world = connectWorld({ hosts: topology.hosts, ssh, folder, products, secret, may: 'change', io })
-  await maskAll(topology, world, folder, io)
+  await registerSecretsForRedaction(topology, world, folder, io)
   const line = command.map(quote).join(' ')
   if (world.redact.text(line) !== line)
     throw new Quit(
@@ -66,33 +66,33 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const id = `exec-${createHash('sha256').update(`${world.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
   try {
     const ended = args.write
-      ? await held(topology, hosts, sessions, { id, lockTimeout: args.lockTimeout, io }, on =>
-          change(command, hosts, on, id, timeoutMs),
+      ? await withHostsLocked(topology, hosts, sessions, { id, lockTimeout: args.lockTimeout, io }, on =>
+          runWritingCommand(command, hosts, on, id, timeoutMs),
         )
-      : await look(command, hosts, sessions, timeoutMs)
-    await leaveWord(hosts, ended, sessions, {
+      : await runReadOnlyCommand(command, hosts, sessions, timeoutMs)
+    await writeAuditLogs(hosts, ended, sessions, {
       id,
       name: topology.name,
       line,
       did: args.write ? 'changed' : 'looked',
       io,
     })
-    show(ended, line, world, args.json, io)
-    return worst(ended)
+    printResults(ended, line, world, args.json, io)
+    return getWorstExitCode(ended)
   } finally {
     await sessions.closeAll()
   }
 }
 
 /** Expands comma-separated roles and hosts into host names. Throws for an unknown name. */
-function chosen(where: string, { hosts, roles }: Topology): readonly HostName[] {
+function selectHosts(where: string, { hosts, roles }: Topology): readonly HostName[] {
   const words = where.split(',').filter(word => word !== '')
   const selected = new Set<HostName>()
   for (const word of words) {
     const found = word === 'all' ? Object.keys(hosts) : hosts[word] ? [word] : roles[word]
     if (found === undefined || found.length === 0) {
       const known = ['all', ...Object.keys(roles).filter(role => roles[role]?.length), ...Object.keys(hosts)]
-      const near = nearest(word, known)
+      const near = findClosestMatch(word, known)
       throw new Quit(
         'usage',
         `'${word}' is no role and no host of this playbook`,
@@ -106,8 +106,8 @@ function chosen(where: string, { hosts, roles }: Topology): readonly HostName[] 
 }
 
 /** Registers all secrets that can be read without prompting, so that they are redacted from the output. */
-async function maskAll(topology: Topology, { redact }: World, folder: string, io: Io): Promise<void> {
-  for (const reference of secretsIn([topology]).filter(name => /^(env|file|age):/.test(name))) {
+async function registerSecretsForRedaction(topology: Topology, { redact }: World, folder: string, io: Io): Promise<void> {
+  for (const reference of listSecretReferences([topology]).filter(name => /^(env|file|age):/.test(name))) {
     try {
       redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
     } catch (error) {
@@ -117,16 +117,16 @@ async function maskAll(topology: Topology, { redact }: World, folder: string, io
   }
 }
 
-type Results = ReadonlyMap<HostName, Ended>
+type Results = ReadonlyMap<HostName, HostResult>
 
-async function onEach(
+async function runOnEachHost(
   hosts: readonly HostName[],
   sessions: Sessions,
   run: (host: HostName, session: Awaited<ReturnType<Sessions['to']>>) => Promise<Exit | undefined>,
 ): Promise<Results> {
   const unknown: Exit = { code: undefined, stdout: '', stderr: '' }
   const results = await Promise.all(
-    hosts.map(async (host): Promise<[HostName, Ended]> => {
+    hosts.map(async (host): Promise<[HostName, HostResult]> => {
       try {
         return [host, (await run(host, await sessions.to(host))) ?? unknown]
       } catch (error) {
@@ -139,13 +139,13 @@ async function onEach(
 }
 
 /** Runs the command as a read-only probe, without a lock or a job record on the host. */
-function look(
+function runReadOnlyCommand(
   argv: readonly string[],
   hosts: readonly HostName[],
   sessions: Sessions,
   timeoutMs: number,
 ): Promise<Results> {
-  return onEach(
+  return runOnEachHost(
     hosts,
     sessions,
     async (_, session) => (await session.probe([{ argv, env: {} }], { timeoutMs }))[0],
@@ -153,19 +153,19 @@ function look(
 }
 
 /** Runs the command as a named job, which survives a lost connection. */
-function change(
+function runWritingCommand(
   argv: readonly string[],
   hosts: readonly HostName[],
   sessions: Sessions,
   id: string,
   timeoutMs: number,
 ): Promise<Results> {
-  return onEach(hosts, sessions, (host, session) =>
+  return runOnEachHost(hosts, sessions, (host, session) =>
     session.exec({ argv, env: {} }, { job: `${id}-${host}`, timeoutMs, onLine: () => undefined }),
   )
 }
 
-async function held(
+async function withHostsLocked(
   { name, hosts }: Topology,
   scope: readonly HostName[],
   sessions: Sessions,
@@ -180,12 +180,12 @@ async function held(
     quorums: [],
     steps: [],
   }
-  const lockTimeoutSeconds = secondsOf(lockTimeout ?? '0s', '--lock-timeout')
+  const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
   const lock = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
   let outcome = 'failed'
   try {
-    const ended = await act(fenced(sessions, lock.lease))
-    outcome = worst(ended) === exits.ok ? 'ok' : 'failed'
+    const ended = await act(fenceSessions(sessions, lock.lease))
+    outcome = getWorstExitCode(ended) === exits.ok ? 'ok' : 'failed'
     return ended
   } finally {
     await unlockHosts(lock, 'released', outcome, io)
@@ -193,7 +193,7 @@ async function held(
 }
 
 /** Appends a line to each host's audit log, and warns about hosts where that fails. */
-async function leaveWord(
+async function writeAuditLogs(
   hosts: readonly HostName[],
   ended: Results,
   sessions: Sessions,
@@ -211,7 +211,7 @@ async function leaveWord(
     readonly io: Io
   },
 ): Promise<void> {
-  const { who, from } = self(io.env)
+  const { who, from } = identifyController(io.env)
   const at = new Date(Date.now()).toISOString()
   const failures = await Promise.all(
     hosts.map(async host => {
@@ -240,8 +240,8 @@ async function leaveWord(
   if (failedHosts.length > 0) io.err(`the audit log of ${failedHosts.join(', ')} could not be written\n`)
 }
 
-function show(ended: Results, line: string, { redact }: World, json: boolean, io: Io): void {
-  const safe = (text: string): string => redact.text(clean(text))
+function printResults(ended: Results, line: string, { redact }: World, json: boolean, io: Io): void {
+  const safe = (text: string): string => redact.text(sanitizeOutput(text))
   if (json) {
     const hosts = [...ended].map(([host, end]) => [
       host,
@@ -280,7 +280,7 @@ function show(ended: Results, line: string, { redact }: World, json: boolean, io
   }
 }
 
-function worst(resultsByHost: Results): number {
+function getWorstExitCode(resultsByHost: Results): number {
   const results = [...resultsByHost.values()]
   if (results.some(result => !(result instanceof Unreachable) && result.code === undefined))
     return exits.inDoubt

@@ -5,14 +5,14 @@ import type { RulePage } from '../../plan/finding.ts'
 import type { KindPage } from '../../plan/kind.ts'
 import { showCheck, showCommand, showOp } from '../../plan/show.ts'
 import type { Step } from '../../plan/step.ts'
-import { nearest } from '../../plan/nearest.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
-import { count, wrap, wrapCommand } from '../../views/layout.ts'
+import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { codePages, factPages, kindPages } from '../explained.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { packageRoot } from '../../workflow/terminal/package.ts'
-import { offline } from '../../workflow/reach/survey.ts'
+import { findPackageRoot } from '../../workflow/terminal/package.ts'
+import { surveyOffline } from '../../workflow/reach/survey.ts'
 
 /** Prints the documentation of a finding code, a step kind or a fact. */
 export function explain(args: { readonly what: string }, io: Io): number {
@@ -22,42 +22,42 @@ export function explain(args: { readonly what: string }, io: Io): number {
   const fact = factPages.find(candidate => candidate.name === args.what)
   // A step kind and a fact can have the same name, so print all matches.
   const found = [
-    ...(page === undefined ? [] : [pageText(page, columns)]),
-    ...(kind === undefined ? [] : [kindText(kind, columns)]),
-    ...(fact === undefined ? [] : [factText(fact, columns)]),
+    ...(page === undefined ? [] : [renderCodePage(page, columns)]),
+    ...(kind === undefined ? [] : [renderKindPage(kind, columns)]),
+    ...(fact === undefined ? [] : [renderFactPage(fact, columns)]),
   ]
-  if (found.length === 0) throw unknown(args.what)
+  if (found.length === 0) throw unknownTopicError(args.what)
   io.out(found.join('\n'))
   return exits.ok
 }
 
-function pageText(page: RulePage, width: number): string {
+function renderCodePage(page: RulePage, width: number): string {
   const { code, title, severity, why, fix, sources } = page
-  return `${code} (${severity}): ${title}\n\n${text(why, width)}\n\nWhat to do: ${text(fix, width, 12)}\n\n${acceptText(page, width)}\n${sourcesText(sources)}`
+  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderAcceptHelp(page, width)}\n${renderSources(sources)}`
 }
 
 /** Explains whether the finding can be accepted, with a YAML snippet to copy. */
-function acceptText({ code, severity, acceptable }: RulePage, width: number): string {
-  if (severity === 'note') return text('It is a note: there is nothing to accept.', width)
-  if (acceptable !== true) return text('It cannot be accepted.', width)
+function renderAcceptHelp({ code, severity, acceptable }: RulePage, width: number): string {
+  if (severity === 'note') return wrapParagraphs('It is a note: there is nothing to accept.', width)
+  if (acceptable !== true) return wrapParagraphs('It cannot be accepted.', width)
   const how = 'It can be accepted where it is known and meant. Write in the playbook, with your reason:'
-  return `${text(how, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
+  return `${wrapParagraphs(how, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
 }
 
 /** Lists the sources one per line, unwrapped so that URLs stay clickable. */
-function sourcesText(sources: readonly string[] = []): string {
+function renderSources(sources: readonly string[] = []): string {
   return sources.length === 0 ? '' : `\nSources\n${sources.map(source => `  ${source}\n`).join('')}`
 }
 
-function kindText({ kind, title, when, does, care, sources }: KindPage, width: number): string {
-  const page = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(words => text(words, width))
-  const planned = exampleSteps().filter(step => step.kind === kind)
-  const example = planned.slice(0, 1).map(step => exampleText(step, planned.length, width))
-  return `${[...page, ...example].join('\n\n')}\n${sourcesText(sources)}`
+function renderKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
+  const page = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(words => wrapParagraphs(words, width))
+  const planned = planExampleSteps().filter(step => step.kind === kind)
+  const example = planned.slice(0, 1).map(step => renderExampleStep(step, planned.length, width))
+  return `${[...page, ...example].join('\n\n')}\n${renderSources(sources)}`
 }
 
 /** Renders an example step with its conditions and commands. */
-function exampleText(step: Step, times: number, width: number): string {
+function renderExampleStep(step: Step, times: number, width: number): string {
   const list = (name: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\n${name}\n${lines.map(line => `  ${line}\n`).join('')}`
   const risks = {
@@ -66,7 +66,7 @@ function exampleText(step: Step, times: number, width: number): string {
     irreversible: 'cannot be taken back',
   }
   return [
-    `As planned for playbooks/dtr-ha.yml on bare hosts, ${count(times, 'time')}; this is the first:\n`,
+    `As planned for playbooks/dtr-ha.yml on bare hosts, ${pluralize(times, 'time')}; this is the first:\n`,
     `${step.id}: ${step.title} (section ${step.section})\n`,
     `Risk: ${risks[step.risk]}. In doubt about how it ended: ${step.inDoubt === 'ask' ? 'a person must look' : 'it is safe to repeat'}.\n`,
     `Takes about ${step.takes.p50Seconds} s, ${step.takes.p90Seconds} s when slow.\n`,
@@ -82,12 +82,12 @@ function exampleText(step: Step, times: number, width: number): string {
     .trimEnd()
 }
 
-function factText(fact: Fact, width: number): string {
-  return `${fact.name}: a question put to a host${fact.secret ? '; its answer is secret' : ''}\n\n${text(fact.about, width)}\n\nAsked by\n${probeText(fact, width)}`
+function renderFactPage(fact: Fact, width: number): string {
+  return `${fact.name}: a question put to a host${fact.secret ? '; its answer is secret' : ''}\n\n${wrapParagraphs(fact.about, width)}\n\nAsked by\n${renderProbeCommand(fact, width)}`
 }
 
 /** Renders the command that gathers a fact, or a placeholder if the command needs arguments. */
-function probeText(fact: Fact, width: number): string {
+function renderProbeCommand(fact: Fact, width: number): string {
   try {
     return wrapCommand(showCommand(fact.probe(undefined)), width - 2)
       .map(line => `  ${line}\n`)
@@ -97,21 +97,21 @@ function probeText(fact: Fact, width: number): string {
   }
 }
 
-function text(content: string, width: number, indent = 0): string {
+function wrapParagraphs(content: string, width: number, indent = 0): string {
   return content
     .split('\n')
-    .flatMap((line, i) => wrap(' '.repeat(i === 0 ? indent : 0) + line, width))
+    .flatMap((line, i) => wrapText(' '.repeat(i === 0 ? indent : 0) + line, width))
     .join('\n')
     .trimStart()
 }
 
-function exampleSteps(): readonly Step[] {
-  const { topology, digest } = loadPlaybook(join(packageRoot(), 'playbooks', 'dtr-ha.yml'))
-  return topology === undefined || digest === undefined ? [] : offline(topology, digest, products).plan.steps
+function planExampleSteps(): readonly Step[] {
+  const { topology, digest } = loadPlaybook(join(findPackageRoot(), 'playbooks', 'dtr-ha.yml'))
+  return topology === undefined || digest === undefined ? [] : surveyOffline(topology, digest, products).plan.steps
 }
 
-function unknown(what: string): Quit {
-  const near = nearest(what, [
+function unknownTopicError(what: string): Quit {
+  const near = findClosestMatch(what, [
     ...kindPages.map(page => page.kind),
     ...factPages.map(fact => fact.name),
     ...codePages.map(page => page.code),

@@ -4,12 +4,12 @@ import { join, resolve } from 'node:path'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Event } from '../../run/event.ts'
 import { readJournal } from '../../run/journal.ts'
-import { clean } from '../../views/clean.ts'
-import { table } from '../../views/layout.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { alignColumns } from '../../views/layout.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
-import { reach } from '../../workflow/runs/fetchRun.ts'
+import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { runIds } from '../../workflow/runs/runFolder.ts'
+import { listRunIds } from '../../workflow/runs/runFolder.ts'
 
 interface HistoryArgs {
   readonly file?: string
@@ -20,18 +20,18 @@ interface HistoryArgs {
 /** Lists past runs from the local journals or, if a playbook is given, from the audit logs on its hosts. */
 export async function history(args: HistoryArgs, io: Io): Promise<number> {
   return args.file === undefined
-    ? local(resolve(io.cwd, args.runsDir), args.json, io)
-    : remote(args.file, args.json, io)
+    ? printLocalHistory(resolve(io.cwd, args.runsDir), args.json, io)
+    : printAuditHistory(args.file, args.json, io)
 }
 
-function local(runsDir: string, json: boolean, io: Io): number {
-  const runs = runIds(runsDir).flatMap(id => {
+function printLocalHistory(runsDir: string, json: boolean, io: Io): number {
+  const runs = listRunIds(runsDir).flatMap(id => {
     const path = join(runsDir, id, 'journal.jsonl')
-    return existsSync(path) ? [runLine(id, path)] : []
+    return existsSync(path) ? [summarizeRun(id, path)] : []
   })
   const lines = json
     ? runs.map(run => JSON.stringify(run))
-    : table(
+    : alignColumns(
         runs.map(({ id, outcome, changed, plan, without = [], only = [] }) => [
           id,
           outcome,
@@ -47,7 +47,7 @@ function local(runsDir: string, json: boolean, io: Io): number {
   return exits.ok
 }
 
-interface RunLine {
+interface RunSummary {
   readonly id: string
   readonly outcome: string
   readonly changed: number
@@ -56,7 +56,7 @@ interface RunLine {
   readonly only?: readonly string[]
 }
 
-function runLine(id: string, path: string): RunLine {
+function summarizeRun(id: string, path: string): RunSummary {
   let events: readonly Event[]
   try {
     events = readJournal(path).events
@@ -75,51 +75,51 @@ function runLine(id: string, path: string): RunLine {
   }
 }
 
-const MOST_LINES = 200
+const MAX_AUDIT_LINES = 200
 
 /** Prints the audit logs of all hosts, merging identical entries into one line. */
-async function remote(file: string, json: boolean, io: Io): Promise<number> {
-  const { playbook, sessions } = await reach(file, io)
+async function printAuditHistory(file: string, json: boolean, io: Io): Promise<number> {
+  const { playbook, sessions } = await connectToPlaybookHosts(file, io)
   const hostsByLine = new Map<string, string[]>()
   let unreachableCount = 0
   try {
     for (const host of usedHosts(playbook.topology)) {
       try {
-        const text = await (await sessions.to(host)).audit?.(MOST_LINES)
+        const text = await (await sessions.to(host)).audit?.(MAX_AUDIT_LINES)
         for (const line of (text ?? '').split('\n').filter(entry => entry !== ''))
           hostsByLine.set(line, [...(hostsByLine.get(line) ?? []), host])
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         unreachableCount += 1
-        io.err(`${host} could not be asked: ${clean(error.message)}\n`)
+        io.err(`${host} could not be asked: ${sanitizeOutput(error.message)}\n`)
       }
     }
   } finally {
     await sessions.closeAll()
   }
-  const lines = [...hostsByLine].map(([line, hosts]) => ({ said: parse(line), hosts }))
+  const lines = [...hostsByLine].map(([line, hosts]) => ({ said: parseAuditLine(line), hosts }))
   lines.sort((a, b) => (a.said.at < b.said.at ? -1 : a.said.at > b.said.at ? 1 : 0))
   for (const { said, hosts } of lines)
-    io.out(json ? `${JSON.stringify({ ...said, hosts })}\n` : shown(said, hosts))
+    io.out(json ? `${JSON.stringify({ ...said, hosts })}\n` : formatAuditEntry(said, hosts))
   return unreachableCount > 0 ? exits.unreachable : exits.ok
 }
 
-type Said = { readonly at: string; readonly [name: string]: string }
+type AuditEntry = { readonly at: string; readonly [name: string]: string }
 
 /** Parses an audit log line defensively, because anyone with root on the host can write to the log. */
-function parse(line: string): Said {
+function parseAuditLine(line: string): AuditEntry {
   try {
     const fields = JSON.parse(line) as { readonly [name: string]: unknown }
     return {
       at: '',
-      ...Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, clean(String(value))])),
+      ...Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, sanitizeOutput(String(value))])),
     }
   } catch {
-    return { at: '', did: clean(line) }
+    return { at: '', did: sanitizeOutput(line) }
   }
 }
 
-function shown(entry: Said, hosts: readonly string[]): string {
+function formatAuditEntry(entry: AuditEntry, hosts: readonly string[]): string {
   const { at, who = '?', from = '?', did = '?', run = '', plan = '', result, ci, reason } = entry
   const what = [
     did,

@@ -1,13 +1,13 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, relative } from 'node:path'
-import type { Beside } from '../../catalog/import/ansible/effective.ts'
-import { readIni } from '../../catalog/import/ansible/ini.ts'
-import type { Inventory, Values } from '../../catalog/import/ansible/inventory.ts'
+import type { VarsFiles } from '../../catalog/import/ansible/effective.ts'
+import { parseIniInventory } from '../../catalog/import/ansible/ini.ts'
+import type { Inventory, InventoryValues } from '../../catalog/import/ansible/inventory.ts'
 import { importInventory } from '../../catalog/import/ansible/playbook.ts'
 import { readYamlInventory } from '../../catalog/import/ansible/yamlInventory.ts'
-import { readValues } from '../../catalog/import/ansible/yamlValues.ts'
-import type { Imported } from '../../catalog/import/launchpad.ts'
-import type { Broken } from '../../catalog/import/leaves.ts'
+import { parseVarsFile } from '../../catalog/import/ansible/yamlValues.ts'
+import type { ImportResult } from '../../catalog/import/launchpad.ts'
+import type { ParseError } from '../../catalog/import/leaves.ts'
 import { readText } from '../../playbook/read.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
@@ -23,14 +23,14 @@ export function isInventory(text: string): boolean {
 }
 
 /** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
-export function inventoryOf(text: string, path: string, from: string): Imported {
-  const parsed = inventoryAt(text, [dirname(path)])
+export function importInventoryFile(text: string, path: string, from: string): ImportResult {
+  const parsed = readInventoryWithVars(text, [dirname(path)])
   if ('message' in parsed) return parsed
-  return importInventory(parsed.inventory, parsed.beside, { name: nameOf(path), head: [from] })
+  return importInventory(parsed.inventory, parsed.beside, { name: playbookNameFromPath(path), head: [from] })
 }
 
 /** Derives a playbook name from a file name. */
-export function nameOf(path: string): string {
+export function playbookNameFromPath(path: string): string {
   const name = basename(path)
     .replace(/\.\w+$/, '')
     .toLowerCase()
@@ -42,14 +42,14 @@ export function nameOf(path: string): string {
  * Parses an Ansible inventory and its variable files.
  * @param folders folders to search for `group_vars` and `host_vars`; later folders take precedence
  */
-export function inventoryAt(
+export function readInventoryWithVars(
   text: string,
   folders: readonly string[],
-): { readonly inventory: Inventory; readonly beside: Beside } | Broken {
-  const inventory = YAML.test(text) ? readYamlInventory(text) : readIni(text)
+): { readonly inventory: Inventory; readonly beside: VarsFiles } | ParseError {
+  const inventory = YAML.test(text) ? readYamlInventory(text) : parseIniInventory(text)
   if ('message' in inventory) return inventory
-  const mergeVars = (kind: string, names: readonly string[]): ReadonlyMap<string, Values> => {
-    const perFolder = [...new Set(folders)].map(folder => filesOf(kind, names, folder))
+  const mergeVars = (kind: string, names: readonly string[]): ReadonlyMap<string, InventoryValues> => {
+    const perFolder = [...new Set(folders)].map(folder => readVarsByName(kind, names, folder))
     return new Map(names.map(name => [name, new Map(perFolder.flatMap(vars => [...(vars.get(name) ?? [])]))]))
   }
   return {
@@ -65,37 +65,37 @@ export function inventoryAt(
  * Reads the variables of each group or host from the first existing NAME, NAME.yml, NAME.yaml or NAME.json. NAME may be
  * a folder.
  */
-function filesOf(kind: string, names: Iterable<string>, base: string): ReadonlyMap<string, Values> {
-  const found = new Map<string, Values>()
+function readVarsByName(kind: string, names: Iterable<string>, base: string): ReadonlyMap<string, InventoryValues> {
+  const found = new Map<string, InventoryValues>()
   for (const name of names) {
     if (name.includes('/')) continue
     const path = ENDINGS.map(ending => join(base, kind, `${name}${ending}`)).find(candidate =>
       existsSync(candidate),
     )
     if (path === undefined) continue
-    const files = statSync(path).isDirectory() ? filesIn(path) : [path]
-    found.set(name, new Map(files.flatMap(file => [...valuesIn(file, relative(base, file))])))
+    const files = statSync(path).isDirectory() ? listVarsFiles(path) : [path]
+    found.set(name, new Map(files.flatMap(file => [...readVarsFile(file, relative(base, file))])))
   }
   return found
 }
 
 const ENDINGS = ['', '.yml', '.yaml', '.json']
 
-function filesIn(folder: string): readonly string[] {
+function listVarsFiles(folder: string): readonly string[] {
   return readdirSync(folder, { withFileTypes: true })
     .filter(({ name }) => !name.startsWith('.') && !name.endsWith('~'))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap(entry => {
       const path = join(folder, entry.name)
-      if (entry.isDirectory()) return filesIn(path)
+      if (entry.isDirectory()) return listVarsFiles(path)
       return ENDINGS.includes(extname(entry.name)) ? [path] : []
     })
 }
 
-function valuesIn(path: string, displayPath: string): Values {
+function readVarsFile(path: string, displayPath: string): InventoryValues {
   const text = readText(path, 'make it readable, or take it away')
   if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
-  const values = readValues(text, displayPath)
+  const values = parseVarsFile(text, displayPath)
   if ('message' in values) throw new Quit('invalid', `${displayPath}:${values.line}: ${values.message}`)
   return values
 }

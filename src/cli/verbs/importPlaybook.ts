@@ -1,22 +1,22 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { importInventory } from '../../catalog/import/ansible/playbook.ts'
-import { importPlays, type ImportedPlays, type Surroundings } from '../../catalog/import/ansible/plays.ts'
-import type { Beside, Found } from '../../catalog/import/ansible/task.ts'
-import type { Broken } from '../../catalog/import/leaves.ts'
+import { importPlays, type ImportedPlays, type PlayImportOptions } from '../../catalog/import/ansible/plays.ts'
+import type { PlaybookFiles, FoundFile } from '../../catalog/import/ansible/task.ts'
+import type { ParseError } from '../../catalog/import/leaves.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
-import { clean } from '../../views/clean.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { inventoryAt, nameOf } from './importInventory.ts'
+import { readInventoryWithVars, playbookNameFromPath } from './importInventory.ts'
 
 /** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
-export function isPlaybook(text: string): boolean {
+export function isAnsiblePlaybook(text: string): boolean {
   return /^\uFEFF?(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)*(?:---[ \t]+)?[ \t]*-[ \t\r\n]/.test(text)
 }
 
-interface Given {
+interface PlaybookImportOptions {
   /** File path as the user typed it. */
   readonly file: string
   readonly out: string
@@ -26,20 +26,20 @@ interface Given {
 }
 
 /** Imports an Ansible playbook together with its inventory, roles and templates. */
-export function playbookOf(text: string, options: Given, io: Io): ImportedPlays | Broken {
+export function importAnsiblePlaybook(text: string, options: PlaybookImportOptions, io: Io): ImportedPlays | ParseError {
   const path = resolve(io.cwd, options.file)
   const folder = dirname(path)
   const to = dirname(resolve(io.cwd, options.out))
-  const inventory = options.inventory ?? usualInventory(folder, io)
-  const hosts = inventory === undefined ? undefined : hostsOf(inventory, folder, io)
+  const inventory = options.inventory ?? findDefaultInventory(folder, io)
+  const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, io)
   const imported = importPlays(text, {
-    name: nameOf(path),
+    name: playbookNameFromPath(path),
     head: [options.from],
-    beside: besideOf(folder, to),
+    beside: createAnsibleFileLookup(folder, to),
     ...(hosts && { hosts }),
   })
   if ('message' in imported) return imported
-  const conflict = [...imported.templates].find(([name, content]) => isOther(join(to, name), content))
+  const conflict = [...imported.templates].find(([name, content]) => existsWithOtherContent(join(to, name), content))
   if (conflict !== undefined && !options.force)
     throw new Quit(
       'usage',
@@ -49,12 +49,12 @@ export function playbookOf(text: string, options: Given, io: Io): ImportedPlays 
   return imported
 }
 
-function isOther(path: string, text: string): boolean {
+function existsWithOtherContent(path: string, text: string): boolean {
   return existsSync(path) && decodeText(readFileSync(path)) !== text
 }
 
 /** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is an executable or a folder. */
-function usualInventory(folder: string, io: Io): string | undefined {
+function findDefaultInventory(folder: string, io: Io): string | undefined {
   const settings = join(folder, 'ansible.cfg')
   const text = existsSync(settings) ? decodeText(readFileSync(settings)) : ''
   const [, name] = /^[ \t]*inventory[ \t]*=[ \t]*([^\s,]+)[ \t]*$/m.exec(text) ?? []
@@ -64,16 +64,16 @@ function usualInventory(folder: string, io: Io): string | undefined {
   return stat.isFile() && (stat.mode & 0o111) === 0 ? relative(io.cwd, path) : undefined
 }
 
-function hostsOf(file: string, playbooks: string, io: Io): Surroundings['hosts'] {
+function loadInventoryHosts(file: string, playbooks: string, io: Io): PlayImportOptions['hosts'] {
   const path = resolve(io.cwd, file)
   const text = readText(path, 'name the inventory that the playbook is for')
   if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
-  const parsed = inventoryAt(text, [dirname(path), playbooks])
+  const parsed = readInventoryWithVars(text, [dirname(path), playbooks])
   const imported =
     'message' in parsed
       ? parsed
       : importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
-  if ('message' in imported) throw new Quit('invalid', `${file}:${imported.line}: ${clean(imported.message)}`)
+  if ('message' in imported) throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   const said = imported.said.map(note => ({ file, ...note }))
   return 'message' in parsed ? undefined : { ...parsed, ...imported, said }
 }
@@ -87,10 +87,10 @@ export function writeTemplates(templates: ReadonlyMap<string, string>, folder: s
 }
 
 /** Creates a file lookup with Ansible's search order: the role first, then the playbook's folder. */
-function besideOf(folder: string, to: string): Beside {
+function createAnsibleFileLookup(folder: string, to: string): PlaybookFiles {
   const pathOf = (path: string): string => relative(to, path) || '.'
   const roleAt = (role: string): string => join(folder, 'roles', role)
-  const found = (path: string): Found | undefined => {
+  const found = (path: string): FoundFile | undefined => {
     if (!existsSync(path)) return undefined
     const stat = statSync(path)
     return {

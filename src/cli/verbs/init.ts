@@ -1,17 +1,17 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
-import { preview } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/preview.ts'
 import { quote } from '../../plan/quote.ts'
-import { type Draft, draftText } from '../../playbook/draft.ts'
+import { type Draft, renderDraft } from '../../playbook/draft.ts'
 import type { SshDefaults } from '../../playbook/schema.gen.ts'
-import { clean } from '../../views/clean.ts'
-import { count } from '../../views/layout.ts'
-import { adopt, lookingAt } from '../../workflow/review/adopt.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { pluralize } from '../../views/layout.ts'
+import { adoptCluster, createReadOnlyWorldFactory } from '../../workflow/review/adopt.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { packageRoot } from '../../workflow/terminal/package.ts'
+import { findPackageRoot } from '../../workflow/terminal/package.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
 
 export interface InitArgs {
@@ -45,26 +45,26 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
       '--admin-password takes a reference and no password',
       'env:NAME, file:PATH, cmd:COMMAND or prompt:QUESTION',
     )
-  const { address, ssh } = seedOf(args.from, args)
+  const { address, ssh } = parseManagerUrl(args.from, args)
   const folder = dirname(resolve(io.cwd, out))
-  const draft = await adopt(
+  const draft = await adoptCluster(
     {
       address,
       ssh,
       folder,
       admin: { username: args.adminUsername, password: { secret: args.adminPassword } },
       ...(args.name !== undefined && { name: args.name }),
-      ...(args.balancer !== undefined && { balancers: balancersOf(args.balancer) }),
+      ...(args.balancer !== undefined && { balancers: parseBalancerList(args.balancer) }),
       head: [
         `Read from ${args.from} by runbook init, ${new Date(io.clock.now()).toISOString().slice(0, 10)}. Nothing was changed there.`,
         'Lines with TODO say what could not be told. Read all of it before you apply anything.',
       ],
     },
-    lookingAt(folder, io),
+    createReadOnlyWorldFactory(folder, io),
     io,
   )
   writeDraft(draft, out, io)
-  return await planOf(out, io)
+  return await checkGeneratedPlaybook(out, io)
 }
 
 /** Throws if the output file exists and `--force` was not given. */
@@ -81,28 +81,28 @@ export function writeDraft(draft: Draft, out: string, io: Io): void {
     mkdirSync(join(dirname(path), '.runbook'), { recursive: true })
     writeFileSync(
       join(dirname(path), schema),
-      readFileSync(join(packageRoot(), 'schemas', 'playbook.schema.json')),
+      readFileSync(join(findPackageRoot(), 'schemas', 'playbook.schema.json')),
     )
-    writeFileSync(path, draftText(draft, schema))
+    writeFileSync(path, renderDraft(draft, schema))
   } catch (error) {
     throw new Quit('usage', `${out} cannot be written: ${(error as Error).message}`)
   }
   const todos = draft.remarks.filter(remark => remark.todo)
   io.out(
-    `${basename(out)}: ${count(Object.keys(draft.playbook.hosts).length, 'host')}, ${count(todos.length, 'thing')} to look at\n`,
+    `${basename(out)}: ${pluralize(Object.keys(draft.playbook.hosts).length, 'host')}, ${pluralize(todos.length, 'thing')} to look at\n`,
   )
   // Skip remarks that quote original source lines, since the import report lists those with their location.
   for (const { path: at, text } of todos.filter(({ original }) => original === undefined))
-    io.out(`  TODO ${at.join('.')}: ${clean(text)}\n`)
+    io.out(`  TODO ${at.join('.')}: ${sanitizeOutput(text)}\n`)
 }
 
 /** Plans the generated playbook and prints any steps that would run. An accurate playbook has none. */
-async function planOf(out: string, io: Io): Promise<number> {
+async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(out, io)
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
   const titles = new Map(seen.plan.steps.map(step => [step.id, step.title]))
-  const pending = preview(seen.plan, seen.facts).filter(forecast => forecast.will !== 'hold')
+  const pending = forecastPlan(seen.plan, seen.facts).filter(forecast => forecast.will !== 'hold')
   const errors = seen.findings.filter(finding => finding.severity === 'error')
   if (pending.length === 0) io.out('its plan is empty: what it declares is what is there\n')
   else {
@@ -112,14 +112,14 @@ async function planOf(out: string, io: Io): Promise<number> {
   }
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
   for (const [host, error] of seen.unreachable)
-    io.err(`${host} could not be asked: ${clean(error.message)}\n`)
+    io.err(`${host} could not be asked: ${sanitizeOutput(error.message)}\n`)
   io.err(`next: runbook ${pending.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
   if (seen.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused
   return pending.length === 0 ? exits.ok : exits.changes
 }
 
-function seedOf(
+function parseManagerUrl(
   from: string,
   { identityFile, knownHosts, sudo }: Pick<InitArgs, 'identityFile' | 'knownHosts' | 'sudo'>,
 ): { readonly address: string; readonly ssh: SshDefaults } {
@@ -145,7 +145,7 @@ function seedOf(
   }
 }
 
-function balancersOf(text: string): { readonly [name: string]: string } {
+function parseBalancerList(text: string): { readonly [name: string]: string } {
   const pairs = text.split(',').map((part): [string, string] => {
     const [, name, address] = /^([A-Za-z0-9][A-Za-z0-9.-]*)=([A-Za-z0-9][A-Za-z0-9.:-]*)$/.exec(part) ?? []
     if (name === undefined || address === undefined)

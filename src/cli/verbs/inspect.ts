@@ -5,7 +5,7 @@ import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { saveDocument } from '../../workflow/review/planFile.ts'
-import { snapshotBytes } from '../../workflow/review/snapshot.ts'
+import { serializeSnapshot } from '../../workflow/review/snapshot.ts'
 
 /** Saves the hosts' current state as a snapshot for `plan --offline --from`. The snapshot contains no secrets. */
 export async function inspect(
@@ -15,7 +15,7 @@ export async function inspect(
   const playbook = await loadValidPlaybook(args.file, io)
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  const bytes = snapshotBytes(seen, new Date(io.clock.now()).toISOString())
+  const bytes = serializeSnapshot(seen, new Date(io.clock.now()).toISOString())
   if (args.out === undefined) io.out(bytes)
   else saveDocument(args.out, bytes, io)
   requireReachable(seen, playbook.topology.absent?.nodes)

@@ -1,14 +1,14 @@
 import { lockableHosts } from '../../catalog/usedHosts.ts'
 import { digest } from '../../plan/canonical.ts'
 import { endLease, takeLease } from '../../run/lease.ts'
-import { type Ending, type Holder, type HostLease, leaseStates } from '../../run/leaseState.ts'
+import { type LeaseEnding, type Holder, type HostLease, readLeases } from '../../run/leaseState.ts'
 import type { Sessions } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { reach } from '../../workflow/runs/fetchRun.ts'
-import { isGone, leaseLine, newNonce, self } from '../../workflow/runs/lock.ts'
+import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
+import { hasHolderExited, formatLease, newNonce, identifyController } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { secondsOf } from '../../workflow/terminal/seconds.ts'
+import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
 
 interface LockArgs {
   readonly what: 'status' | 'freeze' | 'release' | 'break'
@@ -24,17 +24,17 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
   const { what, reason } = args
   if ((what === 'freeze' || what === 'break') && reason === undefined)
     throw new Quit('usage', `lock ${what} needs --reason`, `runbook lock ${what} ${args.file} --reason '…'`)
-  const { playbook, sessions } = await reach(args.file, io)
+  const { playbook, sessions } = await connectToPlaybookHosts(args.file, io)
   const hosts = lockableHosts(playbook.topology)
   try {
-    if (what === 'freeze') return await freeze(args, playbook.topology.name, hosts, sessions, io)
-    const { seen, unreachable } = await leaseStates(hosts, sessions)
+    if (what === 'freeze') return await freezeHosts(args, playbook.topology.name, hosts, sessions, io)
+    const { seen, unreachable } = await readLeases(hosts, sessions)
     if (what === 'status') {
       if (args.json) io.out(`${JSON.stringify({ format: 'runbook.lock/1', hosts: seen })}\n`)
-      else for (const lease of alike(seen)) io.out(`${leaseLine(lease)}\n`)
-    } else await end(what, seen, reason, sessions, io)
+      else for (const lease of groupIdenticalLeases(seen)) io.out(`${formatLease(lease)}\n`)
+    } else await endLocks(what, seen, reason, sessions, io)
     for (const failure of unreachable)
-      io.err(`${failure.host} could not be asked: ${clean(failure.message)}\n`)
+      io.err(`${failure.host} could not be asked: ${sanitizeOutput(failure.message)}\n`)
     return unreachable.length > 0 ? exits.unreachable : exits.ok
   } finally {
     await sessions.closeAll()
@@ -42,7 +42,7 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
 }
 
 /** Merges hosts with the same lock state and holder into one entry. */
-function alike(leases: readonly HostLease[]): readonly HostLease[] {
+function groupIdenticalLeases(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
   for (const lease of leases) {
     // Ignore the timestamps, because a run locks its hosts a few milliseconds apart.
@@ -58,7 +58,7 @@ function alike(leases: readonly HostLease[]): readonly HostLease[] {
   return [...groups.values()]
 }
 
-async function freeze(
+async function freezeHosts(
   { reason, ttl, allow }: LockArgs,
   name: string,
   hosts: readonly string[],
@@ -70,16 +70,16 @@ async function freeze(
     run: '',
     plan: digest({}),
     name,
-    ...self(io.env),
+    ...identifyController(io.env),
     since: new Date(Date.now()).toISOString(),
     ...(reason !== undefined && { reason }),
-    ...(ttl !== undefined && { ttlSeconds: secondsOf(ttl, '--ttl') }),
+    ...(ttl !== undefined && { ttlSeconds: parseDurationFlag(ttl, '--ttl') }),
     ...(allow !== undefined && { allows: [allow] }),
   }
   const taken = await takeLease(hosts, sessions, holder, {
     nonce: newNonce(),
     continues: [],
-    isGone,
+    isGone: hasHolderExited,
     waitSeconds: 0,
     onWait: () => undefined,
     clock: io.clock,
@@ -87,7 +87,7 @@ async function freeze(
   if ('blocked' in taken)
     throw new Quit(
       'locked',
-      `${leaseLine(taken.blocked)}\nnothing was frozen`,
+      `${formatLease(taken.blocked)}\nnothing was frozen`,
       'wait for its end, or break it',
     )
   io.out(`${hosts.length} hosts are frozen: ${reason ?? ''}\n`)
@@ -95,7 +95,7 @@ async function freeze(
 }
 
 /** Ends host locks. `release` ends only freezes, while `break` also ends locks held by runs. */
-async function end(
+async function endLocks(
   what: 'release' | 'break',
   leases: readonly HostLease[],
   reason: string | undefined,
@@ -109,13 +109,13 @@ async function end(
   if (other)
     throw new Quit(
       'locked',
-      `${leaseLine(other)}\nonly what is frozen is released`,
+      `${formatLease(other)}\nonly what is frozen is released`,
       'runbook lock break FILE --reason ends it by force',
     )
-  const { who, from } = self(io.env)
+  const { who, from } = identifyController(io.env)
   const at = new Date(Date.now()).toISOString()
   const why = reason === undefined ? {} : { reason }
-  const how: Ending = { how: what === 'break' ? 'broken' : 'released', at, who, ...why }
+  const how: LeaseEnding = { how: what === 'break' ? 'broken' : 'released', at, who, ...why }
   for (const lease of chosen) {
     const { host, holder } = lease
     const run = holder?.run ?? ''
@@ -128,7 +128,7 @@ async function end(
     const taken = await takeLease(
       [host],
       sessions,
-      { ...holder, state: 'held', ...self(io.env), since: at, ...why },
+      { ...holder, state: 'held', ...identifyController(io.env), since: at, ...why },
       {
         nonce: newNonce(),
         continues: [run],
@@ -140,7 +140,7 @@ async function end(
         clock: io.clock,
       },
     )
-    if ('blocked' in taken) throw new Quit('locked', leaseLine(taken.blocked), 'look again')
+    if ('blocked' in taken) throw new Quit('locked', formatLease(taken.blocked), 'look again')
     await taken.lease.end(how, audit)
   }
   io.out(`${chosen.length} hosts are free again\n`)

@@ -2,14 +2,14 @@ import { StdioServerTransport } from '@modelcontextprotocol/sdk/server/stdio.js'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { type Served, serve } from '../mcp/serve.ts'
+import { type ServedPlaybook, serveMcp } from '../mcp/serve.ts'
 
 /** Runs a read-only Model Context Protocol (MCP) server for the given playbooks on stdin and stdout. */
 export async function mcp(
   args: { readonly file: string; readonly more?: readonly string[] },
   io: Io,
 ): Promise<number> {
-  const served: Served[] = []
+  const served: ServedPlaybook[] = []
   for (const file of [args.file, ...(args.more ?? [])]) {
     const { path, digest } = await loadValidPlaybook(file, io)
     served.push({ file, path, digest })
@@ -18,6 +18,6 @@ export async function mcp(
   // The transport does not close by itself when the client closes stdin.
   process.stdin.once('end', () => void transport.close())
   for (const { file, digest } of served) io.err(`serving ${file} (${digest.slice(0, 12)}), read-only\n`)
-  await serve(served, io, transport)
+  await serveMcp(served, io, transport)
   return exits.ok
 }

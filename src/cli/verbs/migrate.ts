@@ -1,18 +1,18 @@
-import { stateLine } from '../../run/copyOp.ts'
-import type { Copied } from '../../run/images.ts'
-import { clean } from '../../views/clean.ts'
-import { comparedText, copiedText, listed } from '../../workflow/images/told.ts'
-import { count } from '../../views/layout.ts'
+import { formatCopyProgress } from '../../run/copyOp.ts'
+import type { CopyResult } from '../../run/images.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { formatComparison, formatCopyResult, formatTitledList } from '../../workflow/images/told.ts'
+import { pluralize } from '../../views/layout.ts'
 import { quote } from '../../plan/quote.ts'
-import { type BothPlaybooks, bothPlaybooks } from '../../workflow/bothPlaybooks.ts'
-import { type Opened, openBoth } from '../../workflow/images/copyAll.ts'
-import { goOver } from '../../workflow/images/goOver.ts'
-import type { LeftBehind } from '../../workflow/images/leftBehind.ts'
+import { type MigrationPlaybooks, mergeMigrationPlaybooks } from '../../workflow/bothPlaybooks.ts'
+import { type OpenMigration, openMigration } from '../../workflow/images/copyAll.ts'
+import { switchClients } from '../../workflow/images/goOver.ts'
+import type { UnmigratedData } from '../../workflow/images/leftBehind.ts'
 import { requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { endNow, onInterrupt } from '../../workflow/terminal/signals.ts'
+import { exitNow, handleInterrupts } from '../../workflow/terminal/signals.ts'
 
 export interface MigrateArgs extends RunArgs {
   /** Playbook of the DTR cluster to migrate from. */
@@ -27,7 +27,7 @@ export interface MigrateArgs extends RunArgs {
 }
 
 /** Interval between progress lines when the output is not a terminal. */
-const EVERY_MS = 30_000
+const PROGRESS_INTERVAL_MS = 30_000
 const REDRAW_MS = 200
 
 /** Copies images from DTR to the open-source registry. With `--cutover` or `--back`, also switches the clients over. */
@@ -45,29 +45,29 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   const old = await loadValidPlaybook(file, io)
   // `--set` values apply only to the DTR playbook.
   const { set: _, ...plain } = io
-  const both = bothPlaybooks(old, await loadValidPlaybook(to, plain))
+  const both = mergeMigrationPlaybooks(old, await loadValidPlaybook(to, plain))
   const except = (args.except ?? '')
     .split(',')
     .map(name => name.trim())
     .filter(Boolean)
-  if (cutover || back) return goOver(both, { ...args, to, except, way: cutover ? 'cutover' : 'back' }, io)
-  return copyImages(both, { ...args, to }, except, io)
+  if (cutover || back) return switchClients(both, { ...args, to, except, way: cutover ? 'cutover' : 'back' }, io)
+  return compareAndCopyImages(both, { ...args, to }, except, io)
 }
 
-async function copyImages(
-  both: BothPlaybooks,
+async function compareAndCopyImages(
+  both: MigrationPlaybooks,
   args: MigrateArgs & { readonly to: string },
   except: readonly string[],
   io: Io,
 ): Promise<number> {
-  const opened = await openBoth(both, { except, parallel: args.parallel }, io)
-  const names = { from: hostOf(opened.what.copy.url), into: hostOf(opened.what.into.url) }
+  const opened = await openMigration(both, { except, parallel: args.parallel }, io)
+  const names = { from: getUrlHost(opened.what.copy.url), into: getUrlHost(opened.what.into.url) }
   const print = args.json ? io.err : io.out
-  const compared = await watched('comparing', opened, { look: true }, io)
+  const compared = await runPassWithProgress('comparing', opened, { look: true }, io)
   const behind = await opened.behind()
-  print(comparedText(compared, names))
-  print(behindText(behind, opened.used, both))
-  const printJson = (done: Copied, isDry: boolean): void => {
+  print(formatComparison(compared, names))
+  print(describeUnmigratedData(behind, opened.used, both))
+  const printJson = (done: CopyResult, isDry: boolean): void => {
     if (!args.json) return
     const document = { format: 'runbook.migration/1', ...names, dryRun: isDry, ...done, behind }
     io.out(`${JSON.stringify(document)}\n`)
@@ -76,14 +76,14 @@ async function copyImages(
     printJson(compared, true)
     return compared.failed.length > 0 ? exits.failed : exits.ok
   }
-  if (compared.copied > 0 && !args.yes) await agree(compared.copied, names, io)
-  const done = compared.copied > 0 ? await watched('copying', opened, {}, io) : compared
-  if (compared.copied > 0) print(copiedText(done, names))
+  if (compared.copied > 0 && !args.yes) await confirmCopy(compared.copied, names, io)
+  const done = compared.copied > 0 ? await runPassWithProgress('copying', opened, {}, io) : compared
+  if (compared.copied > 0) print(formatCopyResult(done, names))
   printJson(done, false)
   if (done.failed.length > 0)
     throw new Quit(
       'failed',
-      `${count(done.failed.length, 'image')} could not be copied; nothing was changed in ${names.from}`,
+      `${pluralize(done.failed.length, 'image')} could not be copied; nothing was changed in ${names.from}`,
       'mend that, or leave them behind with --except, then give the same command again: what was copied stays',
     )
   io.err(
@@ -92,11 +92,11 @@ async function copyImages(
   return exits.ok
 }
 
-function hostOf(url: string): string {
+function getUrlHost(url: string): string {
   return new URL(url).host
 }
 
-async function agree(
+async function confirmCopy(
   images: number,
   names: { readonly from: string; readonly into: string },
   io: Io,
@@ -107,23 +107,23 @@ async function agree(
       'copying needs confirmation, but there is no terminal to ask on; nothing was copied',
       'add --yes to confirm in advance',
     )
-  const question = `\nCopy ${count(images, 'image')} to ${names.into}? ${names.from} goes on as it is. [y/N] `
+  const question = `\nCopy ${pluralize(images, 'image')} to ${names.into}? ${names.from} goes on as it is. [y/N] `
   if (!/^\s*y(es)?\s*$/i.test(await io.question(question)))
     throw new Quit('unanswered', 'not agreed to; nothing was copied')
 }
 
 /** Runs one compare or copy pass and shows its progress. Ctrl-C stops the pass immediately. */
-async function watched(
+async function runPassWithProgress(
   activity: string,
-  { copy }: Opened,
+  { copy }: OpenMigration,
   options: { readonly look?: boolean },
   io: Io,
-): Promise<Copied> {
+): Promise<CopyResult> {
   const stream = io.terminal?.stream
   let lastPrintMs = io.clock.now()
-  const interrupt = onInterrupt(
+  const interrupt = handleInterrupts(
     () => undefined,
-    signal => endNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted),
+    signal => exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted),
   )
   try {
     return await copy({
@@ -131,9 +131,9 @@ async function watched(
       signal: interrupt.signal,
       onState(state) {
         const nowMs = io.clock.now()
-        if (nowMs - lastPrintMs < (stream ? REDRAW_MS : EVERY_MS)) return
+        if (nowMs - lastPrintMs < (stream ? REDRAW_MS : PROGRESS_INTERVAL_MS)) return
         lastPrintMs = nowMs
-        const line = `${activity}: ${stateLine(state)}`
+        const line = `${activity}: ${formatCopyProgress(state)}`
         if (stream) stream.write(`\r\u001b[2K${line.slice(0, stream.columns - 1)}`)
         else io.err(`${line}\n`)
       },
@@ -153,17 +153,17 @@ async function watched(
 }
 
 /** Lists the data that the migration does not copy. */
-function behindText(
-  { left, untold }: LeftBehind,
+function describeUnmigratedData(
+  { left, untold }: UnmigratedData,
   used: readonly string[] | undefined,
-  { spec }: BothPlaybooks,
+  { spec }: MigrationPlaybooks,
 ): string {
   const kinds = [...new Set(left.map(({ what }) => what))]
   const users = Object.keys(spec.users ?? {})
   return [
     'what does not come along:',
     ...kinds.flatMap(what =>
-      listed(
+      formatTitledList(
         `  ${what}`,
         left
           .filter(entry => entry.what === what)
@@ -177,6 +177,6 @@ function behindText(
       ? '  images without a tag: the manager did not say which ones its services use'
       : `  images without a tag, but for ${used.length} that services of the swarm use: no registry lists them`,
   ]
-    .map(line => `${clean(line)}\n`)
+    .map(line => `${sanitizeOutput(line)}\n`)
     .join('')
 }

@@ -1,26 +1,26 @@
 import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import { quote } from '../../plan/quote.ts'
-import { isClean, rehearsedWords } from '../../plan/rehearsed.ts'
-import { savedBytes, type SavedPlan } from '../../plan/saved.ts'
+import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
+import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { counts, planHead } from '../../views/text.ts'
-import { withPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
-import { leaveOut } from '../../workflow/reach/leaveOut.ts'
+import { countForecasts, renderPlanHeader } from '../../views/text.ts'
+import { addPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
+import { excludeHosts } from '../../workflow/reach/leaveOut.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { tolerating } from '../../workflow/reach/mayFail.ts'
+import { applyMayFail } from '../../workflow/reach/mayFail.ts'
 import { guardQuorums } from '../../workflow/reach/quorumGuard.ts'
-import { readHosts, requireAllowed, requireReachable } from '../../workflow/reach/readHosts.ts'
-import { offline, type Survey } from '../../workflow/reach/survey.ts'
-import { keptDurations } from '../../workflow/review/durations.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
+import { surveyOffline, type Survey } from '../../workflow/reach/survey.ts'
+import { readRecentDurations } from '../../workflow/review/durations.ts'
 import { planAfter } from '../../workflow/review/planAfter.ts'
-import { render, reportOfSaved, saveDocument, toSave } from '../../workflow/review/planFile.ts'
-import { presentFiles } from '../../workflow/review/presentFiles.ts'
-import { rehearsePlan, simulatedHosts, teller } from '../../workflow/review/rehearsal.ts'
-import { age, readSnapshot, surveyOf } from '../../workflow/review/snapshot.ts'
+import { renderPlan, getPlanReport, saveDocument, buildSavedPlan } from '../../workflow/review/planFile.ts'
+import { readCurrentFiles } from '../../workflow/review/presentFiles.ts'
+import { rehearsePlan, createSimulatedHosts, createProgressPrinter } from '../../workflow/review/rehearsal.ts'
+import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { said } from '../said.ts'
+import { formatScopeFlags } from '../said.ts'
 
 export interface PlanArgs {
   readonly file: string
@@ -56,41 +56,41 @@ export interface PlanArgs {
 /** Shows what `apply` would do, without changing anything. */
 export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const loaded = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
-  const playbook = tolerating(loaded, args.mayFail)
-  requireSense(args)
+  const playbook = applyMayFail(loaded, args.mayFail)
+  validatePlanFlags(args)
   const after = args.after === undefined ? undefined : await loadValidPlaybook(args.after, io)
-  const planned = await look(playbook, after, args, io)
+  const planned = await buildPlan(playbook, after, args, io)
   const { seen } = planned
-  const saved = args.rehearse === true ? await rehearsed(playbook, after, planned, args, io) : planned.saved
-  if (args.out !== undefined) saveDocument(args.out, savedBytes(saved), io)
-  const report = reportOfSaved(saved)
+  const saved = args.rehearse === true ? await addRehearsal(playbook, after, planned, args, io) : planned.saved
+  if (args.out !== undefined) saveDocument(args.out, serializeSavedPlan(saved), io)
+  const report = getPlanReport(saved)
   const show = args.brief === true ? io.out : (io.page ?? io.out)
   show(
     args.brief === true
-      ? `${planHead(report, io.outPaint)}\n`
-      : await render(saved, args.format, io.outPaint, args.out),
+      ? `${renderPlanHeader(report, io.outPaint)}\n`
+      : await renderPlan(saved, args.format, io.outPaint, args.out),
   )
   if (saved.level === 'snapshot' && saved.seen !== undefined)
-    io.err(`planned from a snapshot taken ${age(saved.seen.at, io.clock.now())} ago\n`)
-  requireAllowed(seen)
-  if (saved.rehearsed !== undefined && !isClean(saved.rehearsed))
+    io.err(`planned from a snapshot taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`)
+  requireNoErrorFindings(seen)
+  if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new Quit(
       'refused',
-      `the plan did not pass its rehearsal: ${rehearsedWords(saved.rehearsed)}`,
+      `the plan did not pass its rehearsal: ${summarizeRehearsal(saved.rehearsed)}`,
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
-  const { run, depend } = counts(report.outlooks)
+  const { run, depend } = countForecasts(report.outlooks)
   io.err(
     run + depend === 0
       ? `next: runbook status ${quote(args.file)}\n`
       : // A saved plan already records flags such as `--only`.
-        `next: runbook apply ${args.out === undefined ? `${quote(args.file)}${said(args)}` : quote(args.out)}\n`,
+        `next: runbook apply ${args.out === undefined ? `${quote(args.file)}${formatScopeFlags(args)}` : quote(args.out)}\n`,
   )
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
 
 /** Builds the plan from the live hosts, from a snapshot, or from assumed host state when offline. */
-async function look(
+async function buildPlan(
   playbook: ValidPlaybook,
   after: ValidPlaybook | undefined,
   args: PlanArgs,
@@ -104,45 +104,45 @@ async function look(
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
-    const seen = withPlaybookFindings(
+    const seen = addPlaybookFindings(
       guardQuorums(
-        surveyOf(playbook.topology, playbook.digest, snapshot),
+        surveyFromSnapshot(playbook.topology, playbook.digest, snapshot),
         playbook.without,
         playbook.topology,
       ),
       playbook,
     )
-    return { seen, saved: toSave(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
+    return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
     const { seen: simulated, present } = await planAfter(playbook, after)
-    const seen = withPlaybookFindings(simulated, playbook)
-    return { seen, saved: toSave(playbook, seen, 'offline', { after: after.file, present }) }
+    const seen = addPlaybookFindings(simulated, playbook)
+    return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, present }) }
   }
   if (args.offline) {
-    const seen = withPlaybookFindings(
-      leaveOut(offline(playbook.topology, playbook.digest, products), playbook.without),
+    const seen = addPlaybookFindings(
+      excludeHosts(surveyOffline(playbook.topology, playbook.digest, products), playbook.without),
       playbook,
     )
-    return { seen, saved: toSave(playbook, seen, 'offline') }
+    return { seen, saved: buildSavedPlan(playbook, seen, 'offline') }
   }
   const { seen, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)
   try {
     requireReachable(seen, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
-    const present = await presentFiles(seen, world, sessions)
+    const present = await readCurrentFiles(seen, world, sessions)
     const at = new Date(io.clock.now()).toISOString()
-    const paces = keptDurations(resolve(io.cwd, args.runsDir ?? '.runbook/runs'))
-    return { seen, saved: toSave(playbook, seen, 'live', { present, at, hostKeys, paces }) }
+    const paces = readRecentDurations(resolve(io.cwd, args.runsDir ?? '.runbook/runs'))
+    return { seen, saved: buildSavedPlan(playbook, seen, 'live', { present, at, hostKeys, paces }) }
   } finally {
     await sessions.closeAll()
   }
 }
 
-const MOST_FAULTS = 400
+const DEFAULT_MAX_FAULTS = 400
 const SEED = 1
 
 /** Runs the plan on simulated hosts and attaches the results to the saved plan. */
-async function rehearsed(
+async function addRehearsal(
   playbook: ValidPlaybook,
   after: ValidPlaybook | undefined,
   { saved, seen }: { readonly saved: SavedPlan; readonly seen: Survey },
@@ -150,19 +150,19 @@ async function rehearsed(
   io: Io,
 ): Promise<SavedPlan> {
   // Do not rehearse a plan that has errors, since it cannot be applied.
-  requireAllowed(seen)
-  const hosts = await simulatedHosts(playbook, after)
+  requireNoErrorFindings(seen)
+  const hosts = await createSimulatedHosts(playbook, after)
   const draw = {
-    most: args.faults ?? MOST_FAULTS,
+    most: args.faults ?? DEFAULT_MAX_FAULTS,
     ...(args.pairs !== undefined && { pairs: args.pairs }),
     seed: args.seed ?? SEED,
-    tell: teller(io),
+    tell: createProgressPrinter(io),
   }
   return { ...saved, rehearsed: await rehearsePlan(playbook, { ...seen, level: saved.level }, hosts, draw) }
 }
 
 /** Throws if the flags conflict or a numeric flag is invalid. */
-function requireSense({ after, offline: isOffline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
+function validatePlanFlags({ after, offline: isOffline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
   if (after !== undefined && from !== undefined)
     throw new Quit(
       'usage',

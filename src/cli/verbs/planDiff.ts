@@ -1,8 +1,8 @@
-import { difference, isSame } from '../../plan/difference.ts'
-import { differenceJson, differenceMarkdown, differenceText } from '../../views/difference.ts'
+import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
+import { renderPlanDiffJson, renderPlanDiffMarkdown, renderPlanDiffText } from '../../views/difference.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { readSaved } from '../../workflow/review/planFile.ts'
+import { loadSavedPlan } from '../../workflow/review/planFile.ts'
 
 interface DiffArgs {
   readonly before: string
@@ -13,14 +13,14 @@ interface DiffArgs {
 
 /** Prints the differences between two saved plans, matching steps by id. */
 export function planDiff(args: DiffArgs, io: Io): number {
-  const diff = difference(readSaved(args.before, io).plan, readSaved(args.after, io).plan)
+  const diff = comparePlans(loadSavedPlan(args.before, io).plan, loadSavedPlan(args.after, io).plan)
   const { format } = args
   io.out(
     format === 'json'
-      ? differenceJson(diff)
+      ? renderPlanDiffJson(diff)
       : format === 'md'
-        ? differenceMarkdown(diff)
-        : differenceText(diff, io.outPaint),
+        ? renderPlanDiffMarkdown(diff)
+        : renderPlanDiffText(diff, io.outPaint),
   )
-  return args.detailedExitcode && !isSame(diff) ? exits.changes : exits.ok
+  return args.detailedExitcode && !arePlansEqual(diff) ? exits.changes : exits.ok
 }

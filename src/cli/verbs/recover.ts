@@ -1,21 +1,21 @@
 import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
-import { fitting, recipeNamed, recipes, recipesFor } from '../../catalog/recover/index.ts'
+import { findMatchingRecipes, findRecipeByName, recipes, recipesForTopology } from '../../catalog/recover/index.ts'
 import type { Recipe } from '../../catalog/recover/recipe.ts'
 import { quote } from '../../plan/quote.ts'
-import { nearest } from '../../plan/nearest.ts'
-import { recipeList } from '../../views/recipes.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
+import { renderRecipeList } from '../../views/recipes.ts'
 import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { readHosts, requireAllowed, requireReachable } from '../../workflow/reach/readHosts.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { requireApprovals } from '../../workflow/review/approvals.ts'
-import { readSaved } from '../../workflow/review/planFile.ts'
+import { loadSavedPlan } from '../../workflow/review/planFile.ts'
 import { requireSamePlan } from '../../workflow/review/stale.ts'
-import { consent, countIrreversible, requireName } from '../../workflow/terminal/consent.ts'
+import { confirmPlan, countIrreversible, requireClusterName } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { said } from '../said.ts'
+import { formatScopeFlags } from '../said.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
@@ -36,26 +36,26 @@ export interface RecoverArgs extends RunArgs {
 
 /** Runs the named recovery recipe. Without a recipe, lists the recipes and marks those that match the hosts' state. */
 export async function recover(args: RecoverArgs, io: Io): Promise<number> {
-  const recipe = recipeNamed(args.scenario)
+  const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
-    if (recipe === undefined) return list(args.scenario, args.without, io)
+    if (recipe === undefined) return listRecipes(args.scenario, args.without, io)
     throw new Quit('usage', 'recover needs a playbook', `runbook recover ${recipe.name} FILE`)
   }
   if (recipe === undefined) {
     const names = recipes.map(({ name }) => name)
-    const near = nearest(args.scenario, names)
+    const near = findClosestMatch(args.scenario, names)
     throw new Quit(
       'usage',
       `there is no recipe '${args.scenario}'`,
       near === undefined ? `one of ${names.join(', ')}` : `did you mean ${near}?`,
     )
   }
-  if (recipe.restores === true) return fromBackup(recipe, args.file, args, io)
-  return follow(recipe, args.file, args, io)
+  if (recipe.restores === true) return recoverFromBackup(recipe, args.file, args, io)
+  return runRecipe(recipe, args.file, args, io)
 }
 
 /** Checks that the cluster really is lost, then restores it from a backup. */
-async function fromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
+async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
   for (const flag of ['without', 'out', 'plan', 'approvalsFrom'] as const)
     if (args[flag] !== undefined)
       throw new Quit(
@@ -67,7 +67,7 @@ async function fromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: I
   const { seen, sessions } = await readHosts(playbook, recipe.products([]), 'look', io)
   await sessions.closeAll()
   requireReachable(seen)
-  requireAllowed({ findings: seen.findings.filter(({ code }) => code !== 'RB0866') })
+  requireNoErrorFindings({ findings: seen.findings.filter(({ code }) => code !== 'RB0866') })
   return await restore(
     { ...args, file, ...(args.yes && args.yesName === undefined && { yesName: playbook.topology.name }) },
     io,
@@ -75,7 +75,7 @@ async function fromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: I
 }
 
 /** Lists the recovery recipes and marks those that apply, treating unreachable hosts as lost. */
-async function list(file: string, without: string | undefined, io: Io): Promise<number> {
+async function listRecipes(file: string, without: string | undefined, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(file, io, false, without)
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
@@ -83,12 +83,12 @@ async function list(file: string, without: string | undefined, io: Io): Promise<
   const lost = [...new Set([...playbook.without, ...silent.map(({ host }) => host)])].sort()
   const scene = { topology: playbook.topology, facts: seen.facts, lost }
   const { recipe, next } = seen.restorable ?? {}
-  const fits = recipe === undefined ? fitting(scene) : [{ name: recipe }]
+  const fits = recipe === undefined ? findMatchingRecipes(scene) : [{ name: recipe }]
   io.out(
-    recipeList(
+    renderRecipeList(
       {
         name: playbook.topology.name,
-        recipes: recipesFor(playbook.topology).map(({ name, title, when, ladder }) => ({
+        recipes: recipesForTopology(playbook.topology).map(({ name, title, when, ladder }) => ({
           name,
           title,
           when,
@@ -110,7 +110,7 @@ async function list(file: string, without: string | undefined, io: Io): Promise<
   return exits.ok
 }
 
-async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
+async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
   if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
     throw new Quit(
       'usage',
@@ -119,9 +119,9 @@ async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): 
     )
   }
   requireValidArgs(args, io)
-  const saved = args.plan === undefined ? undefined : readSaved(args.plan, io)
+  const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
-  rememberValues(resolve(io.cwd, file), file, saved?.set)
+  rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
   // Lost hosts rejoin through a separate recipe, so replace the default advice to rerun the command.
   const help = 'when they are back: runbook recover FILE says by which recipe they return'
@@ -144,14 +144,14 @@ async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): 
         if (args.yes && isReviewed) return undefined
         const final = countIrreversible(report)
         if (args.yesName !== undefined || (args.yes && final > 0))
-          return requireName(report, `Nothing undoes ${final} of these steps`, args, io)
-        return args.yes ? undefined : consent(report, io)
+          return requireClusterName(report, `Nothing undoes ${final} of these steps`, args, io)
+        return args.yes ? undefined : confirmPlan(report, io)
       },
     },
     args,
     io,
   )
-  const rest = args.out === undefined ? said(args) : ` --plan ${quote(args.out)}`
+  const rest = args.out === undefined ? formatScopeFlags(args) : ` --plan ${quote(args.out)}`
   if (args.dryRun && code === exits.ok) io.err(`next: runbook recover ${recipe.name} ${quote(file)}${rest}\n`)
   return code
 }

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { isClean, type Rehearsed, rehearsedWords } from '../../plan/rehearsed.ts'
+import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { readText } from '../../playbook/read.ts'
-import { verdicts } from '../../drills/engine/figures.ts'
-import { drillText } from '../../drills/report/formats.ts'
-import { drillMarkdown } from '../../drills/report/markdown.ts'
-import { drillReport } from '../../drills/report/report.ts'
-import { text as markdown } from '../../views/markdownText.ts'
+import { evaluateObjectives } from '../../drills/engine/figures.ts'
+import { renderDrillSummary } from '../../drills/report/formats.ts'
+import { renderDrillMarkdown } from '../../drills/report/markdown.ts'
+import { buildDrillReport } from '../../drills/report/report.ts'
+import { escapeMarkdown } from '../../views/markdownText.ts'
 import { rehearseDrillFaults } from '../../drills/faulted.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
-import { teller } from '../../workflow/review/rehearsal.ts'
+import { createProgressPrinter } from '../../workflow/review/rehearsal.ts'
 import { plan } from './plan.ts'
 
 export interface RehearseArgs {
@@ -31,17 +31,17 @@ export interface RehearseArgs {
 }
 
 /** Default number of failure pairs. Drills get fewer because simulating one takes a second or more. */
-const PAIRS = { plan: 40, drill: 10 } as const
+const DEFAULT_PAIRS = { plan: 40, drill: 10 } as const
 const DRILL_FAULTS = 40
 
 /** Runs a plan or drill on simulated hosts: first without failures, then with single failures and pairs of failures. */
 export async function rehearseFile(args: RehearseArgs, io: Io): Promise<number> {
   const read = readText(resolve(io.cwd, args.file))
-  if (typeof read === 'string' && /^drill[ \t]*:/m.test(read)) return drill(args, io)
+  if (typeof read === 'string' && /^drill[ \t]*:/m.test(read)) return runDrillRehearsal(args, io)
   return plan(
     {
       ...args,
-      pairs: args.pairs ?? PAIRS.plan,
+      pairs: args.pairs ?? DEFAULT_PAIRS.plan,
       offline: true,
       rehearse: true,
       detailedExitcode: false,
@@ -51,7 +51,7 @@ export async function rehearseFile(args: RehearseArgs, io: Io): Promise<number> 
   )
 }
 
-async function drill(args: RehearseArgs, io: Io): Promise<number> {
+async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
   for (const flag of ['after', 'out'] as const)
     if (args[flag] !== undefined)
       throw new Quit(
@@ -64,14 +64,14 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
     loaded,
     {
       most: args.faults ?? DRILL_FAULTS,
-      pairs: args.pairs ?? PAIRS.drill,
+      pairs: args.pairs ?? DEFAULT_PAIRS.drill,
       seed: args.seed,
-      tell: teller(io),
+      tell: createProgressPrinter(io),
     },
     io,
   )
   const journal = createHash('sha256').update(JSON.stringify(events)).digest('hex')
-  const report = drillReport(
+  const report = buildDrillReport(
     {
       ...{ id: 'rehearsal', tool: packageVersion(), journal, drill: loaded.drill, identity: loaded.identity },
       hosts: loaded.playbook.topology.hosts,
@@ -79,9 +79,9 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
     events,
   )
   if (args.format === 'json') io.out(`${JSON.stringify({ ...report, rehearsed }, null, 1)}\n`)
-  else if (args.format === 'md') io.out(`${drillMarkdown(report)}\n${section(rehearsed)}`)
-  else io.out(`${drillText(report, io.outPaint)}${lines(rehearsed)}`)
-  if (!isClean(rehearsed))
+  else if (args.format === 'md') io.out(`${renderDrillMarkdown(report)}\n${formatRehearsalMarkdown(rehearsed)}`)
+  else io.out(`${renderDrillSummary(report, io.outPaint)}${formatRehearsalText(rehearsed)}`)
+  if (!isRehearsalClean(rehearsed))
     throw new Quit(
       'refused',
       `the drill did not pass its rehearsal: ${rehearsed.stuck.length} times a fault stayed on`,
@@ -90,21 +90,21 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
   if (report.outcome !== 'done')
     throw new Quit('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)
   io.err(`next: runbook drill plan ${quote(args.file)}\n`)
-  return verdicts(report.figures, loaded.drill).some(verdict => verdict.met === false)
+  return evaluateObjectives(report.figures, loaded.drill).some(verdict => verdict.met === false)
     ? exits.unsteady
     : exits.ok
 }
 
-function lines(rehearsed: Rehearsed): string {
-  return [rehearsedWords(rehearsed), ...rehearsed.stuck.map(fault => `  ${fault}`), ''].join('\n')
+function formatRehearsalText(rehearsed: RehearsalResult): string {
+  return [summarizeRehearsal(rehearsed), ...rehearsed.stuck.map(fault => `  ${fault}`), ''].join('\n')
 }
 
-function section(rehearsed: Rehearsed): string {
+function formatRehearsalMarkdown(rehearsed: RehearsalResult): string {
   return [
     '## With failures',
     '',
-    markdown(rehearsedWords(rehearsed)),
-    ...(rehearsed.stuck.length > 0 ? ['', ...rehearsed.stuck.map(fault => `- ${markdown(fault)}`)] : []),
+    escapeMarkdown(summarizeRehearsal(rehearsed)),
+    ...(rehearsed.stuck.length > 0 ? ['', ...rehearsed.stuck.map(fault => `- ${escapeMarkdown(fault)}`)] : []),
     '',
   ].join('\n')
 }

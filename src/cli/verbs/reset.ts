@@ -1,5 +1,5 @@
-import { mayReset, resetProducts } from '../../catalog/reset/index.ts'
-import { requireName } from '../../workflow/terminal/consent.ts'
+import { canReset, resetProducts } from '../../catalog/reset/index.ts'
+import { requireClusterName } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
@@ -16,7 +16,7 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   const { name } = playbook.topology
-  if (!mayReset(playbook.topology))
+  if (!canReset(playbook.topology))
     throw new Quit(
       'usage',
       `${args.file} declares neither UCP nor a swarm nor a registry: there is nothing to take away`,
@@ -27,7 +27,7 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
       playbook,
       of: resetProducts,
       by: { verb: 'reset' },
-      agree: report => requireName(report, `All of ${name} goes, and nothing undoes it`, args, io),
+      agree: report => requireClusterName(report, `All of ${name} goes, and nothing undoes it`, args, io),
     },
     args,
     io,

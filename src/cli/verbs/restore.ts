@@ -1,11 +1,11 @@
-import { restoreProducts } from '../../catalog/backup/restoring.ts'
-import type { Found } from '../../catalog/backup/plays/restore.ts'
-import { requireName } from '../../workflow/terminal/consent.ts'
+import { productsForRestore } from '../../catalog/backup/restoring.ts'
+import type { RestoreSource } from '../../catalog/backup/plays/restore.ts'
+import { requireClusterName } from '../../workflow/terminal/consent.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { ValidPlaybook } from '../../workflow/reach/load.ts'
 import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
-import { openBackups, verifiedSet } from '../../workflow/backups.ts'
+import { openBackups, verifySetForRestore } from '../../workflow/backups.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
@@ -21,15 +21,15 @@ export interface RestoreArgs extends RunArgs {
  */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
-  const { playbook, found } = await setToRestore(args, io)
+  const { playbook, found } = await openVerifiedSet(args, io)
   const { set } = found.set
   const { code, steps } = await planAndRun(
     {
       playbook,
-      of: restoreProducts(found),
+      of: productsForRestore(found),
       by: { verb: 'restore', set },
       agree: report =>
-        requireName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
+        requireClusterName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
     },
     args,
     io,
@@ -44,13 +44,13 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
 }
 
 /** Opens the backup set and verifies all its files. Throws if any file is missing or damaged. */
-async function setToRestore(
+async function openVerifiedSet(
   args: RestoreArgs,
   io: Io,
-): Promise<{ readonly playbook: ValidPlaybook; readonly found: Found }> {
+): Promise<{ readonly playbook: ValidPlaybook; readonly found: RestoreSource }> {
   const opened = await openBackups(args.file, io)
   try {
-    const found = await verifiedSet(opened, args.set, line => {
+    const found = await verifySetForRestore(opened, args.set, line => {
       io.err(`${line}\n`)
     })
     return { playbook: opened.playbook, found }

@@ -1,29 +1,29 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
 import { loadToolsToRun } from '../../catalog/steps/tools.ts'
-import { flagsOf } from '../../workflow/reach/choose.ts'
+import { scopeFlagsOf } from '../../workflow/reach/choose.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
-import { isUnsettled } from '../../workflow/runs/openCommands.ts'
+import { hasUnresolvedSteps } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import {
   requireNewestCopy,
   requireNoLaterRun,
   requireNotReplaced,
   requireSameVersion,
-  requireWritable,
+  requireWritableJournal,
 } from '../../workflow/runs/mayResume.ts'
 import {
-  applyCommand,
+  formatApplyCommand,
   findMovedBranches,
   hasPlaybookChanged,
-  nextAfterFailure,
+  createFailureAdvisor,
 } from '../../workflow/runs/outdated.ts'
 import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
-import { afterFailure } from '../../workflow/runs/rollback.ts'
-import { type Kept, keptRun, nextAfter, typedRun } from '../../workflow/runs/runFolder.ts'
-import { runLocked, scopeOf } from '../../workflow/runs/runLocked.ts'
+import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
+import { type StoredRun, loadRun, suggestCommandAfterRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
+import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OnFailure, OutputKind } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
@@ -50,16 +50,16 @@ export interface ResumeArgs {
 /** Resumes a run from its journal. Finished steps are skipped, and interrupted steps are checked first. */
 export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const runsDir = resolvePath(io.cwd, args.runsDir)
-  const { kept, assume } = await chosen(args, runsDir, io)
+  const { kept, assume } = await selectRunToResume(args, runsDir, io)
   const { at, plan, origin, past } = kept
-  rememberValues(origin.playbook, origin.named, origin.set)
-  if (args.replan === true) return replanned(args, kept, io)
+  rememberSetValues(origin.playbook, origin.named, origin.set)
+  if (args.replan === true) return replanRun(args, kept, io)
   if (!existsSync(at.journal)) {
     // The run was killed after locking its hosts but before its first step, so plan again.
     io.err(`run ${at.id} never began, so nothing was changed; making a new plan from the current state\n`)
-    return replanned(args, kept, io)
+    return replanRun(args, kept, io)
   }
-  requireWritable(at)
+  requireWritableJournal(at)
   requireNotReplaced(kept)
   requireSameVersion(kept, packageVersion())
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
@@ -70,11 +70,11 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     const print = args.output === 'json' ? io.err : io.out
     print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
     for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
-    io.err(`next: ${nextAfter(origin)}\n`)
+    io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
     return exits.ok
   }
   const isEdited = await hasPlaybookChanged(kept, io)
-  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !isUnsettled(kept)
+  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(kept)
   // Only refuse a failed `apply`. Other runs keep their old plan, because replanning may be impossible halfway through.
   if (isEdited && hasFailed && origin.by === undefined) return refuseOldPlan(kept, io)
   await loadToolsToRun(plan)
@@ -98,12 +98,12 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       output: args.output,
       parallel: args.parallel,
       next: {
-        done: changes.length > 0 && origin.by === undefined ? applyCommand(kept, io.cwd) : nextAfter(origin),
-        resume: `runbook resume ${typedRun(at, io.cwd)}`,
-        failed: nextAfterFailure(kept, io.cwd, changes.length > 0),
+        done: changes.length > 0 && origin.by === undefined ? formatApplyCommand(kept, io.cwd) : suggestCommandAfterRun(origin),
+        resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
+        failed: createFailureAdvisor(kept, io.cwd, changes.length > 0),
       },
       io,
-      scope: scopeOf(plan),
+      scope: listHostsToLock(plan),
       ...(origin.winds && { continues: origin.winds }),
       lockTimeout: args.lockTimeout,
       despiteFreeze: args.despiteFreeze,
@@ -111,19 +111,19 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     })
     if (code === exits.ok && origin.by?.verb === 'backup')
       await (await import('../../workflow/backups.ts')).pruneBackups(origin.playbook, origin.by.set, io)
-    return await afterFailure(code, args.onFailure, at.id, { ...args, runsDir }, io)
+    return await rollBackIfRequested(code, args.onFailure, at.id, { ...args, runsDir }, io)
   } finally {
     await sessions.closeAll()
   }
 }
 
-function describeEdit({ origin, at }: Kept): string {
+function describeEdit({ origin, at }: StoredRun): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
 }
 
 /** Refuses to resume a failed run whose playbook has changed, because the old plan would ignore the edit. */
-function refuseOldPlan(kept: Kept, io: Io): never {
-  const apply = applyCommand(kept, io.cwd)
+function refuseOldPlan(kept: StoredRun, io: Io): never {
+  const apply = formatApplyCommand(kept, io.cwd)
   throw new Quit(
     'stale',
     `${describeEdit(kept)}, and a resume would repeat the old plan`,
@@ -132,7 +132,7 @@ function refuseOldPlan(kept: Kept, io: Io): never {
 }
 
 /** Replaces the rest of a run with a new plan, by rerunning the command that started the run. */
-async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): Promise<number> {
+async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: Io): Promise<number> {
   const isHere = resolvePath(io.cwd, origin.named) === origin.playbook
   const { by } = origin
   const yes = args.yes === true
@@ -141,7 +141,7 @@ async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): 
     throw new Quit(
       'usage',
       'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
-      `runbook resume ${typedRun(at, io.cwd)}${args.replan === true ? ' --replan' : ''} --yes`,
+      `runbook resume ${formatRunArgument(at, io.cwd)}${args.replan === true ? ' --replan' : ''} --yes`,
     )
   const common = {
     file: isHere ? origin.named : origin.playbook,
@@ -154,7 +154,7 @@ async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): 
     ...(args.despiteFreeze !== undefined && { despiteFreeze: args.despiteFreeze }),
     ...(args.onFailure !== undefined && { onFailure: args.onFailure }),
   }
-  const without = flagsOf(plan)
+  const without = scopeFlagsOf(plan)
   // The user already confirmed the cluster's name when the run started.
   const named = yes && { yesName: plan.name }
   switch (by?.verb) {
@@ -208,28 +208,28 @@ async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): 
 }
 
 /** Finds the run to resume, fetching it from a host if requested, and parses the `--assume` flag. */
-async function chosen(
+async function selectRunToResume(
   { run, step, assume, fromHost }: ResumeArgs,
   runsDir: string,
   io: Io,
-): Promise<{ readonly kept: Kept; readonly assume?: { readonly step: string; readonly done: boolean } }> {
+): Promise<{ readonly kept: StoredRun; readonly assume?: { readonly step: string; readonly done: boolean } }> {
   if (fromHost !== undefined) {
     if (run === undefined)
       throw new Quit('usage', '--from-host needs the playbook', 'runbook resume --from-host HOST FILE')
-    return { kept: keptRun(runsDir, await fetchRun(fromHost, run, runsDir, io)) }
+    return { kept: loadRun(runsDir, await fetchRun(fromHost, run, runsDir, io)) }
   }
-  if (assume === undefined) return { kept: keptRun(runsDir, run) }
+  if (assume === undefined) return { kept: loadRun(runsDir, run) }
   const [, inFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []
   if (ending === undefined)
     throw new Quit('usage', `--assume cannot be '${assume}'`, '--assume STEP=done or --assume STEP=not-done')
   const [id, named] =
     inFlag !== undefined ? [run, inFlag] : step === undefined ? [undefined, run] : [run, step]
-  const kept = keptRun(runsDir, id)
+  const kept = loadRun(runsDir, id)
   if (named === undefined || !kept.plan.steps.some(candidate => candidate.id === named))
     throw new Quit(
       'usage',
       `--assume needs a step of run ${kept.at.id}${named === undefined ? '' : `, and '${named}' is none`}`,
-      `runbook resume ${typedRun(kept.at, io.cwd)} --assume STEP=${ending}`,
+      `runbook resume ${formatRunArgument(kept.at, io.cwd)} --assume STEP=${ending}`,
     )
   return { kept, assume: { step: named, done: ending === 'done' } }
 }

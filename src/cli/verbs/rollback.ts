@@ -1,13 +1,13 @@
 import { resolve } from 'node:path'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { type RollbackArgs, undoRun } from '../../workflow/runs/rollback.ts'
-import { keptRun } from '../../workflow/runs/runFolder.ts'
+import { loadRun } from '../../workflow/runs/runFolder.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Undoes a run's changes in reverse order, back to its last irreversible step. */
 export async function rollback(args: RollbackArgs, io: Io): Promise<number> {
   const { code, undone } = await undoRun(args, io)
   // Even with nothing to undo, the run may still hold host locks.
-  if (undone === 0) await releaseRun(keptRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
+  if (undone === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
   return code
 }

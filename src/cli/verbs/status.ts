@@ -1,19 +1,19 @@
 import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
-import { statusDocument, type StatusReport, statusText } from '../../views/status.ts'
-import { overdueDrills } from '../../drills/overdue.ts'
+import { renderStatusJson, type StatusReport, renderStatusText } from '../../views/status.ts'
+import { findOverdueDrills } from '../../drills/overdue.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
-import { withRestorable } from '../../workflow/reach/restorable.ts'
+import { checkForRestorableData } from '../../workflow/reach/restorable.ts'
 import { adviseRestore } from '../../workflow/review/restoreAdvice.ts'
 import { addUnfinishedRun } from '../../workflow/review/unfinishedRun.ts'
 import { RUNS_DIR } from '../../workflow/terminal/options.ts'
-import { secondsOf } from '../../workflow/terminal/seconds.ts'
-import { onInterrupt } from '../../workflow/terminal/signals.ts'
-import { exitOfStatus, reportOf } from '../../workflow/review/statusReport.ts'
-import { type Survey, survey } from '../../workflow/reach/survey.ts'
-import { watch } from '../../workflow/review/watch.ts'
+import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
+import { handleInterrupts } from '../../workflow/terminal/signals.ts'
+import { statusExitCode, buildStatusReport } from '../../workflow/review/statusReport.ts'
+import { type Survey, surveyHosts } from '../../workflow/reach/survey.ts'
+import { watchStatus } from '../../workflow/review/watch.ts'
 
 export interface StatusArgs {
   readonly file: string
@@ -30,25 +30,25 @@ export interface StatusArgs {
 
 /** Prints the cluster's current health, including unreachable hosts. The exit code reflects the health. */
 export async function status(args: StatusArgs, io: Io): Promise<number> {
-  const everySeconds = secondsOf(args.every ?? '10s', '--every')
+  const everySeconds = parseDurationFlag(args.every ?? '10s', '--every')
   const playbook = await loadValidPlaybook(args.file, io)
   const { digest } = playbook
   const topology = { ...playbook.topology, ...(args.withoutPush && { withoutPush: true as const }) }
-  const overdue = overdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
+  const overdue = findOverdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
   const first = await readHosts(playbook, products, 'look', io)
   const { world, sessions } = first
   let seen: Survey | undefined = first.seen
   const collectReport = async (): Promise<StatusReport> => {
     const now =
       seen ??
-      (await withRestorable(playbook, await survey(topology, digest, products, world, sessions), first, io))
+      (await checkForRestorableData(playbook, await surveyHosts(topology, digest, products, world, sessions), first, io))
     seen = undefined
-    const report = await reportOf(topology, now, args.file, world, sessions, overdue)
+    const report = await buildStatusReport(topology, now, args.file, world, sessions, overdue)
     return addUnfinishedRun(adviseRestore(report, now.restorable), now, args.file, resolve(io.cwd, RUNS_DIR))
   }
   try {
     if (args.watch === true) {
-      const interrupt = onInterrupt(
+      const interrupt = handleInterrupts(
         () => undefined,
         () => undefined,
       )
@@ -58,15 +58,15 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
       })
       const signal = AbortSignal.any([interrupt.signal, outputClosed.signal])
       try {
-        return exitOfStatus(await watch(collectReport, { everySeconds, json: args.json, signal }, io))
+        return statusExitCode(await watchStatus(collectReport, { everySeconds, json: args.json, signal }, io))
       } finally {
         interrupt.release()
       }
     }
     const report = await collectReport()
-    io.out(args.json ? statusDocument(report) : statusText(report, io.outPaint))
+    io.out(args.json ? renderStatusJson(report) : renderStatusText(report, io.outPaint))
     if (!args.json) for (const command of report.next) io.err(`next: ${command}\n`)
-    return exitOfStatus(report)
+    return statusExitCode(report)
   } finally {
     await sessions.closeAll()
   }

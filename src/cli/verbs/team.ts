@@ -1,34 +1,34 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sshHome } from '../../hosts/login/home.ts'
-import { localUser } from '../../hosts/login/localUser.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
-import { databaseOf } from '../../team/database.ts'
-import { type Change, Requests, type Scheduled } from '../../team/requests.ts'
-import { insideOf } from '../../team/stages.ts'
-import { table } from '../../views/layout.ts'
-import { planHead } from '../../views/text.ts'
+import { resolveDatabaseUrl } from '../../team/database.ts'
+import { type TeamChange, TeamClient, type ScheduleStatus } from '../../team/requests.ts'
+import { requirePathInside } from '../../team/stages.ts'
+import { alignColumns } from '../../views/layout.ts'
+import { renderPlanHeader } from '../../views/text.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { signPlan } from '../../workflow/review/approvals.ts'
-import { render, reportOfSaved, saveDocument } from '../../workflow/review/planFile.ts'
+import { renderPlan, getPlanReport, saveDocument } from '../../workflow/review/planFile.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-interface Place {
+interface DatabaseArgs {
   readonly database?: string
 }
-interface One extends Place {
+interface ChangeArgs extends DatabaseArgs {
   readonly change: string
 }
 
 /** Maximum number of changes to list. */
-const LISTED = 50
+const MAX_LISTED_CHANGES = 50
 const PAUSE_MS = 500
 /** Time to wait for a worker to register an approval, which normally takes under a second. */
-const COUNTED_MS = 10_000
+const APPROVAL_WAIT_MS = 10_000
 
 /** Submits a change request for the team's workers to plan and apply. */
 export async function request(
-  args: Place & {
+  args: DatabaseArgs & {
     readonly file: string
     readonly prune?: boolean
     readonly without?: string
@@ -37,12 +37,12 @@ export async function request(
   },
   io: Io,
 ): Promise<number> {
-  const file = insideOf(args.file, io.cwd)
+  const file = requirePathInside(args.file, io.cwd)
   const { topology } = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
   return withRequests(args, io, async requests => {
     const id = await requests.ask(topology.name, {
       file,
-      by: localUser(),
+      by: localUserName(),
       ...(args.prune === true && { prune: true }),
       ...(args.without !== undefined && { without: args.without }),
       ...(args.only !== undefined && { only: args.only }),
@@ -54,7 +54,7 @@ export async function request(
     }
     for (let last = ''; ;) {
       const change = await requests.find(id)
-      const now = stageWords(change)
+      const now = describeStage(change)
       if (now !== last) io.err(`${now}\n`)
       last = now
       if (change.code !== undefined) {
@@ -68,24 +68,24 @@ export async function request(
 
 /** Approves a change request by signing its plan. */
 export async function approve(
-  args: One & { readonly key?: string; readonly as?: string },
+  args: ChangeArgs & { readonly key?: string; readonly as?: string },
   io: Io,
 ): Promise<number> {
   return withRequests(args, io, async requests => {
     const change = await requests.find(args.change)
     if (change.stage !== 'to approve' || change.plan === undefined)
-      throw new Quit('usage', `${args.change} waits for no approval: ${stageWords(change)}`)
+      throw new Quit('usage', `${args.change} waits for no approval: ${describeStage(change)}`)
     const saved = readSavedPlan(change.plan)
-    io.err(`${planHead(reportOfSaved(saved), io.errPaint)}\n`)
-    const by = args.as ?? localUser()
+    io.err(`${renderPlanHeader(getPlanReport(saved), io.errPaint)}\n`)
+    const by = args.as ?? localUserName()
     const signature = signPlan(saved.digest, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
     await requests.tell(args.change, { kind: 'approval', by, digest: saved.digest, signature })
     io.out(`${by} approves plan ${saved.digest.slice(0, 12)} of ${args.change}\n`)
-    const until = performance.now() + COUNTED_MS
+    const until = performance.now() + APPROVAL_WAIT_MS
     while (performance.now() < until) {
       const now = await requests.find(args.change)
       if (now.counts !== change.counts) {
-        io.err(`${stageWords(now)}\n`)
+        io.err(`${describeStage(now)}\n`)
         return exits.ok
       }
       await sleep(PAUSE_MS)
@@ -95,7 +95,7 @@ export async function approve(
   })
 }
 
-export async function withdraw(args: One & { readonly as?: string }, io: Io): Promise<number> {
+export async function withdraw(args: ChangeArgs & { readonly as?: string }, io: Io): Promise<number> {
   return withRequests(args, io, async requests => {
     const { stage } = await requests.find(args.change)
     if (stage === 'applying' || stage === 'over')
@@ -104,28 +104,28 @@ export async function withdraw(args: One & { readonly as?: string }, io: Io): Pr
         `${args.change} cannot be withdrawn any more: it is ${stage}`,
         'a run is ended by runbook abort, and undone by runbook rollback',
       )
-    await requests.tell(args.change, { kind: 'withdrawn', by: args.as ?? localUser() })
+    await requests.tell(args.change, { kind: 'withdrawn', by: args.as ?? localUserName() })
     io.out(`${args.change} is withdrawn\n`)
     return exits.ok
   })
 }
 
 /** Lists the newest change requests and the latest result of each schedule. */
-export async function list(args: Place & { readonly json: boolean }, io: Io): Promise<number> {
+export async function list(args: DatabaseArgs & { readonly json: boolean }, io: Io): Promise<number> {
   return withRequests(args, io, async requests => {
-    const [changes, schedules] = [await requests.list(LISTED), await requests.schedules()]
+    const [changes, schedules] = [await requests.list(MAX_LISTED_CHANGES), await requests.schedules()]
     const lines = args.json
       ? [
           ...changes.map(change => JSON.stringify({ format: 'runbook.change/1', ...change })),
           ...schedules.map(schedule => JSON.stringify({ format: 'runbook.schedule/1', ...schedule })),
         ]
       : [
-          ...table(changes.map(change => [change.id, change.by, change.file, stageWords(change)])),
-          ...table(
+          ...alignColumns(changes.map(change => [change.id, change.by, change.file, describeStage(change)])),
+          ...alignColumns(
             schedules.map(schedule => [
               schedule.name,
               `${schedule.does} of ${schedule.file}`,
-              foundWords(schedule),
+              describeScheduleResult(schedule),
             ]),
           ),
         ]
@@ -136,13 +136,13 @@ export async function list(args: Place & { readonly json: boolean }, io: Io): Pr
 
 /** Prints one change request with its plan. */
 export async function show(
-  args: One & { readonly json: boolean; readonly out?: string },
+  args: ChangeArgs & { readonly json: boolean; readonly out?: string },
   io: Io,
 ): Promise<number> {
   return withRequests(args, io, async requests => {
     const { plan, said, ...change } = await requests.find(args.change)
     if (args.out !== undefined) {
-      if (plan === undefined) throw new Quit('usage', `${args.change} has no plan: ${stageWords(change)}`)
+      if (plan === undefined) throw new Quit('usage', `${args.change} has no plan: ${describeStage(change)}`)
       saveDocument(args.out, plan, io)
     }
     if (args.json) {
@@ -152,12 +152,12 @@ export async function show(
     const signed = change.approvals.filter(({ digest }) => digest === change.digest).map(({ by }) => by)
     const head = [
       `${change.id}: ${change.file}, requested by ${change.by} at ${change.at}`,
-      stageWords(change),
+      describeStage(change),
       ...(signed.length === 0 ? [] : [`approved by ${signed.join(', ')}`]),
     ]
     const body =
       change.code === undefined && plan !== undefined
-        ? await render(readSavedPlan(plan), 'text', io.outPaint, undefined)
+        ? await renderPlan(readSavedPlan(plan), 'text', io.outPaint, undefined)
         : said
     ;(io.page ?? io.out)(`${head.join('\n')}\n\n${body}`)
     if (change.stage === 'to approve') io.err(`next: runbook team approve ${change.id}\n`)
@@ -165,7 +165,7 @@ export async function show(
   })
 }
 
-function stageWords({ stage, missing, code, digest }: Change): string {
+function describeStage({ stage, missing, code, digest }: TeamChange): string {
   const plan = digest === undefined ? '' : ` plan ${digest.slice(0, 12)}`
   switch (stage) {
     case 'waiting':
@@ -181,13 +181,13 @@ function stageWords({ stage, missing, code, digest }: Change): string {
   }
 }
 
-function foundWords({ wrong: problems, endedAt }: Scheduled): string {
+function describeScheduleResult({ wrong: problems, endedAt }: ScheduleStatus): string {
   if (problems === undefined || endedAt === undefined) return 'did not run yet'
   return `${endedAt}: ${problems.length === 0 ? 'all is well' : problems.join('; ')}`
 }
 
-async function withRequests<T>(args: Place, io: Io, use: (requests: Requests) => Promise<T>): Promise<T> {
-  const requests = await Requests.open(await databaseOf(args.database, io))
+async function withRequests<T>(args: DatabaseArgs, io: Io, use: (requests: TeamClient) => Promise<T>): Promise<T> {
+  const requests = await TeamClient.open(await resolveDatabaseUrl(args.database, io))
   try {
     return await use(requests)
   } finally {

@@ -1,5 +1,5 @@
-import { databaseToServe } from '../../team/database.ts'
-import { work } from '../../team/worker.ts'
+import { resolveOrStartDatabase } from '../../team/database.ts'
+import { runWorker } from '../../team/worker.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Runs a team worker for the current folder until it is interrupted. */
@@ -8,5 +8,5 @@ export async function start(
   io: Io,
 ): Promise<number> {
   const rulesFrom = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || 'HEAD')
-  return work(await databaseToServe(args.database, io), rulesFrom, io)
+  return runWorker(await resolveOrStartDatabase(args.database, io), rulesFrom, io)
 }

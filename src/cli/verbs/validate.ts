@@ -1,11 +1,11 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { diagnosticsJson, hasErrors } from '../../playbook/diagnostic.ts'
-import { countLine, renderDiagnostics } from '../../playbook/frame.ts'
-import { count } from '../../views/layout.ts'
+import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/frame.ts'
+import { pluralize } from '../../views/layout.ts'
 import { checkPlaybook } from '../../workflow/reach/load.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
-import { rememberValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Reports all problems in the given playbooks. Contacts no host, and reads no secret except certificate keys. */
@@ -17,16 +17,16 @@ export async function validate(
   const checked = []
   for (const file of files) checked.push({ ...(await checkPlaybook(file, io.set)), file })
   const all = checked.flatMap(({ diagnostics }) => diagnostics)
-  if (args.json) io.out(`${JSON.stringify(diagnosticsJson(all))}\n`)
+  if (args.json) io.out(`${JSON.stringify(diagnosticsToJson(all))}\n`)
   else
     for (const { file, diagnostics, topology } of checked)
       io.out(
         diagnostics.length > 0
           ? `${renderDiagnostics(diagnostics, io.coloured.out)}\n`
-          : `${file}: ${countLine(diagnostics)}, ${count(Object.keys(topology?.hosts ?? {}).length, 'host')}\n`,
+          : `${file}: ${formatDiagnosticCounts(diagnostics)}, ${pluralize(Object.keys(topology?.hosts ?? {}).length, 'host')}\n`,
       )
   if (hasErrors(all)) return exits.invalid
-  rememberValues(resolve(io.cwd, args.file), args.file, io.set)
+  rememberSetValues(resolve(io.cwd, args.file), args.file, io.set)
   if (!args.json && files.length === 1) io.err(`next: runbook plan ${quote(args.file)}\n`)
   return exits.ok
 }

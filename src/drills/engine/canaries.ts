@@ -7,7 +7,7 @@ import {
 } from '../../plan/drill.ts'
 import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { bind } from '../../run/bind.ts'
+import { bindCommand } from '../../run/bind.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
 import type { Sessions, World } from '../../run/world.ts'
@@ -34,14 +34,14 @@ export interface RunningCanaries {
  * another run, or the exit code was lost.
  * @param job job name for a request that writes, so that a resumed drill does not repeat the write
  */
-export async function tryOnce(
+export async function runCanaryOnce(
   line: CanaryLine,
   { world, sessions }: Pick<CanaryContext, 'world' | 'sessions'>,
   job?: string,
 ): Promise<CanarySeen | undefined> {
   try {
     const session = await sessions.to(line.host)
-    const bound = await bind(line.command, world, () => Promise.resolve(undefined))
+    const bound = await bindCommand(line.command, world, () => Promise.resolve(undefined))
     const timeoutMs = line.timeoutSeconds * 1000
     const exit =
       job === undefined
@@ -81,7 +81,7 @@ export function startCanaries(
           : service === 'push'
             ? canaries.push(tag)
             : canaries.metadata(tag)
-        const result = await tryOnce(line, context, isPull ? undefined : `${id}.canary-${service}.${seq}`)
+        const result = await runCanaryOnce(line, context, isPull ? undefined : `${id}.canary-${service}.${seq}`)
         if (isStopped()) return
         if (service === 'push' && result?.ok === true) digest ??= result.digest
         record({

@@ -3,7 +3,7 @@ import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
 /** Downtime of one service (pull, push or metadata) during a drill. */
-export interface ServiceFigures {
+export interface ServiceMetrics {
   readonly service: Service
   readonly tries: number
   readonly failed: number
@@ -22,7 +22,7 @@ export interface ServiceFigures {
 }
 
 /** Data that the registry acknowledged to the test clients but later lost. */
-export interface LossFigures {
+export interface DataLossMetrics {
   readonly of: 'images' | 'metadata'
   /** Number of writes before the fault. `after` counts the later writes. */
   readonly before: number
@@ -39,15 +39,15 @@ export interface LossFigures {
 }
 
 /** All measurements of a drill. Timestamps come from the controller's clock. */
-export interface DrillFigures {
+export interface DrillMetrics {
   readonly faultAt?: string
   readonly detectedAt?: string
   readonly declaredAt?: string
   readonly recoveryAt?: string
   readonly fullAt?: string
   readonly failbackAt?: string
-  readonly services: readonly ServiceFigures[]
-  readonly losses: readonly LossFigures[]
+  readonly services: readonly ServiceMetrics[]
+  readonly losses: readonly DataLossMetrics[]
   /** Time from the fault until it was detected. Like the other durations, null if either event did not happen. */
   readonly detectionSeconds: number | null
   readonly decisionSeconds: number | null
@@ -60,18 +60,18 @@ export interface DrillFigures {
   readonly short?: true
 }
 
-type At<T> = T & { readonly at: string }
-const ms = (at: string): number => Date.parse(at)
+type Timestamped<T> = T & { readonly at: string }
+const parseTimeMs = (at: string): number => Date.parse(at)
 
 /** Uses only the events, so a running drill and its saved journal give the same result. */
-export function drillFigures(events: readonly Event[], drill: Drill): DrillFigures {
+export function computeDrillMetrics(events: readonly Event[], drill: Drill): DrillMetrics {
   const phases = new Map(drill.phases.map(phase => [phase.id, phase.kind]))
-  const begun = (kind: string): At<DrillEvent> | undefined =>
+  const begun = (kind: string): Timestamped<DrillEvent> | undefined =>
     events.find(
-      (event): event is At<Extract<DrillEvent, { kind: 'phase-started' }>> =>
+      (event): event is Timestamped<Extract<DrillEvent, { kind: 'phase-started' }>> =>
         event.kind === 'phase-started' && phases.get(event.phase) === kind,
     )
-  const faultAt = struckAt(events, phases)
+  const faultAt = findFaultStartTime(events, phases)
   const lastStruckAt = events.findLast(event => event.kind === 'fault' && event.state === 'on')?.at
   const detectedAt = events.find(event => event.kind === 'detected')?.at
   const declaredAt = events.find(event => event.kind === 'declared')?.at
@@ -81,12 +81,12 @@ export function drillFigures(events: readonly Event[], drill: Drill): DrillFigur
       event.kind === 'phase-ended' && phases.get(event.phase) === 'failback' && event.outcome === 'done',
   )?.at
   const services = (['pull', 'push', 'metadata'] as const).flatMap(service => {
-    const tries = triesOf(events, service)
-    return tries.length === 0 ? [] : [serviceFigures(service, tries, faultAt, lastStruckAt, drill)]
+    const tries = listAttempts(events, service)
+    return tries.length === 0 ? [] : [computeServiceMetrics(service, tries, faultAt, lastStruckAt, drill)]
   })
-  const { fullAt, short } = faultAt === undefined ? {} : fullAgain(events, faultAt)
+  const { fullAt, short } = faultAt === undefined ? {} : findFullRedundancyTime(events, faultAt)
   const backs = services.flatMap(metrics => metrics.backAt ?? [])
-  const lastBack = backs.length === 0 ? undefined : backs.reduce((a, b) => (ms(a) > ms(b) ? a : b))
+  const lastBack = backs.length === 0 ? undefined : backs.reduce((a, b) => (parseTimeMs(a) > parseTimeMs(b) ? a : b))
   const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
     ...(faultAt !== undefined && { faultAt }),
@@ -97,20 +97,20 @@ export function drillFigures(events: readonly Event[], drill: Drill): DrillFigur
     ...(failbackAt !== undefined && { failbackAt }),
     services,
     losses: [
-      lossOf(events, 'push', 'images', faultAt),
-      lossOf(events, 'metadata', 'metadata', faultAt),
+      computeDataLoss(events, 'push', 'images', faultAt),
+      computeDataLoss(events, 'metadata', 'metadata', faultAt),
     ].filter(loss => loss.before + loss.after > 0),
-    detectionSeconds: between(faultAt, detectedAt),
-    decisionSeconds: between(detectedAt, declaredAt),
-    workSeconds: notBefore(recoveryAt, hasBroken ? lastBack : fullAt),
-    withoutSpareSeconds: notBefore(hasBroken ? lastBack : faultAt, fullAt),
-    redundancySeconds: between(faultAt, fullAt),
+    detectionSeconds: secondsBetween(faultAt, detectedAt),
+    decisionSeconds: secondsBetween(detectedAt, declaredAt),
+    workSeconds: secondsBetweenIfOrdered(recoveryAt, hasBroken ? lastBack : fullAt),
+    withoutSpareSeconds: secondsBetweenIfOrdered(hasBroken ? lastBack : faultAt, fullAt),
+    redundancySeconds: secondsBetween(faultAt, fullAt),
     ...(short && { short }),
   }
 }
 
 /** Returns the time when the first fault command was recorded. That happens before sending, so it is never too late. */
-function struckAt(events: readonly Event[], phases: ReadonlyMap<string, string>): string | undefined {
+function findFaultStartTime(events: readonly Event[], phases: ReadonlyMap<string, string>): string | undefined {
   let inFault = false
   for (const event of events) {
     if (event.kind === 'phase-started') inFault = phases.get(event.phase) === 'fault'
@@ -119,23 +119,23 @@ function struckAt(events: readonly Event[], phases: ReadonlyMap<string, string>)
   return undefined
 }
 
-interface Try {
+interface CanaryAttempt {
   readonly startedAt: string
   readonly at: string
   readonly ok: boolean | null
 }
 
-function triesOf(events: readonly Event[], service: Service): readonly Try[] {
+function listAttempts(events: readonly Event[], service: Service): readonly CanaryAttempt[] {
   return events.flatMap(event => (event.kind === 'canary' && event.service === service ? [event] : []))
 }
 
-function serviceFigures(
+function computeServiceMetrics(
   service: Service,
-  attempts: readonly Try[],
+  attempts: readonly CanaryAttempt[],
   faultAt: string | undefined,
   lastStruckAt: string | undefined,
   { canaries: { goodRun, everySeconds } }: Drill,
-): ServiceFigures {
+): ServiceMetrics {
   const counts = {
     service,
     tries: attempts.length,
@@ -143,20 +143,20 @@ function serviceFigures(
     unknown: attempts.filter(attempt => attempt.ok === null).length,
   }
   const known = attempts.filter(attempt => attempt.ok !== null)
-  const after = faultAt === undefined ? [] : known.filter(attempt => ms(attempt.at) >= ms(faultAt))
+  const after = faultAt === undefined ? [] : known.filter(attempt => parseTimeMs(attempt.at) >= parseTimeMs(faultAt))
   const first = after.findIndex(attempt => attempt.ok === false)
   const failed = after[first]
   if (faultAt === undefined || failed === undefined) {
     const maxGapMs = (everySeconds[service] ?? 0) * 1000 * goodRun
-    const wasObserved = faultAt !== undefined && after.length > 0 && longestGap(attempts, faultAt) <= maxGapMs
+    const wasObserved = faultAt !== undefined && after.length > 0 && longestUnobservedMs(attempts, faultAt) <= maxGapMs
     return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
   // Successes between two faults do not count as recovery if the later fault broke the service again.
-  const isLater = ({ at }: Try): boolean => lastStruckAt !== undefined && ms(at) > ms(lastStruckAt)
+  const isLater = ({ at }: CanaryAttempt): boolean => lastStruckAt !== undefined && parseTimeMs(at) > parseTimeMs(lastStruckAt)
   const brokeAgain = after.some(attempt => isLater(attempt) && attempt.ok === false)
   // Push and metadata run rarely, so one success counts as healthy (see watch.ts) and the drill may end after it.
   const minSuccesses = service === 'pull' ? goodRun : 1
-  const isRun = (attempts: readonly Try[]): boolean =>
+  const isRun = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
   const back = after.findIndex(
     (attempt, i) => i > first && (!brokeAgain || isLater(attempt)) && isRun(after.slice(i, i + goodRun)),
@@ -166,35 +166,35 @@ function serviceFigures(
     ...counts,
     firstFailedAt: failed.at,
     ...(backAt !== undefined && { backAt }),
-    rtoSeconds: backAt === undefined ? null : between(faultAt, backAt),
-    outageSeconds: outage(after),
+    rtoSeconds: backAt === undefined ? null : secondsBetween(faultAt, backAt),
+    outageSeconds: sumOutageSeconds(after),
   }
 }
 
 /** Returns the longest period after the fault without a conclusive attempt, for example while the client host was down. */
-function longestGap(attempts: readonly Try[], faultAt: string): number {
-  let observedUntilMs = ms(faultAt)
+function longestUnobservedMs(attempts: readonly CanaryAttempt[], faultAt: string): number {
+  let observedUntilMs = parseTimeMs(faultAt)
   let longest = 0
   for (const { startedAt, at, ok } of attempts) {
-    longest = Math.max(longest, ms(ok === null ? at : startedAt) - observedUntilMs)
-    if (ok !== null) observedUntilMs = Math.max(observedUntilMs, ms(at))
+    longest = Math.max(longest, parseTimeMs(ok === null ? at : startedAt) - observedUntilMs)
+    if (ok !== null) observedUntilMs = Math.max(observedUntilMs, parseTimeMs(at))
   }
   return longest
 }
 
 /** Each outage lasts from the start of its first failed attempt to the end of the next successful one. */
-function outage(attempts: readonly Try[]): number {
+function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
   let totalMs = 0
   let outageStart: string | undefined
   for (const attempt of attempts) {
     if (attempt.ok === false) outageStart ??= attempt.startedAt
     else if (outageStart !== undefined) {
-      totalMs += ms(attempt.at) - ms(outageStart)
+      totalMs += parseTimeMs(attempt.at) - parseTimeMs(outageStart)
       outageStart = undefined
     }
   }
   const last = attempts.at(-1)
-  if (outageStart !== undefined && last !== undefined) totalMs += ms(last.at) - ms(outageStart)
+  if (outageStart !== undefined && last !== undefined) totalMs += parseTimeMs(last.at) - parseTimeMs(outageStart)
   return totalMs / 1000
 }
 
@@ -202,28 +202,28 @@ function outage(attempts: readonly Try[]): number {
  * Finds when all quorums finally regained their size from before the fault. Returns `short` if they never did, and
  * nothing if they never lost a member.
  */
-function fullAgain(
+function findFullRedundancyTime(
   events: readonly Event[],
   faultAt: string,
 ): { readonly fullAt?: string; readonly short?: true } {
   const snapshots = events.flatMap(event => (event.kind === 'quorums' ? [event] : []))
-  const before = snapshots.findLast(snapshot => ms(snapshot.at) < ms(faultAt)) ?? snapshots[0]
+  const before = snapshots.findLast(snapshot => parseTimeMs(snapshot.at) < parseTimeMs(faultAt)) ?? snapshots[0]
   if (!before) return {}
   const isFull = (snapshot: (typeof snapshots)[number]): boolean =>
     Object.entries(before.groups).every(([name, { members }]) => (snapshot.groups[name]?.up ?? 0) >= members)
-  const after = snapshots.filter(snapshot => ms(snapshot.at) >= ms(faultAt))
+  const after = snapshots.filter(snapshot => parseTimeMs(snapshot.at) >= parseTimeMs(faultAt))
   const lastShort = after.findLastIndex(snapshot => !isFull(snapshot))
   if (lastShort === -1) return {}
   const full = after[lastShort + 1]
   return full === undefined ? { short: true } : { fullAt: full.at }
 }
 
-function lossOf(
+function computeDataLoss(
   events: readonly Event[],
   service: Service,
-  of: LossFigures['of'],
+  of: DataLossMetrics['of'],
   faultAt: string | undefined,
-): LossFigures {
+): DataLossMetrics {
   const isPresentByTag = new Map(
     events.flatMap(event =>
       event.kind === 'found' && event.service === service ? [[event.tag, event.there] as const] : [],
@@ -234,7 +234,7 @@ function lossOf(
       ? [{ tag: event.tag, at: event.at }]
       : [],
   )
-  const before = faultAt === undefined ? written : written.filter(write => ms(write.at) <= ms(faultAt))
+  const before = faultAt === undefined ? written : written.filter(write => parseTimeMs(write.at) <= parseTimeMs(faultAt))
   const isPresent = (tag: string): boolean | null => isPresentByTag.get(tag) ?? null
   const lost = written.filter(write => isPresent(write.tag) === false).map(write => write.tag)
   const unknown = written.filter(write => isPresent(write.tag) === null).length
@@ -246,21 +246,21 @@ function lossOf(
     return { ...counts, rpoSeconds: null }
   const newest = before[firstBad - 1]
   return newest === undefined
-    ? { ...counts, rpoSeconds: between(before[0]?.at, faultAt), atLeast: true }
-    : { ...counts, rpoSeconds: between(newest.at, faultAt) }
+    ? { ...counts, rpoSeconds: secondsBetween(before[0]?.at, faultAt), atLeast: true }
+    : { ...counts, rpoSeconds: secondsBetween(newest.at, faultAt) }
 }
 
-function between(from: string | undefined, to: string | undefined): number | null {
-  return from === undefined || to === undefined ? null : (ms(to) - ms(from)) / 1000
+function secondsBetween(from: string | undefined, to: string | undefined): number | null {
+  return from === undefined || to === undefined ? null : (parseTimeMs(to) - parseTimeMs(from)) / 1000
 }
 
-function notBefore(from: string | undefined, to: string | undefined): number | null {
-  const seconds = between(from, to)
+function secondsBetweenIfOrdered(from: string | undefined, to: string | undefined): number | null {
+  const seconds = secondsBetween(from, to)
   return seconds !== null && seconds < 0 ? null : seconds
 }
 
 /** An objective and its measured value. `met` is null if the result is unknown. */
-export interface Verdict {
+export interface ObjectiveResult {
   readonly objective: string
   readonly targetSeconds: number
   readonly seconds: number | null
@@ -268,14 +268,14 @@ export interface Verdict {
 }
 
 /** Compares the measurements with the drill's objectives. An objective without a measurement is neither met nor missed. */
-export function verdicts(figures: DrillFigures, { objectives }: Drill): readonly Verdict[] {
+export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill): readonly ObjectiveResult[] {
   const { rtoSeconds, redundancySeconds, rpoSeconds, detectSeconds } = objectives
   const verdict = (
     objective: string,
     targetSeconds: number,
     seconds: number | null,
     failed = false,
-  ): Verdict => ({
+  ): ObjectiveResult => ({
     objective,
     targetSeconds,
     seconds,

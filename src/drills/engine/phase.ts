@@ -1,31 +1,31 @@
 import { planDigest } from '../../plan/canonical.ts'
 import type { Phase } from '../../plan/drill.ts'
-import { asked } from '../../plan/refs.ts'
+import { listPlanQueries } from '../../plan/refs.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { eventsOfRun } from './state.ts'
-import { type Answer, groupWords, type Parts, pause, PhaseEnd, type PhasePlan, until } from './stage.ts'
-import { FAULTS, faultsSeen } from './watch.ts'
+import { filterEventsOfRun } from './state.ts'
+import { type Answer, formatGroupCounts, type PhaseContext, sleepUnlessStopped, PhaseEnd, type PhasePlan, pollUntil } from './stage.ts'
+import { FAULTS_FACT, getObservedFaults } from './watch.ts'
 import { execute } from '../../run/execute.ts'
-import { observe } from '../../run/observe.ts'
-import { passedMs } from '../../run/world.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { monotonicMs } from '../../run/world.ts'
 
 const SOAK_POLL_MS = 1_000
 
 /** @throws PhaseEnd if the phase fails or is stopped; Unanswered if a question gets no answer */
-export async function playPhase(phase: Phase, context: Parts): Promise<void> {
+export async function runPhase(phase: Phase, context: PhaseContext): Promise<void> {
   const { stage, record, watch, signal, state } = context
   const { world } = stage
   switch (phase.kind) {
     case 'backup':
     case 'fault':
-      return carryOut(phase, context)
+      return executePhasePlan(phase, context)
     case 'detect': {
       if (phase.by === 'human') {
-        const { by, answer } = await ask(phase, context)
-        record({ kind: 'detected', by, detail: words(answer) })
+        const { by, answer } = await waitForAnswer(phase, context)
+        record({ kind: 'detected', by, detail: formatAnswer(answer) })
         return
       }
-      const wasDetected = await until(
+      const wasDetected = await pollUntil(
         () => watch.trouble() !== undefined,
         phase.timeoutSeconds,
         world,
@@ -36,55 +36,55 @@ export async function playPhase(phase: Phase, context: Parts): Promise<void> {
       return
     }
     case 'declare': {
-      const { by, answer } = await ask(phase, context)
+      const { by, answer } = await waitForAnswer(phase, context)
       const isDeclined =
         answer === false ||
         (typeof answer === 'object' && answer !== null && (answer as { ok?: Json }).ok === false)
       if (isDeclined) throw new PhaseEnd('stopped', `${by} said no`)
-      record({ kind: 'declared', by, detail: words(answer) })
+      record({ kind: 'declared', by, detail: formatAnswer(answer) })
       return
     }
     case 'recover':
     case 'failback':
-      if (phase.recipe === 'undo') return undoOnly(phase.hosts, phase.id, context)
-      if (phase.undoFaults && state().faults.length > 0) await undoAll(context, phase.id)
-      return carryOut(phase, context)
+      if (phase.recipe === 'undo') return runUndoPhase(phase.hosts, phase.id, context)
+      if (phase.undoFaults && state().faults.length > 0) await undoActiveFaults(context, phase.id)
+      return executePhasePlan(phase, context)
     case 'verify': {
       const isHealthy = (): boolean =>
         watch.servicesAreGood() &&
         (phase.groups === 'full' ? watch.groupsAreFull() : watch.groupsHaveMajority())
       await watch.look()
-      const becameHealthy = await until(isHealthy, phase.withinSeconds, world, signal)
+      const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
       if (!becameHealthy)
-        throw new PhaseEnd('failed', `not well after ${phase.withinSeconds} s: ${groupWords(watch.groups())}`)
-      const endMs = passedMs(world.clock) + phase.soakSeconds * 1000
-      while (passedMs(world.clock) < endMs) {
+        throw new PhaseEnd('failed', `not well after ${phase.withinSeconds} s: ${formatGroupCounts(watch.groups())}`)
+      const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
+      while (monotonicMs(world.clock) < endMs) {
         if (!isHealthy())
-          throw new PhaseEnd('failed', `it was well, and is not any more: ${groupWords(watch.groups())}`)
-        await pause(SOAK_POLL_MS, world, signal)
+          throw new PhaseEnd('failed', `it was well, and is not any more: ${formatGroupCounts(watch.groups())}`)
+        await sleepUnlessStopped(SOAK_POLL_MS, world, signal)
       }
       return
     }
     case 'manual': {
-      const { by, answer } = await ask(phase, context)
+      const { by, answer } = await waitForAnswer(phase, context)
       record({ kind: 'manual', phase: phase.id, by, answer })
       return
     }
   }
 }
 
-async function ask(phase: Phase, { stage, signal }: Parts): Promise<Answer> {
+async function waitForAnswer(phase: Phase, { stage, signal }: PhaseContext): Promise<Answer> {
   const answer = await stage.answer(phase)
-  await pause((answer.afterSeconds ?? 0) * 1000, stage.world, signal, stage.napMs)
+  await sleepUnlessStopped((answer.afterSeconds ?? 0) * 1000, stage.world, signal, stage.napMs)
   return answer
 }
 
-function words(answer: Json): string {
+function formatAnswer(answer: Json): string {
   return typeof answer === 'string' ? answer : JSON.stringify(answer)
 }
 
 /** Builds or reloads the plan of a phase and executes it. @throws PhaseEnd if that fails */
-async function carryOut(phase: Phase, context: Parts): Promise<void> {
+async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<void> {
   const { stage, events, record, emit, signal, state } = context
   const { world, sessions } = stage
   const run = `${stage.id}.${phase.id}`
@@ -103,7 +103,7 @@ async function carryOut(phase: Phase, context: Parts): Promise<void> {
     steps: plan.steps.map(({ id, host, title }) => ({ step: id, host, title })),
   })
   const faultsByStep = new Map(planned.faults.map(fault => [fault.step, fault]))
-  const past = eventsOfRun(events, run)
+  const past = filterEventsOfRun(events, run)
   // The drill may have been interrupted after injecting a fault but before recording it.
   for (const event of past) {
     const injected = event.kind === 'step-done' ? faultsByStep.get(event.step) : undefined
@@ -127,7 +127,7 @@ async function carryOut(phase: Phase, context: Parts): Promise<void> {
     },
   })
   if (ended.outcome === 'done') return
-  await recordUnseen(
+  await recordUnconfirmedFaults(
     planned.faults.filter(({ step }) => ['failed', 'in-doubt'].includes(ended.steps.get(step)?.state ?? '')),
     context,
   )
@@ -140,21 +140,21 @@ async function carryOut(phase: Phase, context: Parts): Promise<void> {
 }
 
 /** Records faults whose injection step failed or has an unknown result as active, unless the host reports otherwise. */
-async function recordUnseen(faults: PhasePlan['faults'], { stage, record }: Parts): Promise<void> {
+async function recordUnconfirmedFaults(faults: PhasePlan['faults'], { stage, record }: PhaseContext): Promise<void> {
   if (faults.length === 0) return
-  const refs = faults.map(({ host }) => ({ fact: FAULTS, host }))
-  const { facts } = await observe(refs, stage.world, stage.sessions)
+  const refs = faults.map(({ host }) => ({ fact: FAULTS_FACT, host }))
+  const { facts } = await readFactsFromHosts(refs, stage.world, stage.sessions)
   for (const { fault, host } of faults) {
-    const hostFaults = faultsSeen(facts, host)
+    const hostFaults = getObservedFaults(facts, host)
     if (hostFaults === undefined || ['on', 'armed'].includes(hostFaults[fault]?.state ?? ''))
       record({ kind: 'fault', fault, host, state: 'on', by: 'drill' })
   }
 }
 
 /** Undoes the faults on these hosts, or on all hosts if the list is empty. @throws PhaseEnd if a fault remains */
-async function undoOnly(hosts: readonly HostName[], name: string, context: Parts): Promise<void> {
+async function runUndoPhase(hosts: readonly HostName[], name: string, context: PhaseContext): Promise<void> {
   const isSelected = (host: HostName): boolean => hosts.length === 0 || hosts.includes(host)
-  await undoAll(context, name, isSelected)
+  await undoActiveFaults(context, name, isSelected)
   const remaining = context.state().faults.filter(active => isSelected(active.host))
   if (remaining.length > 0)
     throw new PhaseEnd(
@@ -164,23 +164,23 @@ async function undoOnly(hosts: readonly HostName[], name: string, context: Parts
 }
 
 /** Faults on unreachable hosts are left to the undo timers on those hosts. */
-export async function undoAll(
-  { stage, state, record, emit, signal }: Parts,
+export async function undoActiveFaults(
+  { stage, state, record, emit, signal }: PhaseContext,
   name: string,
   isSelected: (host: HostName) => boolean = () => true,
 ): Promise<void> {
   const { world, sessions } = stage
   const faults = state().faults.filter(active => isSelected(active.host))
   const plan = stage.undoPlan(faults, 'drill')
-  const refs = asked(plan)
-  const { facts } = await observe(refs, world, sessions)
+  const refs = listPlanQueries(plan)
+  const { facts } = await readFactsFromHosts(refs, world, sessions)
   const run = `${stage.id}.undo-${name}.${world.clock.now()}`
   await execute(plan, world, {
     ...{ runId: run, observed: { facts, refs }, width: stage.width, signal, sessions, emit },
   })
-  const { facts: after } = await observe(refs, world, sessions)
+  const { facts: after } = await readFactsFromHosts(refs, world, sessions)
   for (const { fault, host } of faults) {
-    const status = faultsSeen(after, host)?.[fault]
+    const status = getObservedFaults(after, host)?.[fault]
     if (status?.state === 'undone')
       record({ kind: 'fault', fault, host, state: 'undone', by: 'drill', ...(status.off && { off: true }) })
   }

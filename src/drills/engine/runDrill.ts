@@ -1,12 +1,12 @@
 import type { Phase } from '../../plan/drill.ts'
 import type { Json } from '../../plan/step.ts'
 import { type DrillEvent, type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
-import { type CanaryContext, type RunningCanaries, startCanaries, tryOnce } from './canaries.ts'
-import { lookForWritten } from './found.ts'
-import { playPhase, undoAll } from './phase.ts'
-import { type DrillStage, groupWords, type Parts, PhaseEnd, Unanswered, until } from './stage.ts'
-import { drillState, eventsOfRun } from './state.ts'
-import { createWatch, ruleWords, type Watch } from './watch.ts'
+import { type CanaryContext, type RunningCanaries, startCanaries, runCanaryOnce } from './canaries.ts'
+import { verifyCanaryWrites } from './found.ts'
+import { runPhase, undoActiveFaults } from './phase.ts'
+import { type DrillContext, formatGroupCounts, type PhaseContext, PhaseEnd, Unanswered, pollUntil } from './stage.ts'
+import { computeDrillState, filterEventsOfRun } from './state.ts'
+import { createDrillMonitor, formatAbortRule, type DrillMonitor } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 
 /**
@@ -14,7 +14,7 @@ import type { Event } from '../../run/event.ts'
  * rule triggers or the time limit passes, the drill undoes its faults and ends.
  * @throws any error that `emit` throws
  */
-export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
+export async function runDrill(stage: DrillContext): Promise<DrillOutcome> {
   const { drill, id, world, sessions, identity, past } = stage
   const { clock } = world
   const events: Event[] = [...past]
@@ -29,7 +29,7 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
     events.push(event)
     stage.emit(event)
   }
-  const monitor: { watch?: Watch } = {}
+  const monitor: { watch?: DrillMonitor } = {}
   // After an operator has undone a fault by hand, no further faults may be injected.
   let isCalledOff = false
   let isInjecting = false
@@ -50,7 +50,7 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
       fail(error)
     }
   }
-  const state = () => drillState(events)
+  const state = () => computeDrillState(events)
   const before = state()
   record({
     kind: 'drill-started',
@@ -63,7 +63,7 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
   })
   const canaryContext = { id, drill, canaries: stage.canaries, world, sessions, record, napMs: stage.napMs }
   const groupsBefore = past.find(event => event.kind === 'quorums')?.groups
-  const watch = createWatch({
+  const watch = createDrillMonitor({
     ...{ drill, quorums: stage.quorums, world, sessions, record },
     faults: () => state().faults,
     ...(groupsBefore && { before: groupsBefore }),
@@ -78,7 +78,7 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
     while (!isOver()) {
       await watch.look()
       const rule = watch.broken(clock.now())
-      if (rule) abort(ruleWords(rule), watch.trouble() ?? '')
+      if (rule) abort(formatAbortRule(rule), watch.trouble() ?? '')
       if (clock.now() - startedMs > drill.maxDurationSeconds * 1000)
         abort(`it takes longer than ${drill.maxDurationSeconds} s`, '')
       const nextMs = clock.now() + stage.watchSeconds * 1000
@@ -95,19 +95,19 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
     await prepareCanaries(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     pendingChecks = monitorUntilOver().catch(fail)
-    if (before.done.size === 0 && !hasStartedFault(stage)) await requireGuards(parts)
+    if (before.done.size === 0 && !hasStartedFault(stage)) await checkPreconditions(parts)
     for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
       if (state().done.has(phase.id)) continue
       isInjecting = phase.kind === 'fault'
       if (isInjecting) await watch.look()
       record({ kind: 'phase-started', phase: phase.id, title: phase.title })
       try {
-        await playPhase(phase, parts)
+        await runPhase(phase, parts)
       } catch (error) {
         if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
         const ended = error instanceof PhaseEnd ? error.outcome : 'stopped'
         record({ kind: 'phase-ended', phase: phase.id, outcome: ended, detail: error.message })
-        if (ended === 'failed' && missesLoss(phase, events))
+        if (ended === 'failed' && wasFaultUndoneTooEarly(phase, events))
           abort('its faults were undone before the recovery', '')
         throw error
       }
@@ -117,17 +117,17 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
       if (phase.checkpoint !== undefined)
         record({ kind: 'checkpoint', phase: phase.id, name: phase.checkpoint })
     }
-    if (state().faults.length > 0) await undoAll(parts, 'end')
+    if (state().faults.length > 0) await undoActiveFaults(parts, 'end')
     await watch.look()
     // Stop the test clients first, so that the list of writes to verify is complete.
     await canaries.stop()
-    await lookForWritten(canaryContext, state())
+    await verifyCanaryWrites(canaryContext, state())
   } catch (error) {
     if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
     outcome = abortReason !== undefined ? 'aborted' : error instanceof PhaseEnd ? error.outcome : 'stopped'
     detail = abortReason ?? error.message
     if (abortReason !== undefined && !stage.signal.aborted)
-      await undoAll({ ...parts, signal: stage.signal }, 'abort')
+      await undoActiveFaults({ ...parts, signal: stage.signal }, 'abort')
   } finally {
     over = true
     await canaries?.stop()
@@ -141,16 +141,16 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
 async function prepareCanaries(context: CanaryContext, sequence: number): Promise<void> {
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
-    if ((await tryOnce(context.canaries.prepare, context, job))?.ok === true) return
+    if ((await runCanaryOnce(context.canaries.prepare, context, job))?.ok === true) return
   }
 }
 
 /** True if a fault command was already sent. Preconditions are then skipped, as the fault may be why they fail. */
-function hasStartedFault({ id, drill, past }: DrillStage): boolean {
+function hasStartedFault({ id, drill, past }: DrillContext): boolean {
   return drill.phases.some(
     phase =>
       phase.kind === 'fault' &&
-      eventsOfRun(past, `${id}.${phase.id}`).some(event => event.kind === 'op-started'),
+      filterEventsOfRun(past, `${id}.${phase.id}`).some(event => event.kind === 'op-started'),
   )
 }
 
@@ -158,22 +158,22 @@ function hasStartedFault({ id, drill, past }: DrillStage): boolean {
  * True if a phase failed because `drill stop` or a timer had already undone the fault. Retrying would fail the same
  * way.
  */
-function missesLoss({ id, kind }: Phase, events: readonly Event[]): boolean {
+function wasFaultUndoneTooEarly({ id, kind }: Phase, events: readonly Event[]): boolean {
   const isPlanned = events.some(event => event.kind === 'planned' && event.phase === id)
   return (
     (kind === 'detect' || (kind === 'recover' && !isPlanned)) &&
-    drillState(events).faults.length === 0 &&
+    computeDrillState(events).faults.length === 0 &&
     events.some(event => event.kind === 'fault' && event.state === 'undone' && event.by !== 'drill')
   )
 }
 
 /** @throws PhaseEnd if a condition under `guards.require` does not hold */
-async function requireGuards({ stage, record, watch, signal }: Parts): Promise<void> {
+async function checkPreconditions({ stage, record, watch, signal }: PhaseContext): Promise<void> {
   const { drill, world } = stage
   await watch.look()
   let isGood: boolean | undefined
   const servicesAreGood = async (): Promise<boolean> =>
-    (isGood ??= await until(() => watch.servicesAreGood(), 120, world, signal))
+    (isGood ??= await pollUntil(() => watch.servicesAreGood(), 120, world, signal))
   for (const guard of drill.require) {
     const [ok, detail] =
       guard === 'canaries-good'
@@ -184,11 +184,11 @@ async function requireGuards({ stage, record, watch, signal }: Parts): Promise<v
           ? [
               watch.groupsAreFull() &&
                 Object.values(watch.groups()).every(group => group.up === group.members),
-              groupWords(watch.groups()),
+              formatGroupCounts(watch.groups()),
             ]
           : guard === 'business-hours'
             ? [stage.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
-            : [...((await acked(stage)) ?? [null, 'not asked in this mode'])]
+            : [...((await confirmOnCallInformed(stage)) ?? [null, 'not asked in this mode'])]
     record({ kind: 'guard', guard, ok, detail })
     if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
   }
@@ -196,7 +196,7 @@ async function requireGuards({ stage, record, watch, signal }: Parts): Promise<v
   await servicesAreGood()
 }
 
-async function acked({ drill, answer }: DrillStage): Promise<readonly [boolean, string] | undefined> {
+async function confirmOnCallInformed({ drill, answer }: DrillContext): Promise<readonly [boolean, string] | undefined> {
   if (drill.mode === 'rehearse' || drill.mode === 'readiness') return undefined
   const { by, answer: reply } = await answer({
     id: 'on-call',

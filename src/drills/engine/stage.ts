@@ -2,10 +2,10 @@ import type { Canaries, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Plan, Quorum, StepId } from '../../plan/step.ts'
 import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
-import type { drillState } from './state.ts'
-import type { Groups, Watch } from './watch.ts'
+import type { computeDrillState } from './state.ts'
+import type { GroupCounts, DrillMonitor } from './watch.ts'
 import type { Event } from '../../run/event.ts'
-import { passedMs, type Sessions, type World } from '../../run/world.ts'
+import { monotonicMs, type Sessions, type World } from '../../run/world.ts'
 
 export interface PhasePlan {
   readonly plan: Plan
@@ -27,7 +27,7 @@ export class Unanswered extends Error {
 }
 
 /** The dependencies that the caller provides to run a drill. */
-export interface DrillStage {
+export interface DrillContext {
   readonly id: string
   readonly drill: Drill
   readonly identity: DrillIdentity
@@ -67,50 +67,50 @@ export class PhaseEnd extends Error {
   }
 }
 
-export interface Parts {
-  readonly stage: DrillStage
+export interface PhaseContext {
+  readonly stage: DrillContext
   readonly events: readonly Event[]
   readonly record: (event: DrillEvent) => void
   readonly emit: (event: Event) => void
-  readonly state: () => ReturnType<typeof drillState>
+  readonly state: () => ReturnType<typeof computeDrillState>
   readonly signal: AbortSignal
-  readonly watch: Watch
+  readonly watch: DrillMonitor
 }
 
 const POLL_MS = 1_000
 
 /** Returns false on timeout. @throws PhaseEnd if the drill is stopped while waiting */
-export async function until(
+export async function pollUntil(
   condition: () => boolean,
   seconds: number,
   world: World,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const endMs = passedMs(world.clock) + seconds * 1000
+  const endMs = monotonicMs(world.clock) + seconds * 1000
   for (;;) {
     if (condition()) return true
-    if (passedMs(world.clock) >= endMs) return false
-    await pause(POLL_MS, world, signal)
+    if (monotonicMs(world.clock) >= endMs) return false
+    await sleepUnlessStopped(POLL_MS, world, signal)
   }
 }
 
-export async function pause(
+export async function sleepUnlessStopped(
   ms: number,
   world: World,
   signal: AbortSignal,
   napMs: number = POLL_MS,
 ): Promise<void> {
-  const endMs = passedMs(world.clock) + ms
+  const endMs = monotonicMs(world.clock) + ms
   for (;;) {
     if (signal.aborted) throw new PhaseEnd('stopped', 'the drill was stopped')
-    const leftMs = endMs - passedMs(world.clock)
+    const leftMs = endMs - monotonicMs(world.clock)
     if (leftMs <= 0) return
     await world.clock.sleep(Math.min(leftMs, napMs))
   }
 }
 
 /** Formats member counts, as in 'db 2/3, raft 3/3'. */
-export function groupWords(groups: Groups): string {
+export function formatGroupCounts(groups: GroupCounts): string {
   return Object.entries(groups)
     .map(([name, { up, members }]) => `${name} ${up}/${members}`)
     .join(', ')

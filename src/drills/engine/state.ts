@@ -4,7 +4,7 @@ import { isDrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
 /** A test write that the registry acknowledged. */
-export interface Written {
+export interface CanaryWrite {
   readonly service: Service
   readonly tag: string
   readonly digest: string
@@ -21,19 +21,19 @@ export interface DrillState {
   readonly off: readonly HostName[]
   /** Next sequence number for each test client. */
   readonly next: { readonly [service in Service]: number }
-  readonly written: readonly Written[]
+  readonly written: readonly CanaryWrite[]
   /** Writes that were already verified after the recovery, as 'SERVICE TAG'. */
   readonly found: ReadonlySet<string>
   readonly startedAt?: string
   readonly ended?: string
 }
 
-export function drillState(events: readonly Event[]): DrillState {
+export function computeDrillState(events: readonly Event[]): DrillState {
   const done = new Set<string>()
   const faults = new Map<string, HostName>()
   const off = new Set<HostName>()
   const next = { pull: 0, push: 0, metadata: 0 }
-  const written: Written[] = []
+  const written: CanaryWrite[] = []
   const found = new Set<string>()
   let startedAt: string | undefined
   let ended: string | undefined
@@ -82,7 +82,7 @@ export function drillState(events: readonly Event[]): DrillState {
 }
 
 /** Returns the step events from this run's `run-started` up to the start of the next run. */
-export function eventsOfRun(events: readonly Event[], run: string): readonly Event[] {
+export function filterEventsOfRun(events: readonly Event[], run: string): readonly Event[] {
   let current = ''
   return events.filter(event => {
     if (isDrillEvent(event)) return false

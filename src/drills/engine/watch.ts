@@ -1,21 +1,21 @@
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { AbortRule, Drill, Service } from '../../plan/drill.ts'
-import { margins } from '../../plan/quorum.ts'
-import { unique } from '../../plan/refs.ts'
+import { computeMargins } from '../../plan/quorum.ts'
+import { uniqueQueries } from '../../plan/refs.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
-import { observe } from '../../run/observe.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 
-export interface Groups {
+export interface GroupCounts {
   readonly [name: string]: { readonly up: number; readonly members: number }
 }
 
 /** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
-export interface Watch {
+export interface DrillMonitor {
   /** Queries the hosts for quorum members and faults. Keeps the previous counts if no host answers. */
-  readonly look: () => Promise<Groups>
-  readonly groups: () => Groups
+  readonly look: () => Promise<GroupCounts>
+  readonly groups: () => GroupCounts
   /** Updates the tracked state from a canary, fault or quorum event. */
   readonly note: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
@@ -28,7 +28,7 @@ export interface Watch {
   readonly trouble: () => string | undefined
 }
 
-export interface WatchContext {
+export interface MonitorContext {
   readonly drill: Drill
   readonly quorums: readonly Quorum[]
   readonly world: World
@@ -37,26 +37,26 @@ export interface WatchContext {
   /** Returns the active faults and their hosts. */
   readonly faults: () => readonly { readonly fault: string; readonly host: HostName }[]
   /** Member counts from before the first fault. Set when resuming a drill. */
-  readonly before?: Groups
+  readonly before?: GroupCounts
 }
 
-export const FAULTS = 'drill.faults'
+export const FAULTS_FACT = 'drill.faults'
 
 /** Returns a host's faults by id, or undefined if the host could not be queried. */
-export function faultsSeen(
+export function getObservedFaults(
   facts: Facts,
   host: HostName,
 ):
   | { readonly [id: string]: { readonly state: string; readonly by?: string; readonly off?: true } }
   | undefined {
-  const observed = facts.get(factKey({ fact: FAULTS, host }))
-  return observed === undefined ? undefined : ((observed ?? {}) as ReturnType<typeof faultsSeen>)
+  const observed = facts.get(factKey({ fact: FAULTS_FACT, host }))
+  return observed === undefined ? undefined : ((observed ?? {}) as ReturnType<typeof getObservedFaults>)
 }
 
-export function createWatch(context: WatchContext): Watch {
+export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   const { drill, quorums, world, sessions, record, faults } = context
-  const refs = unique(quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])))
-  let known: Groups = {}
+  const refs = uniqueQueries(quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])))
+  let known: GroupCounts = {}
   let baseline = context.before
   const successStreaks = new Map<Service, number>()
   const unknownStreaks = new Map<Service, number>()
@@ -77,19 +77,19 @@ export function createWatch(context: WatchContext): Watch {
       const activeFaults = faults()
       const asked = [
         ...refs,
-        ...[...new Set(activeFaults.map(active => active.host))].map(host => ({ fact: FAULTS, host })),
+        ...[...new Set(activeFaults.map(active => active.host))].map(host => ({ fact: FAULTS_FACT, host })),
       ]
-      const { facts } = await observe(asked, world, sessions)
+      const { facts } = await readFactsFromHosts(asked, world, sessions)
       // If no host answered, the counts are unknown rather than zero.
       if (refs.some(ref => facts.has(factKey(ref)))) {
         known = Object.fromEntries(
-          Object.entries(margins(quorums, facts)).map(([name, { up, members }]) => [name, { up, members }]),
+          Object.entries(computeMargins(quorums, facts)).map(([name, { up, members }]) => [name, { up, members }]),
         )
         baseline ??= known
         record({ kind: 'quorums', groups: known })
       }
       for (const { fault, host } of activeFaults) {
-        const status = faultsSeen(facts, host)?.[fault]
+        const status = getObservedFaults(facts, host)?.[fault]
         if (status?.state !== 'undone') continue
         const by = status.by === 'timer' ? 'timer' : status.by === 'drill' ? 'drill' : 'stop'
         record({ kind: 'fault', fault, host, state: 'undone', by, ...(status.off && { off: true }) })
@@ -150,7 +150,7 @@ export function createWatch(context: WatchContext): Watch {
   }
 }
 
-export function ruleWords(rule: AbortRule): string {
+export function formatAbortRule(rule: AbortRule): string {
   const condition =
     rule.canary === undefined
       ? `fewer than ${rule.below ?? 1} of ${rule.quorum ?? ''} are up`

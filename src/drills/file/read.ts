@@ -2,19 +2,19 @@ import schema from '../../../schemas/drill.schema.json' with { type: 'json' }
 import { digest } from '../../plan/canonical.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Digest } from '../../plan/step.ts'
-import { type Diagnostic, diagnosticAt, diagnosticOfFile, sorted } from '../../playbook/diagnostic.ts'
+import { type Diagnostic, createDiagnostic, createFileDiagnostic, sortDiagnostics } from '../../playbook/diagnostic.ts'
 import type { DrillFile } from '../../playbook/drill.gen.ts'
-import { linesOf } from '../../playbook/lines.ts'
-import { severityOf } from '../../playbook/pages.ts'
-import { type Placed, placeOf } from '../../playbook/placed.ts'
+import { findLineStarts } from '../../playbook/lines.ts'
+import { getSeverity } from '../../playbook/pages.ts'
+import { type LocatedNode, findSourceRange } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
 import type { Schema } from '../../playbook/schemaAt.ts'
-import { shapeProblems } from '../../playbook/shape.ts'
+import { describeSchemaErrors } from '../../playbook/shape.ts'
 import validate from '../../playbook/validateDrill.gen.js'
 import { parseYaml } from '../../playbook/yaml.ts'
 
 /** Result of parsing a drill file. `file` is set only if all values have the right types. */
-export interface ReadDrill {
+export interface ParsedDrill {
   readonly path: string
   readonly diagnostics: readonly Diagnostic[]
   readonly file?: DrillFile
@@ -24,35 +24,35 @@ export interface ReadDrill {
   readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
 }
 
-const kind = { schema: schema as unknown as Schema, name: 'drill' }
-const nowhere: Placed = { value: null, range: { start: 0, end: 0 } }
+const drillSchema = { schema: schema as unknown as Schema, name: 'drill' }
+const emptyDocument: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 
 /** Reads a drill file. Problems are returned as diagnostics, never thrown. */
-export function loadDrill(path: string): ReadDrill {
+export function loadDrill(path: string): ParsedDrill {
   const text = readText(path, 'name a drill; `playbooks/drills/lb-loss.yml` is an example')
   if (typeof text === 'string') return readDrill(text, path)
   return {
     path,
-    diagnostics: [diagnosticOfFile(path, { severity: 'error', ...text })],
-    place: findings => findings.map(finding => diagnosticOfFile(path, finding)),
+    diagnostics: [createFileDiagnostic(path, { severity: 'error', ...text })],
+    place: findings => findings.map(finding => createFileDiagnostic(path, finding)),
   }
 }
 
-export function readDrill(source: string, path: string): ReadDrill {
-  const at = { file: path, source, lines: linesOf(source) }
+export function readDrill(source: string, path: string): ParsedDrill {
+  const at = { file: path, source, lines: findLineStarts(source) }
   const { root, problems } = parseYaml(source)
   const isValid = root !== undefined && validate(root.value)
   const shape =
     root === undefined || isValid
       ? { problems: [], isTyped: isValid }
-      : shapeProblems(validate.errors ?? [], root, source, kind)
-  const diagnostics = sorted(
+      : describeSchemaErrors(validate.errors ?? [], root, source, drillSchema)
+  const diagnostics = sortDiagnostics(
     [...problems, ...shape.problems].map(problem =>
-      diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) }),
+      createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
     ),
   )
   const place = (findings: readonly Finding[]) =>
-    sorted(findings.map(finding => diagnosticAt(at, placeOf(root ?? nowhere, finding.path), finding)))
+    sortDiagnostics(findings.map(finding => createDiagnostic(at, findSourceRange(root ?? emptyDocument, finding.path), finding)))
   if (root === undefined || !shape.isTyped) return { path, diagnostics, place }
   const file = root.value as DrillFile
   return { path, diagnostics, place, file, digest: digest(file) }

@@ -1,8 +1,8 @@
-import { type AbortRule, type Drill, type FaultSpec, type Phase, recordsOf } from '../../plan/drill.ts'
+import { type AbortRule, type Drill, type FaultSpec, type Phase, pickDrillRecords } from '../../plan/drill.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/drill.gen.ts'
-import { suggestion } from '../../plan/nearest.ts'
+import { suggestName } from '../../plan/nearest.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 type Path = readonly (string | number)[]
@@ -10,12 +10,12 @@ type PhaseFile = DrillFile['phases'][number]
 type ReportError = (code: string, path: Path, message: string, help: string) => void
 type SelectHosts = (selector: Hosts | undefined, path: Path) => readonly HostName[]
 
-const units: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
+const secondsPerUnit: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
 
 /** Converts a duration such as '1h30m' to seconds. The format must already be validated. */
-export function seconds(text: string): number {
+export function parseDurationSeconds(text: string): number {
   return [...text.matchAll(/(\d+)([smhd])/g)].reduce(
-    (sum, [, count, unit = '']) => sum + Number(count) * (units[unit] ?? 0),
+    (sum, [, count, unit = '']) => sum + Number(count) * (secondsPerUnit[unit] ?? 0),
     0,
   )
 }
@@ -45,15 +45,15 @@ export function resolveDrill(
       )
     return selected
   }
-  const phases = phasesOf(file, hostsOf, recipes, report)
+  const phases = resolvePhases(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
-  const from = canaries.from ?? clientOf(topology, phases)
+  const from = canaries.from ?? chooseCanaryHost(topology, phases)
   if (topology.hosts[from] === undefined)
     report(
       'RB0950',
       ['canaries', 'from'],
       `'${from}' is not a host of ${topology.name}`,
-      suggestion(from, Object.keys(topology.hosts), 'hosts'),
+      suggestName(from, Object.keys(topology.hosts), 'hosts'),
     )
   if (phases.some(phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(from))))
     findings.push({
@@ -78,26 +78,26 @@ export function resolveDrill(
     ...(file.owner !== undefined && { owner: file.owner }),
     ...(file.cadence !== undefined && { cadenceDays: Number.parseInt(file.cadence, 10) }),
     controls: file.controls ?? [],
-    ...recordsOf(file),
+    ...pickDrillRecords(file),
     mode: file.mode ?? 'rehearse',
     objectives: {
-      rtoSeconds: secondsOfAll(rto),
-      ...(redundancy !== undefined && { redundancySeconds: seconds(redundancy) }),
-      rpoSeconds: secondsOfAll(objectives.rpo ?? {}),
-      ...(objectives.detect !== undefined && { detectSeconds: seconds(objectives.detect) }),
+      rtoSeconds: parseDurations(rto),
+      ...(redundancy !== undefined && { redundancySeconds: parseDurationSeconds(redundancy) }),
+      rpoSeconds: parseDurations(objectives.rpo ?? {}),
+      ...(objectives.detect !== undefined && { detectSeconds: parseDurationSeconds(objectives.detect) }),
     },
     roles: people,
     excluded,
     require: guards.require ?? ['quorums-full', 'canaries-good'],
     abortWhen: resolveAbortRules(guards, report),
-    maxDurationSeconds: seconds(guards.maxDuration ?? '8h'),
+    maxDurationSeconds: parseDurationSeconds(guards.maxDuration ?? '8h'),
     canaries: {
       from,
       goodRun: canaries.goodRun ?? 3,
       everySeconds: {
-        pull: seconds(canaries.pull ?? '2s'),
-        push: seconds(canaries.push ?? '10s'),
-        ...(canaries.metadata !== undefined && { metadata: seconds(canaries.metadata) }),
+        pull: parseDurationSeconds(canaries.pull ?? '2s'),
+        push: parseDurationSeconds(canaries.push ?? '10s'),
+        ...(canaries.metadata !== undefined && { metadata: parseDurationSeconds(canaries.metadata) }),
       },
     },
     phases,
@@ -120,7 +120,7 @@ function resolveAbortRules(
     return {
       ...(rule.quorum !== undefined && { quorum: rule.quorum, below: rule.below ?? 1 }),
       ...(rule.canary !== undefined && { canary: rule.canary }),
-      forSeconds: seconds(rule.for ?? '60s'),
+      forSeconds: parseDurationSeconds(rule.for ?? '60s'),
     }
   })
 }
@@ -129,7 +129,7 @@ function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, rep
   const check = (code: string, key: string, noun: string, name: string | undefined, known: string[]) => {
     if (name === undefined || known.includes(name)) return
     const message = `'${name}' is not a ${noun} of ${topology.name}`
-    report(code, [...path, key], message, suggestion(name, known, `${noun}s`))
+    report(code, [...path, key], message, suggestName(name, known, `${noun}s`))
   }
   const hosts = Object.keys(topology.hosts)
   const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
@@ -150,16 +150,16 @@ function matchHosts({ host, hosts = [], role, site, last }: Hosts, topology: Top
   return last === undefined ? matching : matching.slice(-last)
 }
 
-function secondsOfAll(texts: { readonly [name: string]: string | undefined }): {
+function parseDurations(texts: { readonly [name: string]: string | undefined }): {
   readonly [name: string]: number
 } {
   return Object.fromEntries(
-    Object.entries(texts).flatMap(([name, text]) => (text === undefined ? [] : [[name, seconds(text)]])),
+    Object.entries(texts).flatMap(([name, text]) => (text === undefined ? [] : [[name, parseDurationSeconds(text)]])),
   )
 }
 
 /** Prefers a worker that the drill does not break, then any Docker or registry host, because those have curl. */
-function clientOf({ ucp, docker, registry, hosts }: Topology, phases: readonly Phase[]): HostName {
+function chooseCanaryHost({ ucp, docker, registry, hosts }: Topology, phases: readonly Phase[]): HostName {
   const broken = new Set(
     phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults.flatMap(fault => fault.hosts) : [])),
   )
@@ -167,7 +167,7 @@ function clientOf({ ucp, docker, registry, hosts }: Topology, phases: readonly P
   return order.find(host => !broken.has(host)) ?? order[0] ?? ''
 }
 
-function phasesOf(
+function resolvePhases(
   file: DrillFile,
   hostsOf: SelectHosts,
   recipes: readonly string[],
@@ -189,16 +189,16 @@ function phasesOf(
       )
     const common = {
       id: times === 1 ? name : `${name}-${times}`,
-      title: settings.title ?? titles[kind],
+      title: settings.title ?? defaultPhaseTitles[kind],
       ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
-      ...(settings.planned !== undefined && { plannedSeconds: seconds(settings.planned) }),
+      ...(settings.planned !== undefined && { plannedSeconds: parseDurationSeconds(settings.planned) }),
     }
     const path: Path = ['phases', i, kind]
     if (entry.fault)
       return {
         ...common,
         kind: 'fault',
-        faults: entry.fault.faults.map((fault, j) => faultOf(fault, [...path, 'faults', j], hostsOf, report)),
+        faults: entry.fault.faults.map((fault, j) => resolveFault(fault, [...path, 'faults', j], hostsOf, report)),
       }
     if (entry.backup) return { ...common, kind: 'backup' }
     if (entry.detect)
@@ -207,7 +207,7 @@ function phasesOf(
         kind: 'detect',
         by: entry.detect.by ?? 'monitor',
         prompt: entry.detect.prompt ?? 'How did you notice, and who was told?',
-        timeoutSeconds: seconds(entry.detect.timeout ?? '30m'),
+        timeoutSeconds: parseDurationSeconds(entry.detect.timeout ?? '30m'),
       }
     if (entry.declare)
       return {
@@ -224,7 +224,7 @@ function phasesOf(
           'RB0955',
           [...path, 'recipe'],
           `there is no recipe '${recovery.recipe}'`,
-          suggestion(recovery.recipe, recipes, 'recipes'),
+          suggestName(recovery.recipe, recipes, 'recipes'),
         )
       return {
         ...common,
@@ -238,8 +238,8 @@ function phasesOf(
       return {
         ...common,
         kind: 'verify',
-        withinSeconds: seconds(entry.verify.within ?? '10m'),
-        soakSeconds: seconds(entry.verify.soak ?? '0s'),
+        withinSeconds: parseDurationSeconds(entry.verify.within ?? '10m'),
+        soakSeconds: parseDurationSeconds(entry.verify.soak ?? '0s'),
         groups: entry.verify.groups ?? 'full',
       }
     return {
@@ -252,7 +252,7 @@ function phasesOf(
   })
 }
 
-const titles: { readonly [kind in keyof PhaseFile]-?: string } = {
+const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {
   backup: 'Make a set of backups',
   fault: 'Break it',
   detect: 'Somebody notices',
@@ -263,7 +263,7 @@ const titles: { readonly [kind in keyof PhaseFile]-?: string } = {
   manual: 'A person does something',
 }
 
-function faultOf(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportError): FaultSpec {
+function resolveFault(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportError): FaultSpec {
   const needsPeers = fault.do === 'partition' && fault.from === undefined
   if (needsPeers)
     report(
@@ -277,11 +277,11 @@ function faultOf(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportE
     do: fault.do,
     hosts,
     peers: hostsOf(fault.from, [...path, 'from']).filter(host => !hosts.includes(host)),
-    undoAfterSeconds: seconds(fault.undoAfter ?? '2h'),
+    undoAfterSeconds: parseDurationSeconds(fault.undoAfter ?? '2h'),
     ...(fault.do === 'stop-containers' && { match: fault.match ?? 'dtr-' }),
     ...(fault.do === 'stop-service' && { unit: fault.unit ?? 'docker-registry' }),
     ...(fault.do === 'fill-disk' && { path: fault.path ?? '/var', leaveMb: fault.leaveMb ?? 50 }),
     ...(fault.do === 'slow-storage' && { byMilliseconds: fault.byMs ?? 500 }),
-    ...(fault.do === 'skew-clock' && { bySeconds: seconds(fault.by ?? '10m') }),
+    ...(fault.do === 'skew-clock' && { bySeconds: parseDurationSeconds(fault.by ?? '10m') }),
   }
 }

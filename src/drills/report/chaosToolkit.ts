@@ -6,7 +6,7 @@ import type { DrillReport, ReportPhase } from './report.ts'
  * Exports a drill in Chaos Toolkit's "Experiment Journal" format. Every activity runs a read-only command, so rerunning
  * the exported experiment cannot break anything.
  */
-export function drillChaos(report: DrillReport, events: readonly Event[]): string {
+export function renderChaosToolkitJournal(report: DrillReport, events: readonly Event[]): string {
   const readOnlyProvider = { type: 'process', path: 'runbook', arguments: ['drill', 'report', report.id] }
   const activity = (type: 'probe' | 'action', name: string) => ({ type, name, provider: readOnlyProvider })
   const probePhases = new Set<ReportPhase['kind']>(['detect', 'verify'])
@@ -26,7 +26,7 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
         {
           activity: ofService(service),
           status: last.ok === true ? 'succeeded' : 'failed',
-          ...span(last.startedAt, last.at),
+          ...buildTimeSpan(last.startedAt, last.at),
           tolerance_met: last.ok === true,
           output: last.detail ?? null,
         },
@@ -53,9 +53,9 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
       method: report.phases.map(ofPhase),
       rollbacks: report.faults.map(ofFault),
     },
-    status: statuses[report.outcome],
+    status: chaosStatuses[report.outcome],
     deviated: report.passed === false,
-    ...span(report.startedAt, report.endedAt),
+    ...buildTimeSpan(report.startedAt, report.endedAt),
     steady_states: { ...(before && { before }), ...(after && { after }) },
     run: report.phases.flatMap(phase =>
       phase.startedAt === undefined
@@ -64,7 +64,7 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
             {
               activity: ofPhase(phase),
               status: phase.outcome === 'done' ? 'succeeded' : 'failed',
-              ...span(
+              ...buildTimeSpan(
                 phase.startedAt,
                 phase.seconds === undefined
                   ? report.endedAt
@@ -81,7 +81,7 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
             {
               activity: ofFault(fault),
               status: 'succeeded',
-              ...span(fault.undone, fault.undone),
+              ...buildTimeSpan(fault.undone, fault.undone),
               output: fault.by ?? null,
             },
           ],
@@ -90,7 +90,7 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
   return `${JSON.stringify(journal, null, 1)}\n`
 }
 
-const statuses = {
+const chaosStatuses = {
   done: 'completed',
   failed: 'failed',
   aborted: 'aborted',
@@ -98,6 +98,6 @@ const statuses = {
   'not ended': 'interrupted',
 } as const satisfies { readonly [outcome in DrillReport['outcome']]: string }
 
-function span(start: string, end: string) {
+function buildTimeSpan(start: string, end: string) {
   return { start, end, duration: (Date.parse(end) - Date.parse(start)) / 1000 }
 }

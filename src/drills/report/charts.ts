@@ -1,21 +1,21 @@
 import type { Event } from '../../run/event.ts'
-import { type DrillReport, ofKind } from './report.ts'
-import { moments } from './words.ts'
+import { type DrillReport, filterByKind } from './report.ts'
+import { listMilestones } from './words.ts'
 import { escapeMarkup } from '../../views/markup.ts'
-import { cut, duration } from '../../views/layout.ts'
+import { truncate, formatDuration } from '../../views/layout.ts'
 
 const WIDTH = 960
 const LEFT = 130
 const RIGHT = 16
 
 /** Maps time to x coordinates. All charts use the same scale so that they line up. */
-interface Scale {
+interface TimeScale {
   readonly x: (at: string) => number
   readonly from: number
   readonly to: number
 }
 
-function scaleOf({ startedAt, endedAt }: DrillReport): Scale {
+function createTimeScale({ startedAt, endedAt }: DrillReport): TimeScale {
   const from = Date.parse(startedAt)
   const to = Math.max(Date.parse(endedAt), from + 1000)
   return {
@@ -26,8 +26,8 @@ function scaleOf({ startedAt, endedAt }: DrillReport): Scale {
 }
 
 /** Draws the phases as bars, with the drill's milestones marked above them. */
-export function timelineChart(report: DrillReport): string {
-  const scale = scaleOf(report)
+export function renderTimelineChart(report: DrillReport): string {
+  const scale = createTimeScale(report)
   const rows = report.phases.filter(phase => phase.startedAt !== undefined)
   const top = 46
   const height = top + rows.length * 24 + 26
@@ -39,21 +39,21 @@ export function timelineChart(report: DrillReport): string {
       ((phase.seconds ?? 0) * 1000 * (WIDTH - LEFT - RIGHT)) / (scale.to - scale.from),
     )
     const kind = phase.outcome !== 'done' ? 'bad' : phase.kind === 'fault' ? 'warn' : 'move'
-    const label = phase.seconds === undefined ? '' : duration(phase.seconds)
+    const label = phase.seconds === undefined ? '' : formatDuration(phase.seconds)
     const inside = x + width + 70 < WIDTH
-    return `<text x="4" y="${y + 15}">${escapeMarkup(cut(phase.id, 18))}</text><rect class="${kind}" x="${n(x)}" y="${y + 3}" width="${n(width)}" height="16" rx="2"><title>${escapeMarkup(`${phase.title}: ${label}`)}</title></rect><text class="small" x="${n(inside ? x + width + 4 : x - 4)}" y="${y + 15}"${inside ? '' : ' text-anchor="end"'}>${escapeMarkup(label)}</text>`
+    return `<text x="4" y="${y + 15}">${escapeMarkup(truncate(phase.id, 18))}</text><rect class="${kind}" x="${formatCoord(x)}" y="${y + 3}" width="${formatCoord(width)}" height="16" rx="2"><title>${escapeMarkup(`${phase.title}: ${label}`)}</title></rect><text class="small" x="${formatCoord(inside ? x + width + 4 : x - 4)}" y="${y + 15}"${inside ? '' : ' text-anchor="end"'}>${escapeMarkup(label)}</text>`
   })
-  return chart(
+  return wrapSvg(
     'Phases over time',
     height,
-    `${marks(report, scale, height - 22)}${bars.join('')}${axis(scale, height - 18)}`,
+    `${renderMilestoneLines(report, scale, height - 22)}${bars.join('')}${renderTimeAxis(scale, height - 18)}`,
   )
 }
 
 /** Draws one tick per test request: short for a success, tall for a failure. */
-export function canaryChart(report: DrillReport, events: readonly Event[]): string {
-  const scale = scaleOf(report)
-  const tries = ofKind(events, 'canary')
+export function renderCanaryChart(report: DrillReport, events: readonly Event[]): string {
+  const scale = createTimeScale(report)
+  const tries = filterByKind(events, 'canary')
   const services = (['pull', 'push', 'metadata'] as const).filter(service =>
     tries.some(attempt => attempt.service === service),
   )
@@ -76,17 +76,17 @@ export function canaryChart(report: DrillReport, events: readonly Event[]): stri
     const failed = attempts.filter(attempt => attempt.ok === false).length
     return `<text x="4" y="${y + 20}">${service}</text><text class="small" x="4" y="${y + 34}">${failed} of ${attempts.length} failed</text>${ticks.join('')}<line class="base" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${y + 30.5}" y2="${y + 30.5}"/>`
   })
-  return chart(
+  return wrapSvg(
     'Tries of clients over time',
     height,
-    `${marks(report, scale, height - 22)}${rows.join('')}${axis(scale, height - 18)}`,
+    `${renderMilestoneLines(report, scale, height - 22)}${rows.join('')}${renderTimeAxis(scale, height - 18)}`,
   )
 }
 
 /** Draws a step chart of the number of members that were up in each quorum. */
-export function quorumChart(report: DrillReport, events: readonly Event[]): string {
-  const scale = scaleOf(report)
-  const snapshots = ofKind(events, 'quorums')
+export function renderQuorumChart(report: DrillReport, events: readonly Event[]): string {
+  const scale = createTimeScale(report)
+  const snapshots = filterByKind(events, 'quorums')
   const names = [...new Set(snapshots.flatMap(snapshot => Object.keys(snapshot.groups)))]
   if (names.length === 0) return ''
   const top = 46
@@ -103,21 +103,21 @@ export function quorumChart(report: DrillReport, events: readonly Event[]): stri
       const up = snapshot.groups[name]?.up
       if (up === undefined) continue
       path +=
-        path === '' ? `M${n(scale.x(snapshot.at))} ${n(y(up))}` : `H${n(scale.x(snapshot.at))}V${n(y(up))}`
+        path === '' ? `M${formatCoord(scale.x(snapshot.at))} ${formatCoord(y(up))}` : `H${formatCoord(scale.x(snapshot.at))}V${formatCoord(y(up))}`
       last = `${up}/${snapshot.groups[name]?.members ?? 0}`
     }
     const lowest = Math.min(...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))
-    return `<text x="4" y="${base - 18}">${escapeMarkup(cut(name, 18))}</text><text class="small" x="4" y="${base - 4}">lowest ${lowest}, last ${last}</text><line class="majority" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${n(y(majority))}" y2="${n(y(majority))}"/><line class="base" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${base + 0.5}" y2="${base + 0.5}"/><path class="${lowest < majority ? 'line bad' : 'line'}" d="${path}"/>`
+    return `<text x="4" y="${base - 18}">${escapeMarkup(truncate(name, 18))}</text><text class="small" x="4" y="${base - 4}">lowest ${lowest}, last ${last}</text><line class="majority" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${formatCoord(y(majority))}" y2="${formatCoord(y(majority))}"/><line class="base" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${base + 0.5}" y2="${base + 0.5}"/><path class="${lowest < majority ? 'line bad' : 'line'}" d="${path}"/>`
   })
-  return chart(
+  return wrapSvg(
     'Members of each group that were up',
     height,
-    `${marks(report, scale, height - 22)}${rows.join('')}${axis(scale, height - 18)}`,
+    `${renderMilestoneLines(report, scale, height - 22)}${rows.join('')}${renderTimeAxis(scale, height - 18)}`,
   )
 }
 
 /** Draws the hosts grouped by site, or else by first role, and highlights hosts that had a fault. */
-export function topologyChart(report: DrillReport): string {
+export function renderTopologyChart(report: DrillReport): string {
   const hosts = Object.entries(report.hosts)
   const hasSites = hosts.some(([, host]) => host.site !== undefined)
   const columns = new Map<string, (typeof hosts)[number][]>()
@@ -136,40 +136,40 @@ export function topologyChart(report: DrillReport): string {
       const [x, y] = [left + gap, 28 + j * (high + gap)]
       const broken = report.faults.filter(fault => fault.host === host)
       const words = broken.length === 0 ? roles.join(', ') : `broken: ${roles.join(', ')}`
-      return `<rect class="${broken.length > 0 ? 'bad-box' : 'box'}" x="${x}" y="${y}" width="${wide}" height="${high}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escapeMarkup(cut(host, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escapeMarkup(cut(words, 30))}</text>`
+      return `<rect class="${broken.length > 0 ? 'bad-box' : 'box'}" x="${x}" y="${y}" width="${wide}" height="${high}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escapeMarkup(truncate(host, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escapeMarkup(truncate(words, 30))}</text>`
     })
     return `<rect class="zone" x="${left}" y="1" width="${wide + 2 * gap}" height="${height - 2}" rx="6"/><text x="${left + gap}" y="19">${escapeMarkup(name)}</text>${boxes.join('')}`
   })
-  return chart('Hosts', height, drawn.join(''), width)
+  return wrapSvg('Hosts', height, drawn.join(''), width)
 }
 
-function chart(name: string, height: number, body: string, width = WIDTH): string {
+function wrapSvg(name: string, height: number, body: string, width = WIDTH): string {
   return `<div class="scroll"><svg role="img" aria-label="${escapeMarkup(name)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${body}</svg></div>`
 }
 
 /** Draws a vertical line per milestone. Labels that would overlap move down one row. */
-function marks(report: DrillReport, scale: Scale, bottom: number): string {
+function renderMilestoneLines(report: DrillReport, scale: TimeScale, bottom: number): string {
   let previousX = -100
   let level = 0
-  return moments(report)
+  return listMilestones(report)
     .toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
     .map(({ name, what, at }) => {
       const x = scale.x(at)
       level = x - previousX < 22 ? (level + 1) % 3 : 0
       previousX = x
-      return `<line class="mark" x1="${n(x)}" x2="${n(x)}" y1="${14 + level * 12}" y2="${bottom}"/><text class="small" x="${n(x + 2)}" y="${12 + level * 12}">${name}<title>${escapeMarkup(`${name} ${what} ${at}`)}</title></text>`
+      return `<line class="mark" x1="${formatCoord(x)}" x2="${formatCoord(x)}" y1="${14 + level * 12}" y2="${bottom}"/><text class="small" x="${formatCoord(x + 2)}" y="${12 + level * 12}">${name}<title>${escapeMarkup(`${name} ${what} ${at}`)}</title></text>`
     })
     .join('')
 }
 
-function axis({ from, to }: Scale, y: number): string {
+function renderTimeAxis({ from, to }: TimeScale, y: number): string {
   return [0, 0.25, 0.5, 0.75, 1]
     .map(part => {
       const x = LEFT + part * (WIDTH - LEFT - RIGHT)
       const anchor = part === 0 ? 'start' : part === 1 ? 'end' : 'middle'
-      return `<text class="small" x="${n(x)}" y="${y + 12}" text-anchor="${anchor}">${duration(((to - from) * part) / 1000)}</text>`
+      return `<text class="small" x="${formatCoord(x)}" y="${y + 12}" text-anchor="${anchor}">${formatDuration(((to - from) * part) / 1000)}</text>`
     })
     .join('')
 }
 
-const n = (value: number): string => String(Math.round(value * 10) / 10)
+const formatCoord = (value: number): string => String(Math.round(value * 10) / 10)

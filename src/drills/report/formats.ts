@@ -1,26 +1,26 @@
-import { visibleInside } from '../../plan/visible.ts'
+import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { DrillReport } from './report.ts'
-import { figureRows, metWords, resultWords, time } from './words.ts'
+import { buildMetricRows, formatObjectiveStatus, describeDrillResult, formatSeconds } from './words.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 import type { Paint } from '../../views/layout.ts'
 
-export function drillText(given: DrillReport, paint: Paint): string {
-  const report = visibleInside(given)
+export function renderDrillSummary(given: DrillReport, paint: Paint): string {
+  const report = escapeStringsDeep(given)
   const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
   const objectives = report.objectives.map(result => {
-    const line = `  ${result.objective.padEnd(labelWidth)}  ${metWords(result.met).padEnd(8)}  ${time(result.seconds)} of ${time(result.targetSeconds)}`
+    const line = `  ${result.objective.padEnd(labelWidth)}  ${formatObjectiveStatus(result.met).padEnd(8)}  ${formatSeconds(result.seconds)} of ${formatSeconds(result.targetSeconds)}`
     return result.met === true
       ? paint.green(line)
       : result.met === false
         ? paint.red(line)
         : paint.yellow(line)
   })
-  const figures = figureRows(report).map(
+  const figures = buildMetricRows(report).map(
     ([name, value, words]) => `  ${name.padEnd(labelWidth)}  ${value.padEnd(14)}  ${words}`,
   )
   const findings = report.findings.map(finding => `  - ${finding}`)
   return [
-    `${paint.bold(report.title)}: ${resultWords(report)} (${report.mode})`,
+    `${paint.bold(report.title)}: ${describeDrillResult(report)} (${report.mode})`,
     ...(objectives.length > 0 ? ['Objectives', ...objectives] : []),
     'Measured',
     ...figures,
@@ -30,7 +30,7 @@ export function drillText(given: DrillReport, paint: Paint): string {
 }
 
 /** Renders a JUnit test suite with one test case per phase and per objective. */
-export function drillJunit(report: DrillReport): string {
+export function renderDrillJunit(report: DrillReport): string {
   const cases = [
     ...report.phases.map(({ id, title, outcome, seconds, detail }) => ({
       name: `phase ${id}: ${title}`,
@@ -41,36 +41,36 @@ export function drillJunit(report: DrillReport): string {
     ...report.objectives.map(({ objective, seconds, targetSeconds, met }) => ({
       name: objective,
       seconds: seconds ?? 0,
-      failure: met === false ? `${time(seconds)}, and ${time(targetSeconds)} were allowed` : undefined,
+      failure: met === false ? `${formatSeconds(seconds)}, and ${formatSeconds(targetSeconds)} were allowed` : undefined,
       skipped: met === null ? 'could not be told' : undefined,
     })),
   ]
   const body = cases.map(({ name, seconds, failure, skipped }) => {
     const inner =
       failure !== undefined
-        ? `<failure message="${xml(failure)}"/>`
+        ? `<failure message="${escapeXml(failure)}"/>`
         : skipped !== undefined
-          ? `<skipped message="${xml(skipped)}"/>`
+          ? `<skipped message="${escapeXml(skipped)}"/>`
           : ''
-    return `  <testcase classname="${xml(report.name)}" name="${xml(name)}" time="${seconds}">${inner}</testcase>`
+    return `  <testcase classname="${escapeXml(report.name)}" name="${escapeXml(name)}" time="${seconds}">${inner}</testcase>`
   })
   const failures = cases.filter(testCase => testCase.failure !== undefined).length
   const skipped = cases.filter(testCase => testCase.skipped !== undefined).length
   return `<?xml version="1.0" encoding="UTF-8"?>
-<testsuite name="${xml(`drill ${report.name} (${report.mode})`)}" tests="${cases.length}" failures="${failures}" skipped="${skipped}" timestamp="${report.startedAt}">
+<testsuite name="${escapeXml(`drill ${report.name} (${report.mode})`)}" tests="${cases.length}" failures="${failures}" skipped="${skipped}" timestamp="${report.startedAt}">
 ${body.join('\n')}
 </testsuite>
 `
 }
 
-const columns = [
+const csvColumns = [
   ...['id', 'name', 'mode', 'outcome', 'passed', 'started', 'ended', 'by'],
   ...['rto_pull_s', 'rto_push_s', 'rto_metadata_s', 'redundancy_s', 'rpo_images_s', 'rpo_metadata_s'],
   ...['lost', 'detection_s', 'decision_s', 'work_s', 'file_sha256', 'journal_sha256'],
 ] as const
 
 /** Renders a header line and one data line. Unknown values are left empty. */
-export function drillCsv(report: DrillReport): string {
+export function renderDrillCsv(report: DrillReport): string {
   const { figures } = report
   const rto = (service: string): number | null =>
     figures.services.find(entry => entry.service === service)?.rtoSeconds ?? null
@@ -94,20 +94,20 @@ export function drillCsv(report: DrillReport): string {
     ],
     ...[figures.workSeconds, report.file, report.journal],
   ]
-  return `${columns.join(',')}\n${values.map(cell).join(',')}\n`
+  return `${csvColumns.join(',')}\n${values.map(formatCsvCell).join(',')}\n`
 }
 
 /**
  * Prefixes text that starts with =, +, -, @ or a tab with an apostrophe, so that spreadsheets do not run it as a
  * formula.
  */
-function cell(value: string | number | boolean | null): string {
+function formatCsvCell(value: string | number | boolean | null): string {
   if (value === null) return ''
   const text = String(value)
   const safe = typeof value === 'string' && /^[=+\-@\t]/.test(text) ? `'${text}` : text
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 
-function xml(text: string): string {
+function escapeXml(text: string): string {
   return escapeMarkup(text.replaceAll(/[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD]/g, ''))
 }

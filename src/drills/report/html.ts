@@ -1,5 +1,5 @@
 import type { Event } from '../../run/event.ts'
-import { canaryChart, quorumChart, timelineChart, topologyChart } from './charts.ts'
+import { renderCanaryChart, renderQuorumChart, renderTimelineChart, renderTopologyChart } from './charts.ts'
 import type { DrillReport } from './report.ts'
 import {
   buildFaultTable,
@@ -7,43 +7,43 @@ import {
   buildGuardTable,
   buildPhaseCells,
   buildStepTable,
-  exercise,
-  figureRows,
+  modeDescriptions,
+  buildMetricRows,
   formatAnswer,
-  metWords,
-  moments,
-  originRows,
-  resultWords,
-  shortcomingTable,
-  time,
+  formatObjectiveStatus,
+  listMilestones,
+  buildBackgroundRows,
+  describeDrillResult,
+  buildShortcomingTable,
+  formatSeconds,
 } from './words.ts'
 import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
-import { duration } from '../../views/layout.ts'
+import { formatDuration } from '../../views/layout.ts'
 
 /** Renders a self-contained HTML page without scripts or external resources, styled for light, dark and print. */
-export function drillHtml(report: DrillReport, events: readonly Event[]): string {
+export function renderDrillHtml(report: DrillReport, events: readonly Event[]): string {
   const verdict = report.passed === true ? 'good' : report.passed === false ? 'bad' : 'warn'
   const parts = [
-    section('Objectives, set beforehand', objectives(report)),
-    section('What happened when', `${timelineChart(report)}${momentTable(report)}`),
-    section('What clients saw', canaryChart(report, events)),
-    section('What was left of each group', quorumChart(report, events)),
-    section('Figures', table(['', '', ''], figureRows(report))),
-    section('Where', topologyChart(report)),
-    section('Phases', phases(report)),
-    section(
+    renderSection('Objectives, set beforehand', renderObjectives(report)),
+    renderSection('What happened when', `${renderTimelineChart(report)}${renderMilestoneTable(report)}`),
+    renderSection('What clients saw', renderCanaryChart(report, events)),
+    renderSection('What was left of each group', renderQuorumChart(report, events)),
+    renderSection('Figures', renderTextTable(['', '', ''], buildMetricRows(report))),
+    renderSection('Where', renderTopologyChart(report)),
+    renderSection('Phases', renderPhaseTable(report)),
+    renderSection(
       'Steps',
-      report.phases.some(phase => phase.steps.length > 0) ? table(...buildStepTable(report)) : '',
+      report.phases.some(phase => phase.steps.length > 0) ? renderTextTable(...buildStepTable(report)) : '',
     ),
-    section('Faults', report.faults.length === 0 ? '' : table(...buildFaultTable(report, 'not known'))),
-    section('Before and after', groups(report)),
-    section('Findings', list(report.findings)),
-    section(
+    renderSection('Faults', report.faults.length === 0 ? '' : renderTextTable(...buildFaultTable(report, 'not known'))),
+    renderSection('Before and after', renderGroupTables(report)),
+    renderSection('Findings', renderList(report.findings)),
+    renderSection(
       'Shortcomings of earlier drills',
-      report.shortcomings === undefined ? '' : table(...shortcomingTable(report.shortcomings)),
+      report.shortcomings === undefined ? '' : renderTextTable(...buildShortcomingTable(report.shortcomings)),
     ),
-    section('Controls', controls(report)),
-    section('Where this comes from', origin(report)),
+    renderSection('Controls', renderControls(report)),
+    renderSection('Where this comes from', renderProvenance(report)),
   ]
   return `<!doctype html>
 <html lang="en">
@@ -51,14 +51,14 @@ export function drillHtml(report: DrillReport, events: readonly Event[]): string
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escapeMarkup(`${report.title}: ${resultWords(report)}`)}</title>
+<title>${escapeMarkup(`${report.title}: ${describeDrillResult(report)}`)}</title>
 <style>${STYLE}</style>
 </head>
 <body>
 <header>
 <h1>${escapeMarkup(report.title)}</h1>
-<p class="result ${verdict}">${escapeMarkup(resultWords(report))}</p>
-<p>${escapeMarkup(`${exercise[report.mode]}. ${report.startedAt.slice(0, 19).replace('T', ' ')} UTC, ${duration((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000)}, by ${report.by}`)}</p>
+<p class="result ${verdict}">${escapeMarkup(describeDrillResult(report))}</p>
+<p>${escapeMarkup(`${modeDescriptions[report.mode]}. ${report.startedAt.slice(0, 19).replace('T', ' ')} UTC, ${formatDuration((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000)}, by ${report.by}`)}</p>
 </header>
 ${parts.filter(part => part !== '').join('\n')}
 </body>
@@ -81,24 +81,24 @@ svg .line{fill:none;stroke:var(--move);stroke-width:2}svg .line.bad{stroke:var(-
 @media print{:root{color-scheme:light;--ink:#000;--dim:#444;--page:#fff;--panel:#f4f6f8;--line:#999;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--move:#2f6fb0;--badbox:#fde4e1}
 body{max-width:none;padding:0;font-size:10.5pt;-webkit-print-color-adjust:exact;print-color-adjust:exact}svg,tr{break-inside:avoid}h2{break-after:avoid}.scroll{overflow:visible}@page{margin:14mm}}`
 
-function objectives(report: DrillReport): string {
+function renderObjectives(report: DrillReport): string {
   if (report.objectives.length === 0) return '<p>The drill names none.</p>'
   const rows = report.objectives.map(({ objective, targetSeconds, seconds, met }) => {
     const kind = met === true ? 'good' : met === false ? 'bad' : 'warn'
     return [
       escapeMarkup(objective),
-      duration(targetSeconds),
-      escapeMarkup(time(seconds)),
-      `<strong class="${kind}">${metWords(met)}</strong>`,
+      formatDuration(targetSeconds),
+      escapeMarkup(formatSeconds(seconds)),
+      `<strong class="${kind}">${formatObjectiveStatus(met)}</strong>`,
     ]
   })
-  return raw(['objective', 'allowed', 'measured', ''], rows)
+  return renderTable(['objective', 'allowed', 'measured', ''], rows)
 }
 
-function momentTable(report: DrillReport): string {
-  return table(
+function renderMilestoneTable(report: DrillReport): string {
+  return renderTextTable(
     ['', 'what', 'when (UTC)'],
-    moments(report).map(milestone => [
+    listMilestones(report).map(milestone => [
       milestone.name,
       milestone.what,
       milestone.at.replace('T', ' ').replace('Z', ''),
@@ -106,8 +106,8 @@ function momentTable(report: DrillReport): string {
   )
 }
 
-function phases(report: DrillReport): string {
-  return table(
+function renderPhaseTable(report: DrillReport): string {
+  return renderTextTable(
     ['phase', 'what', 'planned', 'took', 'outcome', 'who and what', 'checkpoint'],
     report.phases.map(phase => [
       ...buildPhaseCells(phase),
@@ -118,29 +118,29 @@ function phases(report: DrillReport): string {
   )
 }
 
-function groups(report: DrillReport): string {
+function renderGroupTables(report: DrillReport): string {
   if (Object.keys(report.groups.before).length === 0) return ''
-  const guards = report.guards.length === 0 ? '' : table(...buildGuardTable(report, 'no'))
-  return `${table(...buildGroupTable(report))}${guards}`
+  const guards = report.guards.length === 0 ? '' : renderTextTable(...buildGuardTable(report, 'no'))
+  return `${renderTextTable(...buildGroupTable(report))}${guards}`
 }
 
-function controls(report: DrillReport): string {
+function renderControls(report: DrillReport): string {
   if (report.controls.length === 0) return ''
-  return `${table(
+  return `${renderTextTable(
     ['control', ''],
     report.controls.map(control => [control, 'supports evidence for']),
   )}<p class="dim">A report supports evidence; whether a control is met is for its auditor to say.</p>`
 }
 
-function origin(report: DrillReport): string {
-  return table(
+function renderProvenance(report: DrillReport): string {
+  return renderTextTable(
     ['', ''],
     [
       ['drill', `${report.name}, ${report.id}`],
       ...Object.entries(report.roles),
       ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []),
       ...(report.owner === undefined ? [] : [['owner', report.owner]]),
-      ...originRows(report),
+      ...buildBackgroundRows(report),
       ['drill file', `sha256 ${report.file}`],
       ['playbook', `sha256 ${report.playbook}`],
       ['journal', `sha256 ${report.journal}`],
@@ -151,31 +151,31 @@ function origin(report: DrillReport): string {
   )
 }
 
-function list(items: readonly string[]): string {
+function renderList(items: readonly string[]): string {
   return items.length === 0
     ? '<p>None.</p>'
     : `<ul>${items.map(item => `<li>${escapeMarkup(item)}</li>`).join('')}</ul>`
 }
 
-function section(title: string, body: string): string {
+function renderSection(title: string, body: string): string {
   return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
 }
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return raw(
+function renderTextTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return renderTable(
     head,
     rows.map(row => row.map(escapeMarkup)),
   )
 }
 
 /** The cells of `rows` must already be escaped. */
-function raw(head: readonly string[], rows: readonly (readonly string[])[]): string {
+function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return renderHtmlTable(
     head.map(escapeMarkup),
-    rows.map(row => row.map(whole)),
+    rows.map(row => row.map(keepDurationOnOneLine)),
   )
 }
 
-function whole(cell: string): string {
+function keepDurationOnOneLine(cell: string): string {
   return /^\d+[dhms]( \d+[dhms])+$/.test(cell) ? cell.replaceAll(' ', '&nbsp;') : cell
 }

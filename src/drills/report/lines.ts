@@ -1,11 +1,11 @@
 import type { Event } from '../../run/event.ts'
-import { groupWords } from '../engine/stage.ts'
-import { clean } from '../../views/clean.ts'
-import { failureDetail, failureLine, lastLines } from '../../views/failure.ts'
-import { count, duration } from '../../views/layout.ts'
+import { formatGroupCounts } from '../engine/stage.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
+import { pluralize, formatDuration } from '../../views/layout.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
-export function drillLines(write: (text: string) => void): (event: Event) => void {
+export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
   const broken = new Set<string>()
   const good = new Set<string>()
   let groups = ''
@@ -26,19 +26,19 @@ export function drillLines(write: (text: string) => void): (event: Event) => voi
       case 'phase-ended':
         return line(
           event,
-          `== ${event.phase} ${event.outcome} (${duration((Date.parse(event.at) - Date.parse(phaseAt)) / 1000)})${event.detail === undefined ? '' : `: ${event.detail}`}`,
+          `== ${event.phase} ${event.outcome} (${formatDuration((Date.parse(event.at) - Date.parse(phaseAt)) / 1000)})${event.detail === undefined ? '' : `: ${event.detail}`}`,
         )
       case 'checkpoint':
         return line(event, `-- checkpoint: ${event.name}`)
       case 'planned':
-        return line(event, `   ${count(event.steps.length, 'step')}`)
+        return line(event, `   ${pluralize(event.steps.length, 'step')}`)
       case 'step-done':
         return event.how === 'already' ? undefined : line(event, `   done ${event.step}`)
       case 'step-failed':
-        line(event, `   FAILED ${event.step}: ${failureLine(event.failure)}`)
+        line(event, `   FAILED ${event.step}: ${describeFailure(event.failure)}`)
         for (const detail of [
-          ...failureDetail(event.failure),
-          ...lastLines(event.failure).map(output => `| ${clean(output)}`),
+          ...listFailureDetails(event.failure),
+          ...getFailureOutputTail(event.failure).map(output => `| ${sanitizeOutput(output)}`),
         ])
           line(event, `     ${detail}`)
         return
@@ -61,7 +61,7 @@ export function drillLines(write: (text: string) => void): (event: Event) => voi
         return
       }
       case 'quorums': {
-        const counts = groupWords(event.groups)
+        const counts = formatGroupCounts(event.groups)
         if (counts === groups) return
         groups = counts
         return line(event, `   ${counts}`)

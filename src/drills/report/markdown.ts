@@ -5,50 +5,50 @@ import {
   buildGuardTable,
   buildPhaseCells,
   buildStepTable,
-  exercise,
-  figureRows,
+  modeDescriptions,
+  buildMetricRows,
   formatAnswer,
-  metWords,
-  moments,
-  originRows,
-  resultWords,
-  shortcomingTable,
-  time,
+  formatObjectiveStatus,
+  listMilestones,
+  buildBackgroundRows,
+  describeDrillResult,
+  buildShortcomingTable,
+  formatSeconds,
 } from './words.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
-import { duration } from '../../views/layout.ts'
+import { formatDuration } from '../../views/layout.ts'
 
-export function drillMarkdown(report: DrillReport): string {
+export function renderDrillMarkdown(report: DrillReport): string {
   const sum = (seconds: readonly (number | undefined)[]): number =>
     seconds.reduce<number>((a, b) => a + (b ?? 0), 0)
   const planned = sum(report.phases.map(phase => phase.plannedSeconds))
   const steps = report.phases.flatMap(phase => phase.steps)
   const count = (state: string): number => steps.filter(step => step.state === state).length
   const parts = [
-    `# ${text(report.title)}`,
-    `**${text(resultWords(report))}** (${exercise[report.mode]})`,
+    `# ${escapeReportText(report.title)}`,
+    `**${escapeReportText(describeDrillResult(report))}** (${modeDescriptions[report.mode]})`,
     renderProvenance(report),
     '## Objectives, set beforehand, and what was measured',
     report.objectives.length === 0
       ? 'The drill names none.'
-      : table(
+      : renderTextTable(
           ['objective', 'allowed', 'measured', ''],
           report.objectives.map(result => [
             result.objective,
-            duration(result.targetSeconds),
-            time(result.seconds),
-            metWords(result.met),
+            formatDuration(result.targetSeconds),
+            formatSeconds(result.seconds),
+            formatObjectiveStatus(result.met),
           ]),
         ),
     '## Figures',
-    table(['', '', ''], figureRows(report)),
+    renderTextTable(['', '', ''], buildMetricRows(report)),
     '## Moments',
-    table(
+    renderTextTable(
       ['', 'what', 'when'],
-      moments(report).map(milestone => [milestone.name, milestone.what, milestone.at]),
+      listMilestones(report).map(milestone => [milestone.name, milestone.what, milestone.at]),
     ),
-    `## Phases${planned > 0 ? ` (planned ${duration(planned)}, took ${duration(sum(report.phases.map(phase => phase.seconds)))})` : ''}`,
-    table(
+    `## Phases${planned > 0 ? ` (planned ${formatDuration(planned)}, took ${formatDuration(sum(report.phases.map(phase => phase.seconds)))})` : ''}`,
+    renderTextTable(
       ['phase', 'what', 'planned', 'took', 'outcome', 'by', 'checkpoint'],
       report.phases.map(phase => [
         ...buildPhaseCells(phase),
@@ -58,22 +58,22 @@ export function drillMarkdown(report: DrillReport): string {
       ]),
     ),
     `## Steps: ${count('executed')} executed, ${count('held already')} held already, ${count('failed')} failed, ${count('not executed')} not executed`,
-    table(...buildStepTable(report)),
+    renderTextTable(...buildStepTable(report)),
     '## Faults',
-    report.faults.length === 0 ? 'None.' : table(...buildFaultTable(report, 'NOT KNOWN')),
+    report.faults.length === 0 ? 'None.' : renderTextTable(...buildFaultTable(report, 'NOT KNOWN')),
     '## Before and after',
-    table(...buildGroupTable(report)),
-    ...(report.guards.length === 0 ? [] : ['## Guards', table(...buildGuardTable(report, 'NO'))]),
+    renderTextTable(...buildGroupTable(report)),
+    ...(report.guards.length === 0 ? [] : ['## Guards', renderTextTable(...buildGuardTable(report, 'NO'))]),
     '## Findings',
-    report.findings.length === 0 ? 'None.' : report.findings.map(finding => `- ${text(finding)}`).join('\n'),
+    report.findings.length === 0 ? 'None.' : report.findings.map(finding => `- ${escapeReportText(finding)}`).join('\n'),
     ...(report.shortcomings === undefined
       ? []
-      : ['## Shortcomings of earlier drills', table(...shortcomingTable(report.shortcomings))]),
+      : ['## Shortcomings of earlier drills', renderTextTable(...buildShortcomingTable(report.shortcomings))]),
     ...(report.controls.length === 0
       ? []
       : [
           '## Controls',
-          table(
+          renderTextTable(
             ['control', ''],
             report.controls.map(control => [control, 'supports evidence for']),
           ),
@@ -92,24 +92,24 @@ function renderProvenance(report: DrillReport): string {
     ['by', [report.by, ...roles].join(', ')],
     ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []),
     ...(report.owner === undefined ? [] : [['owner', report.owner]]),
-    ...originRows(report),
+    ...buildBackgroundRows(report),
     ['drill file', `sha256 ${report.file}`],
     ['playbook', `sha256 ${report.playbook}${commit}`],
     ['journal', `sha256 ${report.journal}`],
     ['tool', `runbook ${report.tool}`],
     ...(report.previous === undefined ? [] : [['previous', report.previous]]),
   ]
-  return table(['', ''], rows)
+  return renderTextTable(['', ''], rows)
 }
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+function renderTextTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return renderMarkdownTable(
-    head.map(text),
-    rows.map(row => row.map(text)),
+    head.map(escapeReportText),
+    rows.map(row => row.map(escapeReportText)),
   ).join('\n')
 }
 
 /** Escapes text from files and hosts so that it is not interpreted as Markdown. */
-function text(value: string): string {
+function escapeReportText(value: string): string {
   return value.replaceAll(/[\r\n]+/g, ' ').replaceAll(/[\\`*_{}<>[\]|#]/g, '\\$&')
 }

@@ -1,11 +1,11 @@
 import type { Drill, FaultSpec, Phase } from '../../plan/drill.ts'
 import type { Plan, Step } from '../../plan/step.ts'
-import { visibleInside } from '../../plan/visible.ts'
+import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
-import { drillFigures, type DrillFigures } from '../engine/figures.ts'
-import { eventsWithin, ofKind } from './report.ts'
-import { time } from './words.ts'
-import { count, duration, type Paint, table } from '../../views/layout.ts'
+import { computeDrillMetrics, type DrillMetrics } from '../engine/figures.ts'
+import { filterEventsOfPhase, filterByKind } from './report.ts'
+import { formatSeconds } from './words.ts'
+import { pluralize, formatDuration, type Paint, alignColumns } from '../../views/layout.ts'
 
 /** Preview of a drill, based on a run on simulated hosts. */
 export interface DrillPlanReport {
@@ -38,27 +38,27 @@ export interface DrillPlanReport {
   }[]
   /** The first phase that cannot be reversed, and the reason. */
   readonly noReturn?: { readonly phase: string; readonly why: string }
-  readonly expected: DrillFigures
+  readonly expected: DrillMetrics
   /** The reason why the simulated run did not finish, if it did not. */
   readonly stopped?: string
 }
 
 /** Builds the preview from the events and phase plans of a simulated run. */
-export function drillPlanReport(
+export function buildDrillPlanReport(
   drill: Drill,
   events: readonly Event[],
   plans: ReadonlyMap<string, Plan>,
 ): DrillPlanReport {
-  const ended = ofKind(events, 'drill-ended').at(-1)
+  const ended = filterByKind(events, 'drill-ended').at(-1)
   const phases = drill.phases.map((phase): DrillPlanReport['phases'][number] => {
-    const within = eventsWithin(events, phase.id)
-    const started = ofKind(within, 'phase-started')[0]
-    const end = ofKind(within, 'phase-ended').at(-1)
+    const within = filterEventsOfPhase(events, phase.id)
+    const started = filterByKind(within, 'phase-started')[0]
+    const end = filterByKind(within, 'phase-ended').at(-1)
     const idle = new Set(
-      ofKind(within, 'step-done').flatMap(event => (event.how === 'already' ? [event.step] : [])),
+      filterByKind(within, 'step-done').flatMap(event => (event.how === 'already' ? [event.step] : [])),
     )
-    const snapshots = ofKind(within, 'quorums')
-    const after = end && ofKind(events.slice(events.indexOf(end)), 'quorums')[0]
+    const snapshots = filterByKind(within, 'quorums')
+    const after = end && filterByKind(events.slice(events.indexOf(end)), 'quorums')[0]
     const last = (after ?? snapshots.at(-1))?.groups ?? {}
     return {
       id: phase.id,
@@ -67,7 +67,7 @@ export function drillPlanReport(
       seconds: started && end ? (Date.parse(end.at) - Date.parse(started.at)) / 1000 : null,
       ...(phase.plannedSeconds !== undefined && { plannedSeconds: phase.plannedSeconds }),
       ...(phase.checkpoint !== undefined && { checkpoint: phase.checkpoint }),
-      words: phaseWords(phase),
+      words: describePhase(phase),
       steps: (plans.get(phase.id)?.steps ?? []).map(({ id, host, title }) => ({
         id,
         host,
@@ -82,7 +82,7 @@ export function drillPlanReport(
       ),
     }
   })
-  const noReturn = noReturnOf(drill, plans, phases)
+  const noReturn = findPointOfNoReturn(drill, plans, phases)
   return {
     format: 'runbook.drill-plan/1',
     name: drill.name,
@@ -93,12 +93,12 @@ export function drillPlanReport(
     plannedSeconds: drill.phases.reduce((sum, phase) => sum + (phase.plannedSeconds ?? 0), 0),
     phases,
     ...(noReturn && { noReturn }),
-    expected: drillFigures(events, drill),
+    expected: computeDrillMetrics(events, drill),
     ...(ended?.outcome !== 'done' && { stopped: ended?.detail ?? 'it did not end' }),
   }
 }
 
-function noReturnOf(
+function findPointOfNoReturn(
   { phases }: Drill,
   plans: ReadonlyMap<string, Plan>,
   simulated: DrillPlanReport['phases'],
@@ -117,17 +117,17 @@ function noReturnOf(
   return undefined
 }
 
-function phaseWords(phase: Phase): readonly string[] {
+function describePhase(phase: Phase): readonly string[] {
   switch (phase.kind) {
     case 'backup':
       return ['as runbook backup create FILE']
     case 'fault':
-      return phase.faults.map(faultWords)
+      return phase.faults.map(describeFault)
     case 'detect':
       return [
         phase.by === 'human'
           ? `somebody says: ${phase.prompt}`
-          : `by the drill's own clients and groups, within ${duration(phase.timeoutSeconds)}`,
+          : `by the drill's own clients and groups, within ${formatDuration(phase.timeoutSeconds)}`,
       ]
     case 'declare':
       return [
@@ -143,28 +143,28 @@ function phaseWords(phase: Phase): readonly string[] {
       ]
     case 'verify':
       return [
-        `every service well, every group ${phase.groups === 'full' ? 'full' : 'with a majority'}, within ${duration(phase.withinSeconds)}, and for ${duration(phase.soakSeconds)}`,
+        `every service well, every group ${phase.groups === 'full' ? 'full' : 'with a majority'}, within ${formatDuration(phase.withinSeconds)}, and for ${formatDuration(phase.soakSeconds)}`,
       ]
     case 'manual':
       return [`${phase.assignee ?? 'somebody'}: ${phase.prompt}`]
   }
 }
 
-function faultWords({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string {
-  return `${kind} on ${hosts.join(', ')}; a timer there undoes it after ${duration(undoAfterSeconds)}`
+function describeFault({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string {
+  return `${kind} on ${hosts.join(', ')}; a timer there undoes it after ${formatDuration(undoAfterSeconds)}`
 }
 
-export function drillPlanText(given: DrillPlanReport, paint: Paint): string {
-  const report = visibleInside(given)
-  const planned = report.plannedSeconds > 0 ? `, ${duration(report.plannedSeconds)} on paper` : ''
+export function renderDrillPlan(given: DrillPlanReport, paint: Paint): string {
+  const report = escapeStringsDeep(given)
+  const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} on paper` : ''
   const lines = [
     `${paint.bold(report.title)} (${report.name})`,
-    `${count(report.actions, 'action')}, ${count(report.checkpoints, 'checkpoint')}${planned}; carried out on pretended hosts to make this plan, no host was asked`,
+    `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; carried out on pretended hosts to make this plan, no host was asked`,
     '',
   ]
   for (const [i, phase] of report.phases.entries()) {
-    const took = phase.seconds === null ? 'not reached' : `about ${duration(phase.seconds)}`
-    const paper = phase.plannedSeconds === undefined ? '' : `, ${duration(phase.plannedSeconds)} on paper`
+    const took = phase.seconds === null ? 'not reached' : `about ${formatDuration(phase.seconds)}`
+    const paper = phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} on paper`
     lines.push(
       `${String(i + 1).padStart(2)}  ${paint.bold(`${phase.id}: ${phase.title}`)}  ${paint.dim(`${took}${paper}`)}`,
     )
@@ -172,7 +172,7 @@ export function drillPlanText(given: DrillPlanReport, paint: Paint): string {
     const running = phase.steps.filter(step => step.runs)
     lines.push(...running.map(step => `      - ${step.title}  ${paint.dim(step.id)}`))
     const held = phase.steps.length - running.length
-    if (held > 0) lines.push(paint.dim(`      ${count(held, 'step')} already so`))
+    if (held > 0) lines.push(paint.dim(`      ${pluralize(held, 'step')} already so`))
     if (phase.checkpoint !== undefined) lines.push(paint.yellow(`    == checkpoint: ${phase.checkpoint}`))
     if (report.noReturn?.phase === phase.id)
       lines.push(paint.red(`    == no way back from here: ${report.noReturn.why}`))
@@ -190,11 +190,11 @@ export function drillPlanText(given: DrillPlanReport, paint: Paint): string {
           return `${group.up}/${group.members}${group.lowest < group.up ? ` (low ${group.lowest})` : ''}`
         }),
       ])
-    lines.push(...table([['after', ...names], ...rows]).map(line => `  ${line}`))
+    lines.push(...alignColumns([['after', ...names], ...rows]).map(line => `  ${line}`))
   }
   const services = report.expected.services.map(
     metrics =>
-      `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${time(metrics.rtoSeconds)}`}`,
+      `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${formatSeconds(metrics.rtoSeconds)}`}`,
   )
   if (services.length > 0) lines.push('', `On pretended hosts: ${services.join(', ')}`)
   if (report.stopped !== undefined)

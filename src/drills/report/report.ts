@@ -1,6 +1,6 @@
-import { type Drill, type DrillRecords, type Phase, recordsOf } from '../../plan/drill.ts'
+import { type Drill, type DrillRecords, type Phase, pickDrillRecords } from '../../plan/drill.ts'
 import type { Digest, Host, Json } from '../../plan/step.ts'
-import { type DrillFigures, drillFigures, type Verdict, verdicts } from '../engine/figures.ts'
+import { type DrillMetrics, computeDrillMetrics, type ObjectiveResult, evaluateObjectives } from '../engine/figures.ts'
 import type { Event } from '../../run/event.ts'
 
 /** Metadata about the drill run that a report is built from. */
@@ -62,8 +62,8 @@ export interface DrillReport extends DrillRecords {
   readonly roles: { readonly [role: string]: string }
   readonly excluded: readonly string[]
   readonly controls: readonly string[]
-  readonly objectives: readonly Verdict[]
-  readonly figures: DrillFigures
+  readonly objectives: readonly ObjectiveResult[]
+  readonly figures: DrillMetrics
   readonly guards: readonly { readonly guard: string; readonly ok: boolean | null; readonly detail: string }[]
   readonly phases: readonly ReportPhase[]
   readonly faults: readonly {
@@ -85,20 +85,20 @@ export interface DrillReport extends DrillRecords {
 
 type OfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
 
-export function ofKind<K extends Event['kind']>(events: readonly Event[], kind: K): readonly OfKind<K>[] {
+export function filterByKind<K extends Event['kind']>(events: readonly Event[], kind: K): readonly OfKind<K>[] {
   return events.filter((event): event is OfKind<K> => event.kind === kind)
 }
 
 /** Uses only the events, so a running drill and its saved journal give the same report. */
-export function drillReport(source: DrillSource, events: readonly Event[], previous?: string): DrillReport {
+export function buildDrillReport(source: DrillSource, events: readonly Event[], previous?: string): DrillReport {
   const { drill } = source
-  const figures = drillFigures(events, drill)
-  const objectives = verdicts(figures, drill)
-  const ended = ofKind(events, 'drill-ended').at(-1)
-  const started = ofKind(events, 'drill-started')[0]
-  const snapshots = ofKind(events, 'quorums')
-  const phases = drill.phases.map(phase => reportPhase(phase, events))
-  const faults = faultsOf(
+  const figures = computeDrillMetrics(events, drill)
+  const objectives = evaluateObjectives(figures, drill)
+  const ended = filterByKind(events, 'drill-ended').at(-1)
+  const started = filterByKind(events, 'drill-started')[0]
+  const snapshots = filterByKind(events, 'quorums')
+  const phases = drill.phases.map(phase => buildPhaseReport(phase, events))
+  const faults = summarizeFaults(
     events,
     phases.find(({ kind, outcome }) => kind === 'recover' && outcome === 'done'),
   )
@@ -130,16 +130,16 @@ export function drillReport(source: DrillSource, events: readonly Event[], previ
     roles: drill.roles,
     excluded: drill.excluded,
     controls: drill.controls,
-    ...recordsOf(drill),
+    ...pickDrillRecords(drill),
     objectives,
     figures,
-    guards: ofKind(events, 'guard').map(({ guard, ok, detail }) => ({ guard, ok, detail })),
+    guards: filterByKind(events, 'guard').map(({ guard, ok, detail }) => ({ guard, ok, detail })),
     phases,
     faults,
-    groups: { before: shares(snapshots[0]?.groups), after: shares(snapshots.at(-1)?.groups) },
+    groups: { before: formatMemberCounts(snapshots[0]?.groups), after: formatMemberCounts(snapshots.at(-1)?.groups) },
     findings: [
       ...(source.note === undefined ? [] : [`the journal is not whole: ${source.note}`]),
-      ...findingsOf(events, objectives, phases, faults, figures),
+      ...listFindings(events, objectives, phases, faults, figures),
     ],
     hosts: Object.fromEntries(
       Object.values(source.hosts).map(({ name, roles, site }) => [
@@ -150,40 +150,40 @@ export function drillReport(source: DrillSource, events: readonly Event[], previ
   }
 }
 
-function shares(groups: OfKind<'quorums'>['groups'] | undefined): { readonly [name: string]: string } {
+function formatMemberCounts(groups: OfKind<'quorums'>['groups'] | undefined): { readonly [name: string]: string } {
   return Object.fromEntries(
     Object.entries(groups ?? {}).map(([name, { up, members }]) => [name, `${up}/${members}`]),
   )
 }
 
-function seconds(from: string, to: string): number {
+function secondsBetween(from: string, to: string): number {
   return (Date.parse(to) - Date.parse(from)) / 1000
 }
 
-function reportPhase(phase: Phase, events: readonly Event[]): ReportPhase {
+function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
   const { id, kind, title, plannedSeconds, checkpoint } = phase
-  const started = ofKind(events, 'phase-started').find(event => event.phase === id)
-  const ended = ofKind(events, 'phase-ended').findLast(event => event.phase === id)
-  const within = eventsWithin(events, id)
+  const started = filterByKind(events, 'phase-started').find(event => event.phase === id)
+  const ended = filterByKind(events, 'phase-ended').findLast(event => event.phase === id)
+  const within = filterEventsOfPhase(events, id)
   const reply =
-    ofKind(within, 'manual').at(-1) ?? ofKind(within, 'declared').at(-1) ?? ofKind(within, 'detected').at(-1)
-  const planned = ofKind(within, 'planned').at(-1)?.steps ?? []
-  const passed = ofKind(events, 'checkpoint').some(event => event.phase === id)
+    filterByKind(within, 'manual').at(-1) ?? filterByKind(within, 'declared').at(-1) ?? filterByKind(within, 'detected').at(-1)
+  const planned = filterByKind(within, 'planned').at(-1)?.steps ?? []
+  const passed = filterByKind(events, 'checkpoint').some(event => event.phase === id)
   return {
     id,
     kind,
     title,
     outcome: ended?.outcome ?? (started ? 'stopped' : 'not executed'),
     ...(started && { startedAt: started.at }),
-    ...(started && ended && { seconds: seconds(started.at, ended.at) }),
+    ...(started && ended && { seconds: secondsBetween(started.at, ended.at) }),
     ...(plannedSeconds !== undefined && { plannedSeconds }),
     ...(checkpoint !== undefined && passed && { checkpoint }),
     ...(ended?.detail !== undefined && { detail: ended.detail }),
     ...(reply && { by: reply.by, answer: reply.kind === 'manual' ? reply.answer : reply.detail }),
     steps: planned.map(({ step, host, title: name }) => {
-      const begun = ofKind(within, 'step-started').find(event => event.step === step)
-      const done = ofKind(within, 'step-done').findLast(event => event.step === step)
-      const failed = ofKind(within, 'step-failed').findLast(event => event.step === step)
+      const begun = filterByKind(within, 'step-started').find(event => event.step === step)
+      const done = filterByKind(within, 'step-done').findLast(event => event.step === step)
+      const failed = filterByKind(within, 'step-failed').findLast(event => event.step === step)
       const state = done
         ? done.how === 'already'
           ? 'held already'
@@ -197,14 +197,14 @@ function reportPhase(phase: Phase, events: readonly Event[]): ReportPhase {
         host,
         title: name,
         state,
-        ...(begun && end && { seconds: seconds(begun.at, end.at) }),
+        ...(begun && end && { seconds: secondsBetween(begun.at, end.at) }),
       }
     }),
   }
 }
 
 /** Returns the events of one phase, including those recorded after a resume. */
-export function eventsWithin(events: readonly Event[], phase: string): readonly Event[] {
+export function filterEventsOfPhase(events: readonly Event[], phase: string): readonly Event[] {
   let inside = false
   return events.filter(event => {
     if (event.kind === 'phase-started') inside = event.phase === phase
@@ -213,12 +213,12 @@ export function eventsWithin(events: readonly Event[], phase: string): readonly 
   })
 }
 
-function faultsOf(events: readonly Event[], recovery: ReportPhase | undefined): DrillReport['faults'] {
-  const recoveredAt = ofKind(events, 'phase-ended').findLast(event => event.phase === recovery?.id)?.at
-  return ofKind(events, 'fault')
+function summarizeFaults(events: readonly Event[], recovery: ReportPhase | undefined): DrillReport['faults'] {
+  const recoveredAt = filterByKind(events, 'phase-ended').findLast(event => event.phase === recovery?.id)?.at
+  return filterByKind(events, 'fault')
     .filter(event => event.state === 'on')
     .map(({ fault, host, at }) => {
-      const undone = ofKind(events, 'fault').find(event => event.fault === fault && event.state === 'undone')
+      const undone = filterByKind(events, 'fault').find(event => event.fault === fault && event.state === 'undone')
       const isEarly = undone?.by !== 'drill' && undone !== undefined && undone.at < (recoveredAt ?? '')
       return {
         ...{ fault, host, on: at },
@@ -229,12 +229,12 @@ function faultsOf(events: readonly Event[], recovery: ReportPhase | undefined): 
 }
 
 /** Lists the problems that the reader of the report should follow up. */
-function findingsOf(
+function listFindings(
   events: readonly Event[],
-  objectives: readonly Verdict[],
+  objectives: readonly ObjectiveResult[],
   phases: readonly ReportPhase[],
   faults: DrillReport['faults'],
-  { losses }: DrillFigures,
+  { losses }: DrillMetrics,
 ): readonly string[] {
   return [
     ...objectives.flatMap(({ objective, targetSeconds, seconds: measured, met }) =>
@@ -273,17 +273,17 @@ function findingsOf(
     ),
     ...events.flatMap((event, i) => {
       const before = events[i - 1]
-      return event.kind === 'drill-started' && before !== undefined ? [goneOn(before, event)] : []
+      return event.kind === 'drill-started' && before !== undefined ? [describeResumedDrill(before, event)] : []
     }),
-    ...ofKind(events, 'aborted').map(({ rule }) => `ended early: ${rule}`),
+    ...filterByKind(events, 'aborted').map(({ rule }) => `ended early: ${rule}`),
   ]
 }
 
 /** @param before the last event before the drill was interrupted */
-function goneOn(before: Event, { at, by }: OfKind<'drill-started'>): string {
+function describeResumedDrill(before: Event, { at, by }: OfKind<'drill-started'>): string {
   const how =
     before.kind === 'drill-ended'
       ? `it ${before.outcome === 'failed' ? 'failed' : 'was stopped'} at ${before.at}`
       : `its controller was killed or lost after ${before.at}`
-  return `${how}; ${by} went on with it at ${at}, and nothing was measured for ${Math.round(seconds(before.at, at))} s`
+  return `${how}; ${by} went on with it at ${at}, and nothing was measured for ${Math.round(secondsBetween(before.at, at))} s`
 }

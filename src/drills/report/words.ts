@@ -1,20 +1,20 @@
 import type { Shortcoming } from '../../plan/drill.ts'
 import type { Json } from '../../plan/step.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
-import { duration } from '../../views/layout.ts'
+import { formatDuration } from '../../views/layout.ts'
 
-export function time(seconds: number | null | undefined): string {
+export function formatSeconds(seconds: number | null | undefined): string {
   return seconds === null || seconds === undefined
     ? 'not known'
     : seconds < 1
       ? `${seconds} s`
-      : duration(seconds)
+      : formatDuration(seconds)
 }
 
-export const metWords = (met: boolean | null): string => (met === null ? 'not told' : met ? 'met' : 'MISSED')
+export const formatObjectiveStatus = (met: boolean | null): string => (met === null ? 'not told' : met ? 'met' : 'MISSED')
 
 /** Describes each drill mode in the terms that auditors use. */
-export const exercise: { readonly [mode in DrillReport['mode']]: string } = {
+export const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',
   rehearse: 'rehearsal on pretended hosts, in pretended time',
@@ -22,7 +22,7 @@ export const exercise: { readonly [mode in DrillReport['mode']]: string } = {
   live: 'full, on the cluster itself',
 }
 
-export function resultWords(report: DrillReport): string {
+export function describeDrillResult(report: DrillReport): string {
   if (report.outcome !== 'done')
     return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
   if (report.objectives.length === 0) return 'carried out, without objectives'
@@ -36,7 +36,7 @@ export function resultWords(report: DrillReport): string {
 }
 
 /** Lists the drill's milestones, labelled T0 to T7, and skips any that did not happen. */
-export function moments({
+export function listMilestones({
   figures,
 }: DrillReport): readonly { readonly name: string; readonly what: string; readonly at: string }[] {
   const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
@@ -59,13 +59,13 @@ export function moments({
 }
 
 /** Returns one table row per measurement: name, value and explanation. */
-export function figureRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
+export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
   return [
     ...figures.services.map(service => {
-      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} could not be told` : ''}; outage ${time(service.outageSeconds)} in all`
+      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} could not be told` : ''}; outage ${formatSeconds(service.outageSeconds)} in all`
       return [
         `RTO ${service.service}`,
-        service.rtoSeconds === 0 ? 'no outage' : time(service.rtoSeconds),
+        service.rtoSeconds === 0 ? 'no outage' : formatSeconds(service.rtoSeconds),
         failed,
       ] as const
     }),
@@ -73,20 +73,20 @@ export function figureRows({ figures }: DrillReport): readonly (readonly [string
       const value =
         loss.rpoSeconds === 0 && loss.lost.length === 0
           ? 'nothing lost'
-          : `${loss.atLeast ? 'at least ' : ''}${time(loss.rpoSeconds)}`
+          : `${loss.atLeast ? 'at least ' : ''}${formatSeconds(loss.rpoSeconds)}`
       const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} could not be told` : ''}`
       return [`RPO ${loss.of}`, value, counts] as const
     }),
-    ['detection', time(figures.detectionSeconds), 'T2 - T0'],
-    ['decision', time(figures.decisionSeconds), 'T3 - T2'],
-    ['work', time(figures.workSeconds), 'T5 (or T6, when nothing was out) - T4'],
-    ['without spare', time(figures.withoutSpareSeconds), 'T6 - T5 (or T0, when nothing was out)'],
-    ['redundancy', time(figures.redundancySeconds), 'T6 - T0'],
+    ['detection', formatSeconds(figures.detectionSeconds), 'T2 - T0'],
+    ['decision', formatSeconds(figures.decisionSeconds), 'T3 - T2'],
+    ['work', formatSeconds(figures.workSeconds), 'T5 (or T6, when nothing was out) - T4'],
+    ['without spare', formatSeconds(figures.withoutSpareSeconds), 'T6 - T5 (or T0, when nothing was out)'],
+    ['redundancy', formatSeconds(figures.redundancySeconds), 'T6 - T0'],
   ]
 }
 
 /** Returns table rows for the drill file's optional `analysis` and `suppliers` fields. */
-export function originRows({
+export function buildBackgroundRows({
   analysis,
   suppliers = [],
 }: DrillReport): readonly (readonly [string, string])[] {
@@ -98,18 +98,18 @@ export function originRows({
 
 type Table = readonly [head: readonly string[], rows: readonly (readonly string[])[]]
 
-export function shortcomingTable(shortcomings: readonly Shortcoming[]): Table {
+export function buildShortcomingTable(shortcomings: readonly Shortcoming[]): Table {
   return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
 }
 
-const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? '' : time(seconds))
+const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? '' : formatSeconds(seconds))
 
 export function formatAnswer(answer: Json | undefined): string | undefined {
   return answer === undefined || typeof answer === 'string' ? answer : JSON.stringify(answer)
 }
 
 export function buildPhaseCells({ id, title, plannedSeconds, seconds }: ReportPhase): readonly string[] {
-  return [id, title, plannedSeconds === undefined ? '' : duration(plannedSeconds), formatElapsed(seconds)]
+  return [id, title, plannedSeconds === undefined ? '' : formatDuration(plannedSeconds), formatElapsed(seconds)]
 }
 
 export function buildStepTable({ phases }: DrillReport): Table {

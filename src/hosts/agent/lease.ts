@@ -11,7 +11,7 @@ export interface Fence {
  * - beat: sends a heartbeat if `epoch` is still the newest.
  * - end: releases the lease if `epoch` is still the newest.
  */
-export type LeaseAct =
+export type LeaseAction =
   | { readonly verb: 'look' }
   | {
       readonly verb: 'take'
@@ -24,7 +24,7 @@ export type LeaseAct =
   | { readonly verb: 'end'; readonly epoch: number; readonly record: string; readonly audit: string }
 
 /** The newest lease on a host, as reported after a lease operation. */
-export interface LeaseSeen {
+export interface LeaseStatus {
   /** Sequence number of the lease, or 0 if the host never had a lease. */
   readonly epoch: number
   readonly nonce: string
@@ -49,7 +49,7 @@ export interface LeaseSeen {
  * - get: reads up to 1,000,000 bytes from `offset`.
  * - list: returns the run names, one per line.
  */
-export type KeepAct =
+export type RunStoreAction =
   | { readonly verb: 'put'; readonly path: string; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly verb: 'new'; readonly path: string }
   | { readonly verb: 'get'; readonly path: string; readonly offset: number }
@@ -69,13 +69,13 @@ export class Fenced extends Error {
 export const FENCED_CODE = 97
 
 /** Formats a lease the way the shell function `rb_lease` prints it. */
-export function showLease({ epoch, nonce, ageSeconds, record, ended }: LeaseSeen): string {
+export function formatLease({ epoch, nonce, ageSeconds, record, ended }: LeaseStatus): string {
   const head = `${String(epoch)} ${ageSeconds === undefined ? 'boot' : String(ageSeconds)}\n`
   return head + (epoch === 0 ? '' : `${nonce}\n${record}\n`) + (ended === undefined ? '' : `${ended}\n`)
 }
 
 /** Parses the output of the shell function `rb_lease`. @throws SyntaxError */
-export function parseLease(text: string, trouble?: string): LeaseSeen {
+export function parseLease(text: string, trouble?: string): LeaseStatus {
   const [head = '', nonce = '', record = '', ended] = text.replace(/\n$/, '').split('\n')
   const [, epoch, age = '', up] = /^(\d+) (-?\d+|boot)(?: (\d+))?$/.exec(head) ?? []
   if (epoch === undefined) throw new SyntaxError(`not what a host says about its lease: ${head.slice(0, 80)}`)

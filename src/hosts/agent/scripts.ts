@@ -13,7 +13,7 @@ export const BASE_SCRIPT = scriptOf('base.sh') + scriptOf('lease.sh')
  * Shell functions for batches (first entry) and jobs (second entry, which needs the first). These are sent on demand,
  * so that the first probe fits into TCP's initial window.
  */
-export const RARE_SCRIPT: readonly string[] = [
+export const ON_DEMAND_SCRIPTS: readonly string[] = [
   scriptOf('jobState.sh') + scriptOf('batch.sh'),
   scriptOf('jobs.sh'),
 ]

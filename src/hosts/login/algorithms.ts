@@ -1,7 +1,7 @@
 import type ssh2 from 'ssh2'
 
 /** Excludes SHA-1, CBC and Diffie-Hellman groups below 2048 bits, which ssh2 offers by default. */
-const MODERN = {
+const MODERN_ALGORITHMS = {
   kex: [
     'curve25519-sha256',
     'curve25519-sha256@libssh.org',
@@ -36,15 +36,15 @@ const MODERN = {
  * Returns the algorithms to offer. For the host key, prefers the pinned type, then the types in known_hosts. The order
  * of known_hosts is ignored, so that every machine gets the same key from a host.
  */
-export function algorithms(knownAlgorithms: readonly string[], pinnedKeyType?: string): ssh2.Algorithms {
+export function selectAlgorithms(knownAlgorithms: readonly string[], pinnedKeyType?: string): ssh2.Algorithms {
   const priority = (algorithm: string): number => {
     const keyType = algorithm.startsWith('rsa-') ? 'ssh-rsa' : algorithm
     return knownAlgorithms.includes(algorithm) ? (keyType === pinnedKeyType ? 2 : 1) : 0
   }
   return {
-    kex: [...MODERN.kex],
-    cipher: [...MODERN.cipher],
-    hmac: [...MODERN.hmac],
-    serverHostKey: [...MODERN.serverHostKey].sort((a, b) => priority(b) - priority(a)),
+    kex: [...MODERN_ALGORITHMS.kex],
+    cipher: [...MODERN_ALGORITHMS.cipher],
+    hmac: [...MODERN_ALGORITHMS.hmac],
+    serverHostKey: [...MODERN_ALGORITHMS.serverHostKey].sort((a, b) => priority(b) - priority(a)),
   }
 }

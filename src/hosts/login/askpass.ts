@@ -3,27 +3,27 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { endBy, isHandledBeside } from '../signalEnds.ts'
+import { exitBySignal, hasOtherSignalHandler } from '../signalEnds.ts'
 import { homeFolder } from './home.ts'
 
 /** A temporary folder, readable only by this user, for SSH control sockets and the askpass program. */
-export interface Room {
+export interface PrivateFolder {
   /** Returns a unique path in the folder. The name is short because socket paths are limited to about 100 bytes. */
   file(kind: string): string
   /** Returns an environment in which `ssh` sends its prompts to `answer` instead of the terminal. */
-  asking(answer: (prompt: string) => Promise<string | undefined>): Promise<Asking>
+  asking(answer: (prompt: string) => Promise<string | undefined>): Promise<AskpassSession>
   /** Runs the task when the process exits (except on SIGKILL). Returns a function that unregisters the task. */
   atExit(task: () => void): () => void
   end(): void
 }
 
-export interface Asking {
+export interface AskpassSession {
   readonly env: NodeJS.ProcessEnv
   end(): void
 }
 
 /** Forwards the prompt of `ssh` to this process and prints the answer. Exits with 1 if there is no answer. */
-const SCRIPT = `const socket = require('node:net').connect(process.env.RUNBOOK_ASKPASS)
+const ASKPASS_SCRIPT = `const socket = require('node:net').connect(process.env.RUNBOOK_ASKPASS)
 let answer = ''
 socket.on('error', () => process.exit(1))
 socket.on('data', chunk => (answer += chunk))
@@ -31,25 +31,25 @@ socket.on('end', () => (answer === '' ? process.exit(1) : process.stdout.write(a
 socket.end(JSON.stringify([process.env.SSH_ASKPASS_PROMPT || '', process.argv[2] || '']))
 `
 
-const ends = new Set<() => void>()
+const exitHandlers = new Set<() => void>()
 
-function endAll(): void {
-  for (const end of ends) end()
+function runExitHandlers(): void {
+  for (const end of exitHandlers) end()
 }
 
 /** Node emits no 'exit' event when a signal kills the process, so clean up here unless another handler exists. */
-function onSignal(signal: 'SIGINT' | 'SIGTERM'): void {
-  if (isHandledBeside(signal, onSignal)) return
-  endAll()
-  process.off(signal, onSignal)
-  endBy(signal)
+function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
+  if (hasOtherSignalHandler(signal, cleanUpOnSignal)) return
+  runExitHandlers()
+  process.off(signal, cleanUpOnSignal)
+  exitBySignal(signal)
 }
 
 /** macOS limits socket paths to 103 bytes, and `ssh` appends 17 characters while it creates its socket. */
-const LONGEST_BASE = 65
+const MAX_BASE_PATH_LENGTH = 65
 
 /** Creates a folder with mode 0700 in the first base folder that is writable and passes `isUsable`. */
-function makeFolder(
+function createTempFolder(
   bases: readonly (string | undefined)[],
   isUsable: (folder: string) => boolean,
 ): string | undefined {
@@ -68,12 +68,12 @@ function makeFolder(
 }
 
 /** Creates the folder. Secrets are passed through a socket in the folder and never written to a file. */
-export function privateRoom(temporary = tmpdir()): Room {
+export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   const common = ['/tmp', '/var/tmp', process.env['XDG_RUNTIME_DIR']]
-  const short = [temporary, ...common].filter(base => base !== undefined && base.length <= LONGEST_BASE)
-  const folder = makeFolder(short, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
+  const short = [temporary, ...common].filter(base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH)
+  const folder = createTempFolder(short, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
   const script = join(folder, 'askpass.cjs')
-  writeFileSync(script, SCRIPT, { mode: 0o600 })
+  writeFileSync(script, ASKPASS_SCRIPT, { mode: 0o600 })
   const isExecutable = (place: string): boolean => {
     const path = join(place, 'askpass')
     writeFileSync(path, `#!/bin/sh\nexec ${quote(process.execPath)} ${quote(script)} "$@"\n`, { mode: 0o700 })
@@ -87,7 +87,7 @@ export function privateRoom(temporary = tmpdir()): Room {
   // /tmp is often mounted noexec, so the askpass program may need a second folder.
   const elsewhere = isExecutable(folder)
     ? undefined
-    : makeFolder([...common, homeFolder(process.env), '/dev/shm'], isExecutable)
+    : createTempFolder([...common, homeFolder(process.env), '/dev/shm'], isExecutable)
   const program = join(elsewhere ?? folder, 'askpass')
   const remove = (): void => {
     for (const path of [folder, elsewhere])
@@ -100,8 +100,8 @@ export function privateRoom(temporary = tmpdir()): Room {
     for (const task of tasks) task()
     remove()
   }
-  if (ends.size === 0) process.on('exit', endAll).on('SIGINT', onSignal).on('SIGTERM', onSignal)
-  ends.add(onExit)
+  if (exitHandlers.size === 0) process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
+  exitHandlers.add(onExit)
   const file = (kind: string): string => join(folder, `${kind}${String(count++)}`)
   return {
     file,
@@ -147,8 +147,8 @@ export function privateRoom(temporary = tmpdir()): Room {
       return () => tasks.delete(task)
     },
     end() {
-      ends.delete(onExit)
-      if (ends.size === 0) process.off('exit', endAll).off('SIGINT', onSignal).off('SIGTERM', onSignal)
+      exitHandlers.delete(onExit)
+      if (exitHandlers.size === 0) process.off('exit', runExitHandlers).off('SIGINT', cleanUpOnSignal).off('SIGTERM', cleanUpOnSignal)
       for (const server of servers) server.close()
       remove()
     },

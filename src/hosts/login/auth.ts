@@ -4,19 +4,19 @@ import { decodeText } from '../../plan/encoding.ts'
 import type { Host } from '../../plan/step.ts'
 import { fingerprint } from './knownHosts.ts'
 import type { SshOptions } from './options.ts'
-import { inHome, type Route, USE_OPENSSH } from './route.ts'
+import { expandHome, type SshRoute, USE_OPENSSH } from './route.ts'
 
 type Ssh2 = typeof ssh2
 
 /** One authentication attempt. `shown` describes the attempt in error messages. */
-export interface Attempt {
+export interface AuthAttempt {
   readonly method: 'publickey' | 'password' | 'keyboard-interactive'
   readonly shown: string
   readonly auth: ssh2.AnyAuthMethod
 }
 
-export interface Attempts {
-  readonly attempts: readonly Attempt[]
+export interface AuthAttempts {
+  readonly attempts: readonly AuthAttempt[]
   /** Keys that exist but cannot be used, each with the reason. */
   readonly unusable: readonly string[]
   /** Number of encrypted keys that were skipped because the user has not been asked for passphrases yet. */
@@ -29,15 +29,15 @@ export interface Attempts {
  * 2. The password, if set, both as password and as keyboard-interactive authentication.
  * @param mayPrompt also ask for passphrases of keys that the playbook does not name
  */
-export async function attemptsFor(
+export async function listAuthAttempts(
   host: Host,
-  route: Route,
+  route: SshRoute,
   options: SshOptions,
   home: string,
   lib: Ssh2,
   mayPrompt: boolean,
-): Promise<Attempts> {
-  const attempts: Attempt[] = []
+): Promise<AuthAttempts> {
+  const attempts: AuthAttempt[] = []
   const unusable: string[] = [...route.unusable]
   let locked = 0
   const username = route.user
@@ -50,8 +50,8 @@ export async function attemptsFor(
     })
   }
   const addFile = async (file: string, wanted: boolean): Promise<void> => {
-    const path = inHome(file, home)
-    const keyAgent = agent === undefined ? undefined : await agentFor(path, agent, lib)
+    const path = expandHome(file, home)
+    const keyAgent = agent === undefined ? undefined : await agentLimitedToKey(path, agent, lib)
     if (keyAgent !== undefined) {
       // All keys of the agent were already added above, including this key.
       if (!route.identitiesOnly) return
@@ -61,13 +61,13 @@ export async function attemptsFor(
         auth: { type: 'agent', username, agent: keyAgent },
       })
     } else {
-      const read = await readKey(path, file, options, lib, wanted || mayPrompt)
+      const read = await readPrivateKey(path, file, options, lib, wanted || mayPrompt)
       if (read === 'locked') locked += 1
       else if (typeof read !== 'string') addKey(file, read)
       else if (wanted || !read.endsWith('no such file')) unusable.push(read)
     }
     const certificate = `${file}-cert.pub`
-    if (await isThere(inHome(certificate, home)))
+    if (await fileExists(expandHome(certificate, home)))
       unusable.push(
         `${certificate}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`,
       )
@@ -88,8 +88,8 @@ export async function attemptsFor(
         auth: {
           type: 'agent',
           username,
-          agent: await agentWithFirst(
-            route.identities.map(({ file }) => inHome(file, home)),
+          agent: await agentPreferringKeys(
+            route.identities.map(({ file }) => expandHome(file, home)),
             agent,
             lib,
           ),
@@ -104,7 +104,7 @@ export async function attemptsFor(
 }
 
 /** Prompts that cannot be answered are appended to `unusable`, for the error message. */
-function passwordAttempts(username: string, password: string, unusable: string[]): Attempt[] {
+function passwordAttempts(username: string, password: string, unusable: string[]): AuthAttempt[] {
   let isPasswordSent = false
   const answer = ({ prompt, echo }: ssh2.Prompt): string => {
     if (echo !== true && !isPasswordSent) {
@@ -130,10 +130,10 @@ function passwordAttempts(username: string, password: string, unusable: string[]
 }
 
 /** Returns an agent that offers the keys of the given files first, because servers disconnect after a few wrong keys. */
-async function agentWithFirst(paths: readonly string[], socket: string, lib: Ssh2): Promise<ssh2.BaseAgent> {
-  const wanted = await Promise.all(paths.map(path => publicHalf(path, lib)))
+async function agentPreferringKeys(paths: readonly string[], socket: string, lib: Ssh2): Promise<ssh2.BaseAgent> {
+  const wanted = await Promise.all(paths.map(path => readPublicKey(path, lib)))
   const rankOf = (key: unknown): number => {
-    const at = isParsed(key) ? wanted.findIndex(publicKey => publicKey?.equals(key.getPublicSSH())) : -1
+    const at = isParsedKey(key) ? wanted.findIndex(publicKey => publicKey?.equals(key.getPublicSSH())) : -1
     return at === -1 ? wanted.length : at
   }
   const agent = lib.createAgent(socket)
@@ -150,7 +150,7 @@ async function agentWithFirst(paths: readonly string[], socket: string, lib: Ssh
 }
 
 /** Reads the public key from FILE.pub, or else from the unencrypted header of an OpenSSH private key. */
-async function publicHalf(path: string, lib: Ssh2): Promise<Buffer | undefined> {
+async function readPublicKey(path: string, lib: Ssh2): Promise<Buffer | undefined> {
   const read = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
   const key = lib.utils.parseKey((await read(path.endsWith('.pub') ? path : `${path}.pub`)).trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
@@ -164,8 +164,8 @@ async function publicHalf(path: string, lib: Ssh2): Promise<Buffer | undefined> 
 }
 
 /** Returns an agent that offers only the key in this file, or undefined if the agent does not hold that key. */
-async function agentFor(path: string, socket: string, lib: Ssh2): Promise<ssh2.BaseAgent | undefined> {
-  const wanted = await publicHalf(path, lib)
+async function agentLimitedToKey(path: string, socket: string, lib: Ssh2): Promise<ssh2.BaseAgent | undefined> {
+  const wanted = await readPublicKey(path, lib)
   if (wanted === undefined) return undefined
   const agent = lib.createAgent(socket)
   const keys = await new Promise<readonly ssh2.ParsedKey[]>(resolve => {
@@ -173,7 +173,7 @@ async function agentFor(path: string, socket: string, lib: Ssh2): Promise<ssh2.B
     const timer = setTimeout(resolve, 5000, [])
     agent.getIdentities((error, found) => {
       clearTimeout(timer)
-      resolve(error instanceof Error ? [] : (found ?? []).filter(key => isParsed(key)))
+      resolve(error instanceof Error ? [] : (found ?? []).filter(key => isParsedKey(key)))
     })
   })
   const matching = keys.filter(key => key.getPublicSSH().equals(wanted))
@@ -184,32 +184,32 @@ async function agentFor(path: string, socket: string, lib: Ssh2): Promise<ssh2.B
   return agent
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function fileExists(path: string): Promise<boolean> {
   return access(path).then(
     () => true,
     () => false,
   )
 }
 
-function isParsed(key: unknown): key is ssh2.ParsedKey {
+function isParsedKey(key: unknown): key is ssh2.ParsedKey {
   return typeof key === 'object' && key !== null && 'getPublicSSH' in key
 }
 
 /** Passphrases by key file, so that the user is asked only once per file. */
 const passphrases = new WeakMap<SshOptions, Map<string, Promise<string | undefined>>>()
 
-const parsed = new WeakMap<SshOptions, Map<string, ReturnType<Ssh2['utils']['parseKey']>>>()
+const parsedKeyCache = new WeakMap<SshOptions, Map<string, ReturnType<Ssh2['utils']['parseKey']>>>()
 
-function parsedOnce(text: string, options: SshOptions, lib: Ssh2): ReturnType<Ssh2['utils']['parseKey']> {
-  const cache = parsed.get(options) ?? new Map<string, ReturnType<Ssh2['utils']['parseKey']>>()
-  parsed.set(options, cache)
+function parseKeyCached(text: string, options: SshOptions, lib: Ssh2): ReturnType<Ssh2['utils']['parseKey']> {
+  const cache = parsedKeyCache.get(options) ?? new Map<string, ReturnType<Ssh2['utils']['parseKey']>>()
+  parsedKeyCache.set(options, cache)
   const key = cache.get(text) ?? lib.utils.parseKey(text)
   cache.set(text, key)
   return key
 }
 
 /** Returns the private key, 'locked' if a passphrase is needed and prompting is not allowed, or an error message. */
-async function readKey(
+async function readPrivateKey(
   path: string,
   shown: string,
   options: SshOptions,
@@ -229,7 +229,7 @@ async function readKey(
   ) {
     return `${shown}: a PKCS#8 key, which the built-in SSH client cannot read; "ssh-keygen -p -f ${shown}" rewrites it in OpenSSH's form`
   }
-  const plain = parsedOnce(text, options, lib)
+  const plain = parseKeyCached(text, options, lib)
   if (!(plain instanceof Error))
     return plain.isPrivateKey() ? plain : `${shown}: a public key, not a private one`
   if (/-cert-v01@openssh\.com /.test(text))
@@ -253,7 +253,7 @@ async function readKey(
   return key instanceof Error ? `${shown}: the passphrase is wrong` : key
 }
 
-export interface AuthLog {
+export interface AuthSequence {
   readonly handler: (
     methods: readonly string[] | null,
     partial: boolean | null,
@@ -271,9 +271,9 @@ export interface AuthLog {
  * @param refused methods for which the password was rejected; not retried, because repeated failures can lock an
  * account
  */
-export function authSequence(attempts: readonly Attempt[], refused = new Set<Attempt['method']>()): AuthLog {
+export function createAuthSequence(attempts: readonly AuthAttempt[], refused = new Set<AuthAttempt['method']>()): AuthSequence {
   const remaining = [...attempts]
-  let last: Attempt | undefined
+  let last: AuthAttempt | undefined
   const tried: string[] = []
   let offered: readonly string[] = []
   let wantsMore = false

@@ -1,5 +1,5 @@
 /** Returns advice for a known startup error of `ssh`, or undefined for any other error. */
-export function configHelp(stderr: string): string | undefined {
+export function helpForSshConfigError(stderr: string): string | undefined {
   const [, option] = /Bad configuration option: (\S+)/i.exec(stderr) ?? []
   if (option !== undefined)
     return `This machine's ssh does not know ${option}, which is probably meant for another system's ssh (such as UseKeychain on macOS). Put "IgnoreUnknown ${option}" into the first line of the file.`

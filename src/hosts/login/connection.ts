@@ -3,22 +3,22 @@ import type { Duplex } from 'node:stream'
 import { randomBytes } from 'node:crypto'
 import type ssh2 from 'ssh2'
 import type { Host } from '../../plan/step.ts'
-import { algorithms } from './algorithms.ts'
-import { type Attempt, type Attempts, attemptsFor, authSequence } from './auth.ts'
+import { selectAlgorithms } from './algorithms.ts'
+import { type AuthAttempt, type AuthAttempts, listAuthAttempts, createAuthSequence } from './auth.ts'
 import type { SshOptions } from './options.ts'
 import { fingerprint, keyType } from './knownHosts.ts'
-import { checkPin } from './pins.ts'
-import { NoRoom } from '../protocol/pool.ts'
-import type { Proxy } from './proxy.ts'
-import { type Asked, explain, type Phase, tookTooLong } from './refusal.ts'
+import { checkPinnedHostKey } from './pins.ts'
+import { ChannelRefused } from '../protocol/pool.ts'
+import type { ProxyProcess } from './proxy.ts'
+import { type ConnectAttempt, explainConnectError, type ConnectPhase, connectTimeoutError } from './refusal.ts'
 import { Unreachable } from '../session.ts'
 import { openShell, type Shell, ShellLost } from '../protocol/shell.ts'
-import { becomeRoot, bootCommand } from './sudo.ts'
-import type { Distrust, Trust } from './trust.ts'
-import type { Route } from './route.ts'
+import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
+import type { HostKeyRejection, HostKeyStore } from './trust.ts'
+import type { SshRoute } from './route.ts'
 
 /** An authenticated SSH connection. */
-export interface Connection {
+export interface SshConnection {
   /** Opens a remote shell. @throws ChannelRefused, ShellLost or Unreachable ('sudo') */
   shell(): Promise<Shell>
   /** Opens a TCP tunnel through this host, for use as a jump host. */
@@ -32,13 +32,13 @@ export interface Connection {
   readonly proxyCommand?: string
 }
 
-export interface Means {
-  readonly trust: Trust
+export interface ConnectContext {
+  readonly trust: HostKeyStore
   readonly home: string
   /** A tunnel through a jump host, used instead of a direct TCP connection. */
   readonly through?: Duplex
   /** A ProxyCommand process, used instead of a direct TCP connection. */
-  readonly proxy?: Proxy
+  readonly proxy?: ProxyProcess
   /** True for a jump host. No shell is opened in advance, because many jump hosts allow none (MaxSessions 0). */
   readonly isJumpHost?: boolean
 }
@@ -48,22 +48,22 @@ export interface Means {
  * @param createContext called once per try, because a tunnel can be used only once
  * @throws Unreachable
  */
-export async function connectOnce(
+export async function connectWithSsh2(
   host: Host,
-  route: Route,
+  route: SshRoute,
   options: SshOptions,
-  createContext: () => Means | Promise<Means>,
-): Promise<Connection> {
+  createContext: () => ConnectContext | Promise<ConnectContext>,
+): Promise<SshConnection> {
   const { default: lib } = await import('ssh2')
   const context = await createContext()
-  const unencrypted = await attemptsFor(host, route, options, context.home, lib, false)
-  const refused = new Set<Attempt['method']>()
+  const unencrypted = await listAuthAttempts(host, route, options, context.home, lib, false)
+  const refused = new Set<AuthAttempt['method']>()
   const target = { lib, host, route, options }
   try {
     return await logIn(target, context, unencrypted, refused)
   } catch (error) {
     if (!(error instanceof Unreachable) || error.reason !== 'auth' || unencrypted.locked === 0) throw error
-    const all = await attemptsFor(host, route, options, context.home, lib, true)
+    const all = await listAuthAttempts(host, route, options, context.home, lib, true)
     return logIn(target, await createContext(), all, refused)
   }
 }
@@ -71,35 +71,35 @@ export async function connectOnce(
 interface LoginTarget {
   readonly lib: typeof ssh2
   readonly host: Host
-  readonly route: Route
+  readonly route: SshRoute
   readonly options: SshOptions
 }
 
 async function logIn(
   target: LoginTarget,
-  { trust, through, proxy, isJumpHost = false }: Means,
-  { attempts, unusable }: Attempts,
-  refused: Set<Attempt['method']>,
-): Promise<Connection> {
+  { trust, through, proxy, isJumpHost = false }: ConnectContext,
+  { attempts, unusable }: AuthAttempts,
+  refused: Set<AuthAttempt['method']>,
+): Promise<SshConnection> {
   const { lib, host, route, options } = target
   const { connectTimeoutSeconds } = options
   const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
   const where = `${host.name} (${route.user}@${route.address}:${String(route.port)})`
-  const auth = authSequence(attempts, refused)
-  const knownAlgorithms = keyAlgorithms(host, route, trust)
+  const auth = createAuthSequence(attempts, refused)
+  const knownAlgorithms = readKnownKeyAlgorithms(host, route, trust)
   const tunnel = through ?? proxy?.stream
 
   return new Promise((resolve, reject) => {
     const client = new lib.Client()
-    const socket = tunnel ?? (options.dial ?? dial(route))(route.address, route.port)
-    let phase: Phase
+    const socket = tunnel ?? (options.dial ?? createTcpDialer(route))(route.address, route.port)
+    let phase: ConnectPhase
     let timer: NodeJS.Timeout | undefined
-    let distrust: Distrust | undefined
+    let distrust: HostKeyRejection | undefined
     let pinError: Unreachable | undefined
     let hostKey = ''
     let greeting = ''
 
-    const attempt = (): Asked => ({
+    const attempt = (): ConnectAttempt => ({
       ...{ host: host.name, where, phase, connectTimeoutSeconds, distrust, unusable, greeting },
       ...{ tried: auth.tried, offered: auth.offered(), wantsMore: auth.wantsMore() },
     })
@@ -110,11 +110,11 @@ async function logIn(
       if (proxy === undefined || phase !== 'banner' || error.reason === 'hostkey') reject(error)
       else void proxyCommandError(target, where, proxy, error).then(reject)
     }
-    const enterPhase = (next: Phase): void => {
+    const enterPhase = (next: ConnectPhase): void => {
       phase = next
       clearTimeout(timer)
       if (next !== 'ready')
-        timer = setTimeout(() => fail(tookTooLong(attempt())), connectTimeoutSeconds * 1000)
+        timer = setTimeout(() => fail(connectTimeoutError(attempt())), connectTimeoutSeconds * 1000)
     }
 
     enterPhase(tunnel === undefined ? 'connect' : 'banner')
@@ -124,10 +124,10 @@ async function logIn(
     })
     client.on('error', error => {
       if (error.level === 'agent' || phase === 'ready') return
-      fail(distrust === undefined && pinError !== undefined ? pinError : explain(error, attempt()))
+      fail(distrust === undefined && pinError !== undefined ? pinError : explainConnectError(error, attempt()))
     })
     client.on('close', () => {
-      if (phase !== 'ready') fail(explain(new Error('the server closed the connection'), attempt()))
+      if (phase !== 'ready') fail(explainConnectError(new Error('the server closed the connection'), attempt()))
     })
     client.on('ready', () => {
       enterPhase('ready')
@@ -140,11 +140,11 @@ async function logIn(
       readyTimeout: 0,
       keepaliveInterval: 10_000,
       keepaliveCountMax: 3,
-      algorithms: algorithms(knownAlgorithms, options.pins?.[host.name]?.split(' ')[0]),
+      algorithms: selectAlgorithms(knownAlgorithms, options.pins?.[host.name]?.split(' ')[0]),
       hostVerifier: (key: Buffer) => {
         hostKey = `${keyType(key)} ${fingerprint(key)}`
         distrust = trust.check(route, key)
-        pinError = checkPin(host.name, where, hostKey, options.pins)
+        pinError = checkPinnedHostKey(host.name, where, hostKey, options.pins)
         return distrust === undefined && pinError === undefined
       },
       authHandler: auth.handler as unknown as ssh2.AuthHandlerMiddleware,
@@ -157,7 +157,7 @@ async function logIn(
 async function proxyCommandError(
   { host, route }: LoginTarget,
   where: string,
-  proxy: Proxy,
+  proxy: ProxyProcess,
   cause: Error,
 ): Promise<Unreachable> {
   const message = `${where}: the ProxyCommand failed: ${(await proxy.failure()) ?? cause.message}`
@@ -170,7 +170,7 @@ function wrapClient(
   socket: Duplex,
   openNewShell: () => Promise<Shell>,
   isJumpHost: boolean,
-): Connection {
+): SshConnection {
   let isClosed = false
   client.on('close', () => (isClosed = true))
   let firstShell = isJumpHost ? undefined : openNewShell()
@@ -208,10 +208,10 @@ function openClientShell(
       client.removeListener('close', onClose)
       if (error !== undefined) {
         const isRefused = typeof (error as { reason?: unknown }).reason === 'number'
-        reject(isRefused ? new NoRoom(error.message) : new ShellLost(false, error.message))
+        reject(isRefused ? new ChannelRefused(error.message) : new ShellLost(false, error.message))
         return
       }
-      becomeRoot({ ...host, user: route.user }, channel, sudoPassword).then(
+      answerSudoPrompt({ ...host, user: route.user }, channel, sudoPassword).then(
         () => resolve(openShell(channel, randomBytes(16).toString('hex'), options.env)),
         (cause: unknown) => {
           channel.destroy()
@@ -221,7 +221,7 @@ function openClientShell(
     }
     client.once('close', onClose)
     try {
-      client.exec(bootCommand(host.sudo), onChannel)
+      client.exec(shellStartCommand(host.sudo), onChannel)
     } catch {
       // ssh2 throws if the connection has just been closed.
       onClose()
@@ -229,7 +229,7 @@ function openClientShell(
   })
 }
 
-function keyAlgorithms(host: Host, route: Route, trust: Trust): readonly string[] {
+function readKnownKeyAlgorithms(host: Host, route: SshRoute, trust: HostKeyStore): readonly string[] {
   try {
     return trust.algorithms(route)
   } catch (error) {
@@ -247,16 +247,16 @@ function keyAlgorithms(host: Host, route: Route, trust: Trust): readonly string[
  * How long to try one address of a host name before trying the next. Node's default of 250 ms is too short for distant
  * hosts and for lost packets, which TCP resends after one and three seconds.
  */
-const ADDRESS_MS = 4000
+const ADDRESS_ATTEMPT_TIMEOUT_MS = 4000
 
-function dial({ family, bindAddress }: Route): (address: string, port: number) => net.Socket {
+function createTcpDialer({ family, bindAddress }: SshRoute): (address: string, port: number) => net.Socket {
   return (address, port) =>
-    gathering(
+    coalesceWrites(
       net.connect({
         host: address,
         port,
         noDelay: true,
-        autoSelectFamilyAttemptTimeout: ADDRESS_MS,
+        autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_TIMEOUT_MS,
         ...(family !== undefined && { family }),
         ...(bindAddress !== undefined && { localAddress: bindAddress }),
       }),
@@ -264,7 +264,7 @@ function dial({ family, bindAddress }: Route): (address: string, port: number) =
 }
 
 /** Merges all writes of one tick into one TCP segment, because ssh2 writes each packet in three parts. */
-function gathering(socket: net.Socket): net.Socket {
+function coalesceWrites(socket: net.Socket): net.Socket {
   const write = socket.write.bind(socket) as (...args: readonly unknown[]) => boolean
   return Object.assign(socket, {
     write(...args: readonly unknown[]): boolean {

@@ -1,16 +1,16 @@
 /** By default sshd starts to drop connections at random above ten concurrent logins (MaxStartups). */
-const HANDSHAKES_AT_A_GATE = 8
-const HANDSHAKES_AT_ALL = 32
+const MAX_HANDSHAKES_PER_SERVER = 8
+const MAX_HANDSHAKES_TOTAL = 32
 
 /** Runs a task as soon as the SSH server `name` is below its limit of concurrent handshakes. */
-export type Gate = <T>(name: string, task: () => Promise<T>) => Promise<T>
+export type HandshakeLimiter = <T>(name: string, task: () => Promise<T>) => Promise<T>
 
-export function gates(): Gate {
+export function createHandshakeLimiter(): HandshakeLimiter {
   const running = new Map<string, number>()
   const waiting: { readonly name: string; readonly start: () => void }[] = []
   let total = 0
   const hasCapacity = (name: string): boolean =>
-    total < HANDSHAKES_AT_ALL && (running.get(name) ?? 0) < HANDSHAKES_AT_A_GATE
+    total < MAX_HANDSHAKES_TOTAL && (running.get(name) ?? 0) < MAX_HANDSHAKES_PER_SERVER
   return async (name, task) => {
     if (!hasCapacity(name)) await new Promise<void>(start => waiting.push({ name, start }))
     total += 1

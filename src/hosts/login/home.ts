@@ -5,7 +5,7 @@ import { isAbsolute, join } from 'node:path'
 /** Returns the user's home folder from /etc/passwd, or undefined if the user has no entry (common in containers). */
 function accountHome(): string | undefined {
   try {
-    return absolute(userInfo().homedir)
+    return keepIfAbsolute(userInfo().homedir)
   } catch {
     return undefined
   }
@@ -13,7 +13,7 @@ function accountHome(): string | undefined {
 
 /** Returns HOME, or else the home folder of the user's account, or undefined if neither is set. */
 export function homeFolder(env: NodeJS.ProcessEnv, account = accountHome): string | undefined {
-  return absolute(env['HOME']) ?? account()
+  return keepIfAbsolute(env['HOME']) ?? account()
 }
 
 /**
@@ -25,7 +25,7 @@ export function userFolder(
   env: NodeJS.ProcessEnv,
   account = accountHome,
 ): string | undefined {
-  const configured = absolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
+  const configured = keepIfAbsolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
   const home = homeFolder(env, account)
   return configured ?? (home && join(home, `.${kind}`))
 }
@@ -35,10 +35,10 @@ export function userFolder(
  * differ in GitHub's container jobs.
  */
 export function sshHome(env: NodeJS.ProcessEnv, account = accountHome): string {
-  const homes = [account(), absolute(env['HOME'])].filter(home => home !== undefined)
+  const homes = [account(), keepIfAbsolute(env['HOME'])].filter(home => home !== undefined)
   return homes.find(home => existsSync(join(home, '.ssh'))) ?? homes[0] ?? '/'
 }
 
-function absolute(path: string | undefined): string | undefined {
+function keepIfAbsolute(path: string | undefined): string | undefined {
   return path !== undefined && isAbsolute(path) ? path : undefined
 }

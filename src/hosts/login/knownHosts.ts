@@ -18,7 +18,7 @@ export interface KnownHost {
  * - `revoked`: the key is marked as revoked
  * - `authority`: only a certificate authority is listed, and ssh2 does not support host certificates
  */
-export type Verdict =
+export type HostKeyVerdict =
   | { readonly ok: true }
   | { readonly ok: false; readonly why: 'unknown' }
   | {
@@ -48,42 +48,42 @@ export function parseKnownHosts(text: string, file: string): KnownHost[] {
   })
 }
 
-export function linesFor(knownHosts: readonly KnownHost[], address: string, port: number): KnownHost[] {
-  const name = hostName(address, port)
-  return knownHosts.filter(line => names(line.names, name))
+export function findKnownHostLines(knownHosts: readonly KnownHost[], address: string, port: number): KnownHost[] {
+  const name = knownHostsName(address, port)
+  return knownHosts.filter(line => matchesHostPatterns(line.names, name))
 }
 
-export function hostName(address: string, port: number): string {
+export function knownHostsName(address: string, port: number): string {
   const host = address.toLowerCase()
   return port === 22 ? host : `[${host}]:${String(port)}`
 }
 
 /** Checks a host key, given in SSH wire format, against the known_hosts lines. */
-export function judge(
+export function verifyHostKey(
   knownHosts: readonly KnownHost[],
   address: string,
   port: number,
   key: Uint8Array,
-): Verdict {
+): HostKeyVerdict {
   const text = Buffer.from(key).toString('base64')
-  const lines = linesFor(knownHosts, address, port)
+  const lines = findKnownHostLines(knownHosts, address, port)
   const revoked = lines.filter(line => line.marker === 'revoked' && line.key === text)
   if (revoked.length > 0) return { ok: false, why: 'revoked', expected: revoked }
   const plain = lines.filter(line => line.marker === undefined)
   if (plain.some(line => line.key === text)) return { ok: true }
   if (plain.length > 0) return { ok: false, why: 'changed', expected: plain }
   // Like OpenSSH, also accept a key that is recorded for the same host on port 22.
-  if (port !== 22 && judge(knownHosts, address, 22, key).ok) return { ok: true }
+  if (port !== 22 && verifyHostKey(knownHosts, address, 22, key).ok) return { ok: true }
   const authority = lines.filter(line => line.marker === 'cert-authority')
   if (authority.length > 0) return { ok: false, why: 'authority', expected: authority }
   return { ok: false, why: 'unknown' }
 }
 
 /** Returns the algorithms of the host's recorded keys. Requesting these first makes the server present a known key. */
-export function algorithmsFor(knownHosts: readonly KnownHost[], address: string, port: number): string[] {
+export function knownKeyAlgorithms(knownHosts: readonly KnownHost[], address: string, port: number): string[] {
   const lines = [
-    ...linesFor(knownHosts, address, port),
-    ...(port === 22 ? [] : linesFor(knownHosts, address, 22)),
+    ...findKnownHostLines(knownHosts, address, port),
+    ...(port === 22 ? [] : findKnownHostLines(knownHosts, address, 22)),
   ]
   const types = lines.filter(line => line.marker === undefined).map(line => line.type)
   return [...new Set(types)].flatMap(type => (type === 'ssh-rsa' ? ['rsa-sha2-512', 'rsa-sha2-256'] : [type]))
@@ -100,11 +100,11 @@ export function keyType(key: Uint8Array): string {
   return length > 64 || key.length < 4 + length ? '' : Buffer.from(key).toString('latin1', 4, 4 + length)
 }
 
-export function knownHostsLine(address: string, port: number, key: Uint8Array): string {
-  return `${hostName(address, port)} ${keyType(key)} ${Buffer.from(key).toString('base64')}\n`
+export function formatKnownHostsLine(address: string, port: number, key: Uint8Array): string {
+  return `${knownHostsName(address, port)} ${keyType(key)} ${Buffer.from(key).toString('base64')}\n`
 }
 
-function names(patterns: string, name: string): boolean {
+function matchesHostPatterns(patterns: string, name: string): boolean {
   if (patterns.startsWith('|1|')) {
     const [, , salt = '', hash = ''] = patterns.split('|')
     return createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest('base64') === hash
@@ -114,7 +114,7 @@ function names(patterns: string, name: string): boolean {
   let found = false
   for (const pattern of patterns.toLowerCase().split(',')) {
     const negated = pattern.startsWith('!')
-    if (!wildcard(negated ? pattern.slice(1) : pattern, name)) continue
+    if (!matchesWildcard(negated ? pattern.slice(1) : pattern, name)) continue
     if (negated) return false
     found = true
   }
@@ -122,7 +122,7 @@ function names(patterns: string, name: string): boolean {
 }
 
 /** Matches `*` and `?` patterns. Avoids regular expressions, which untrusted patterns could make very slow. */
-export function wildcard(pattern: string, text: string): boolean {
+export function matchesWildcard(pattern: string, text: string): boolean {
   let p = 0
   let t = 0
   let star = -1

@@ -1,7 +1,7 @@
 import { userInfo } from 'node:os'
 
 /** Returns the current user's name, or the numeric user id if the id has no name (common in containers). */
-export function localUser(info: () => { readonly username: string } = userInfo): string {
+export function localUserName(info: () => { readonly username: string } = userInfo): string {
   try {
     return info().username
   } catch {

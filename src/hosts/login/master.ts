@@ -5,26 +5,26 @@ import { Duplex } from 'node:stream'
 import { promisify } from 'node:util'
 import { quote } from '../../plan/quote.ts'
 import type { Host } from '../../plan/step.ts'
-import type { Room } from './askpass.ts'
-import type { Connection } from './connection.ts'
-import { masterFailure } from './masterFailure.ts'
+import type { PrivateFolder } from './askpass.ts'
+import type { SshConnection } from './connection.ts'
+import { explainMasterFailure } from './masterFailure.ts'
 import type { SshOptions } from './options.ts'
-import { NoRoom } from '../protocol/pool.ts'
-import { checkPin } from './pins.ts'
+import { ChannelRefused } from '../protocol/pool.ts'
+import { checkPinnedHostKey } from './pins.ts'
 import { openShell, type Shell, type ShellChannel, ShellLost } from '../protocol/shell.ts'
 import type { SshConfig } from './sshConfig.ts'
-import { becomeRoot, bootCommand } from './sudo.ts'
-import { inHome } from './route.ts'
+import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
+import { expandHome } from './route.ts'
 
 /** How long an idle ControlMaster process stays alive if runbook is killed with SIGKILL. */
 const PERSIST_SECONDS = 60
 
-export interface MasterMeans {
-  readonly room: Room
+export interface MasterContext {
+  readonly room: PrivateFolder
   readonly home: string
   readonly config: SshConfig | undefined
   /** The connection to the jump host, if the playbook names a jump host. */
-  readonly through?: Connection
+  readonly through?: SshConnection
 }
 
 /**
@@ -32,7 +32,7 @@ export interface MasterMeans {
  * settings are passed as command-line options, so they override OpenSSH's configuration.
  * @throws Unreachable
  */
-export async function openMaster(host: Host, options: SshOptions, context: MasterMeans): Promise<Connection> {
+export async function openControlMaster(host: Host, options: SshOptions, context: MasterContext): Promise<SshConnection> {
   const { room, config } = context
   const program = options.openssh?.program ?? 'ssh'
   const control = room.file('c')
@@ -48,9 +48,9 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
     '-E',
     log,
   ])
-  const logText = readLog(log)
+  const logText = readLogOrEmpty(log)
   if (code !== 0)
-    throw masterFailure({
+    throw explainMasterFailure({
       host: host.name,
       where,
       code,
@@ -58,7 +58,7 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
       said: logText,
       seconds: options.connectTimeoutSeconds,
     })
-  const { hostKey } = parseLog(logText)
+  const { hostKey } = parseHostKeyFromLog(logText)
   const socketArgs = ['-F', 'none', '-S', control]
   const mux = [...socketArgs, '-o', 'ControlMaster=no', '-o', 'ProxyCommand=false', '-o', 'LogLevel=ERROR']
   let closed = false
@@ -71,16 +71,16 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
     cancelExitTask()
     await promisify(execFile)(program, exit, { timeout: 5000 }).catch(() => undefined)
   }
-  const pinError = checkPin(host.name, where, hostKey, options.pins)
+  const pinError = checkPinnedHostKey(host.name, where, hostKey, options.pins)
   if (pinError !== undefined) {
     await close()
     throw pinError
   }
 
   const shell = (): Promise<Shell> => {
-    const channel = channelOf(program, [...mux, '-T', 'master', bootCommand(host.sudo)])
+    const channel = spawnChannel(program, [...mux, '-T', 'master', shellStartCommand(host.sudo)])
     return openShellOnChannel(channel, { ...host, user }, sudoPassword, options, stderr => {
-      if (/refused by peer|open failed/i.test(stderr)) return new NoRoom(stderr)
+      if (/refused by peer|open failed/i.test(stderr)) return new ChannelRefused(stderr)
       if (!isAlive()) closed = true
       return new ShellLost(false, closed ? '' : stderr)
     })
@@ -94,7 +94,7 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
   return {
     shell,
     forward: (to, port) =>
-      Promise.resolve(channelOf(program, [...mux, '-W', `[${to}]:${String(port)}`, 'master'])),
+      Promise.resolve(spawnChannel(program, [...mux, '-W', `[${to}]:${String(port)}`, 'master'])),
     proxyCommand: [program, ...mux, '-W', '[%h]:%p', 'master'].map(quote).join(' '),
     closed: () => closed,
     close,
@@ -108,7 +108,7 @@ async function startMasterProcess(
   host: Host,
   user: string,
   options: SshOptions,
-  context: MasterMeans,
+  context: MasterContext,
   extraArgs: readonly string[],
 ): Promise<{ code: number | string; late: boolean }> {
   const { room, config } = context
@@ -126,13 +126,13 @@ async function startMasterProcess(
   const askpass = await room.asking(async prompt => {
     clearTimeout(timer)
     try {
-      return await answerTo(prompt, host, user, options, config)
+      return await answerSshPrompt(prompt, host, user, options, config)
     } finally {
       restartTimer()
     }
   })
   restartTimer()
-  const args = [...masterWords(host, user, options, context), ...extraArgs, '-N', '-f']
+  const args = [...buildMasterArgs(host, user, options, context), ...extraArgs, '-N', '-f']
   const address = host.address.replace(/^\[(.*)\]$/, '$1')
   const code = await new Promise<number | string>(resolve => {
     // Detach `ssh` from the terminal, so that it neither receives Ctrl-C nor prompts there.
@@ -174,7 +174,7 @@ async function openShellOnChannel(
     })
   })
   ended.catch(() => undefined)
-  await Promise.race([becomeRoot(host, channel, sudoPassword), ended])
+  await Promise.race([answerSudoPrompt(host, channel, sudoPassword), ended])
   const firstOutput = new Promise(resolve => channel.once('data', resolve))
   const opened = openShell(channel, randomBytes(16).toString('hex'), options.env)
   await Promise.race([firstOutput, ended])
@@ -182,11 +182,11 @@ async function openShellOnChannel(
   return opened
 }
 
-function masterWords(
+function buildMasterArgs(
   host: Host,
   user: string,
   options: SshOptions,
-  { room, home, config, through }: MasterMeans,
+  { room, home, config, through }: MasterContext,
 ): string[] {
   const set = (name: string, value: string): string[] => ['-o', `${name}=${value}`]
   const unsetFields = options.open?.[host.name] ?? []
@@ -210,7 +210,7 @@ function masterWords(
     ...set('RemoteCommand', 'none'),
   ]
   if (files !== undefined) {
-    const shown = files.map(file => `"${inHome(file, home)}"`).join(' ')
+    const shown = files.map(file => `"${expandHome(file, home)}"`).join(' ')
     args.push(...set('UserKnownHostsFile', shown === '' ? 'none' : shown))
   }
   if (options.knownHosts !== undefined) {
@@ -219,7 +219,7 @@ function masterWords(
     args.push(...set('GlobalKnownHostsFile', file))
   }
   if (host.identityFile !== undefined)
-    args.push('-i', inHome(host.identityFile, home), ...set('IdentitiesOnly', 'yes'))
+    args.push('-i', expandHome(host.identityFile, home), ...set('IdentitiesOnly', 'yes'))
   if (agent !== undefined) args.push(...set('IdentityAgent', agent === false ? 'none' : agent))
   if (through?.proxyCommand !== undefined) args.push(...set('ProxyCommand', through.proxyCommand))
   return args
@@ -229,7 +229,7 @@ function masterWords(
  * Returns the passphrase or password for a prompt of `ssh`, or undefined. Jump hosts prompt through the same program,
  * so the password is returned only if the prompt is for this host.
  */
-async function answerTo(
+async function answerSshPrompt(
   prompt: string,
   host: Host,
   user: string,
@@ -247,7 +247,7 @@ async function answerTo(
 }
 
 /** Starts `ssh` with the given arguments and wraps its standard streams as a channel. */
-function channelOf(program: string, args: readonly string[]): ShellChannel {
+function spawnChannel(program: string, args: readonly string[]): ShellChannel {
   const child = spawn(program, args, { stdio: 'pipe', detached: true })
   child.stdin.on('error', () => undefined)
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
@@ -261,7 +261,7 @@ function channelOf(program: string, args: readonly string[]): ShellChannel {
   return Object.assign(stream, { stderr: child.stderr })
 }
 
-function readLog(file: string): string {
+function readLogOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'utf8')
   } catch {
@@ -270,7 +270,7 @@ function readLog(file: string): string {
 }
 
 /** Extracts the host key from the output of `ssh -v`. For a certificate, returns the underlying key. */
-export function parseLog(text: string): { readonly hostKey?: string } {
+export function parseHostKeyFromLog(text: string): { readonly hostKey?: string } {
   const [, type, fingerprint] = /^debug1: Server host key: (\S+) (\S+)\r?$/m.exec(text) ?? []
   return type === undefined || fingerprint === undefined
     ? {}

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
-import { configHelp } from './configHelp.ts'
+import { helpForSshConfigError } from './configHelp.ts'
 import { fingerprint as fingerprintOfKey } from './knownHosts.ts'
-import { HELP, hungUp, loginRefused } from './refusal.ts'
+import { CONNECT_HELP, droppedBeforeBannerError, loginRefusedError } from './refusal.ts'
 import { Unreachable } from '../session.ts'
 
 /** Details of a failed connection attempt by the system's `ssh`. */
-export interface MasterEnd {
+export interface MasterExit {
   readonly host: string
   readonly where: string
   /** The exit code of `ssh`, or the reason why `ssh` could not be started. */
@@ -18,16 +18,16 @@ export interface MasterEnd {
 }
 
 /** Derives an error from the log of `ssh`. Matching on text is safe because OpenSSH is not localized. */
-export function masterFailure({
+export function explainMasterFailure({
   host,
   where,
   code,
   late: timedOut,
   said: log,
   seconds,
-}: MasterEnd): Unreachable {
+}: MasterExit): Unreachable {
   if (typeof code === 'string' && log === '' && !timedOut)
-    return new Unreachable(host, 'connect', `${where}: ssh could not be started: ${code}`, HELP_SSH)
+    return new Unreachable(host, 'connect', `${where}: ssh could not be started: ${code}`, INSTALL_SSH_HELP)
   const lines = log
     .split('\n')
     .map(line => line.trim())
@@ -35,7 +35,7 @@ export function masterFailure({
   const text = lines.join(' ')
   const last = lines.slice(-3).join('; ')
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|host key is known/i.test(text))
-    return new Unreachable(host, 'hostkey', `${where}: ${hostKeyTrouble(text, log)}`, hostKeyHelp(text))
+    return new Unreachable(host, 'hostkey', `${where}: ${describeHostKeyProblem(text, log)}`, hostKeyHelp(text))
   if (/marked as revoked|REVOKED HOST KEY/i.test(text))
     return new Unreachable(
       host,
@@ -46,38 +46,38 @@ export function masterFailure({
   const denied = /Permission denied \(([^)]*)\)|Too many authentication failures/.exec(text)
   if (denied !== null) {
     const offered = denied[1]?.split(',') ?? []
-    return loginRefused({ host, where, tried: triedKeys(log), offered, unusable: triedNotes(lines) }, last)
+    return loginRefusedError({ host, where, tried: parseOfferedKeys(log), offered, unusable: findKeyErrorLines(lines) }, last)
   }
   if (timedOut || /timed out/i.test(text)) {
     const how = text === '' ? '' : `: ${last}`
     const reason = `ssh did not connect within ${String(timedOut ? 3 * seconds : seconds)} s${how}`
-    return new Unreachable(host, 'timeout', `${where}: ${reason}`, HELP.connect)
+    return new Unreachable(host, 'timeout', `${where}: ${reason}`, CONNECT_HELP.connect)
   }
   if (
     /kex_exchange_identification|Connection (closed|reset) by/.test(text) &&
     !/debug1: Authenticating to/.test(log)
   )
-    return hungUp(host, where, log)
-  const configAdvice = configHelp(text)
+    return droppedBeforeBannerError(host, where, log)
+  const configAdvice = helpForSshConfigError(text)
   if (configAdvice !== undefined)
     return new Unreachable(host, 'connect', `${where}: ssh does not start: ${last}`, configAdvice)
   const why = last === '' ? `ssh ended with ${String(code)}` : last
-  return new Unreachable(host, 'connect', `${where}: no connection: ${why}`, HELP.connect)
+  return new Unreachable(host, 'connect', `${where}: no connection: ${why}`, CONNECT_HELP.connect)
 }
 
-const HELP_SSH = 'Install an OpenSSH client, or take "transport: openssh" out of the playbook.'
+const INSTALL_SSH_HELP = 'Install an OpenSSH client, or take "transport: openssh" out of the playbook.'
 
-function hostKeyTrouble(text: string, log: string): string {
+function describeHostKeyProblem(text: string, log: string): string {
   const [, type = '', fingerprint = ''] = /Server host key: (\S+) (\S+)/.exec(log) ?? []
   const shows = fingerprint === '' ? '' : `: it shows ${type} ${fingerprint}`
   if (!/HAS CHANGED/i.test(text))
     return `the host key is missing from known_hosts or does not match it${shows}`
   const [, file = '', line = ''] = /Offending \S+ (?:key|certificate) in (.+?):(\d+)/.exec(text) ?? []
-  const recorded = filedPrint(file, Number(line))
+  const recorded = readRecordedFingerprint(file, Number(line))
   return `the host key has changed${shows}, known_hosts has ${recorded === '' ? 'another key' : recorded}${file === '' ? '' : ` (${file}:${line})`}`
 }
 
-function filedPrint(file: string, line: number): string {
+function readRecordedFingerprint(file: string, line: number): string {
   try {
     const text = readFileSync(file, 'utf8').split('\n')[line - 1]?.trim().split(/\s+/) ?? []
     const at = text.findIndex(word => /^(ssh-|ecdsa-|sk-)/.test(word))
@@ -95,13 +95,13 @@ function hostKeyHelp(text: string): string {
     : "Compare the fingerprint on the host's console, then add the key to known_hosts with ssh-keyscan. Or set ssh.hostKeys: accept-new."
 }
 
-function triedKeys(log: string): string[] {
+function parseOfferedKeys(log: string): string[] {
   return [...log.matchAll(/^debug1: Offering public key: (\S+) \S+ (SHA256:\S+)/gm)].map(
     ([, file = '', fingerprint = '']) => `${file} (${fingerprint})`,
   )
 }
 
 /** Returns the log lines that explain why a key was skipped, such as bad permissions or a wrong passphrase. */
-function triedNotes(lines: readonly string[]): string[] {
+function findKeyErrorLines(lines: readonly string[]): string[] {
   return lines.filter(line => /^(Load key|Load certificate|Permissions|sign_and_send_pubkey)/.test(line))
 }

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import type { Host, HostName } from '../../plan/step.ts'
-import type { Pins } from './pins.ts'
+import type { PinnedHostKeys } from './pins.ts'
 import type { ReadSshConfig } from './sshConfig.ts'
 
 /** A setting that the playbook may omit, so that OpenSSH's configuration supplies the value. */
-export type LeftOpen = 'user' | 'port'
+export type UnsetSshField = 'user' | 'port'
 
 export interface SshOptions {
   /** The SSH client: the built-in ssh2 library (default) or the system's `ssh` program. */
@@ -12,7 +12,7 @@ export interface SshOptions {
   /** For tests: the path of the `ssh` program, and a configuration file that replaces the default files. */
   readonly openssh?: { readonly program?: string; readonly file?: string }
   /** Host keys recorded earlier. A host must present its pinned key in addition to matching known_hosts. */
-  readonly pins?: Pins
+  readonly pins?: PinnedHostKeys
   /**
    * Paths of known_hosts files. New keys are appended to the first file. Defaults to the files from OpenSSH's
    * configuration, or else `~/.ssh/known_hosts`.
@@ -34,7 +34,7 @@ export interface SshOptions {
   /** Reads OpenSSH's configuration. If absent, that configuration is ignored. */
   readonly config?: ReadSshConfig
   /** For each host, the settings that the playbook omits and OpenSSH's configuration may supply. */
-  readonly open?: { readonly [host: HostName]: readonly LeftOpen[] }
+  readonly open?: { readonly [host: HostName]: readonly UnsetSshField[] }
   /** Environment variables for all remote commands. These override the login environment. */
   readonly env?: { readonly [name: string]: string }
   /** Resolves a secret reference such as `env:NAME`. Called only when a password is needed. */

@@ -2,14 +2,14 @@ import type { HostName } from '../../plan/step.ts'
 import { Unreachable } from '../session.ts'
 
 /** The key that each host presented earlier, in the form 'ssh-ed25519 SHA256:…'. */
-export type Pins = { readonly [host: HostName]: string }
+export type PinnedHostKeys = { readonly [host: HostName]: string }
 
 /** Returns an error if the host presents a key other than the pinned key, even if known_hosts trusts the new key. */
-export function checkPin(
+export function checkPinnedHostKey(
   host: HostName,
   where: string,
   presented: string | undefined,
-  pins: Pins | undefined,
+  pins: PinnedHostKeys | undefined,
 ): Unreachable | undefined {
   const pinned = pins?.[host]
   if (pinned === undefined || pinned === presented) return undefined

@@ -2,21 +2,21 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
 
 /** A running ProxyCommand whose stdin and stdout carry the SSH connection. */
-export interface Proxy {
+export interface ProxyProcess {
   readonly stream: Duplex
   /** Returns the exit status and stderr of the command, or undefined if the command still runs after one second. */
   failure(): Promise<string | undefined>
 }
 
-const SAID_CHARS = 1000
+const MAX_STDERR_CHARS = 1000
 
 /** Starts a ProxyCommand through the user's shell, as OpenSSH does. Closing the stream kills the command. */
-export function startProxy(command: string, env: NodeJS.ProcessEnv = process.env): Proxy {
+export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = process.env): ProxyProcess {
   const shell = env['SHELL']?.startsWith('/') === true ? env['SHELL'] : '/bin/sh'
   // A separate process group can be killed as a whole and does not receive Ctrl-C from the terminal.
   const child = spawn(shell, ['-c', `exec ${command}`], { stdio: 'pipe', detached: true, env })
   let stderr = ''
-  child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString('utf8')).slice(-SAID_CHARS)))
+  child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString('utf8')).slice(-MAX_STDERR_CHARS)))
   const ended = new Promise<string>(resolve => {
     child.once('error', error => {
       resolve(error.message)
@@ -29,7 +29,7 @@ export function startProxy(command: string, env: NodeJS.ProcessEnv = process.env
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
   stream.on('error', () => undefined)
   stream.once('close', () => {
-    end(child)
+    killProcessGroup(child)
   })
   return {
     stream,
@@ -43,7 +43,7 @@ export function startProxy(command: string, env: NodeJS.ProcessEnv = process.env
   }
 }
 
-function end(child: ChildProcess): void {
+function killProcessGroup(child: ChildProcess): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
   try {
     process.kill(-child.pid, 'SIGTERM')

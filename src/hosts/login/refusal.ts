@@ -1,20 +1,20 @@
 import { Unreachable } from '../session.ts'
-import type { Distrust } from './trust.ts'
+import type { HostKeyRejection } from './trust.ts'
 
 /** The server closed the connection before its SSH banner, as sshd does above MaxStartups. Safe to retry. */
-export class TurnedAway extends Unreachable {}
+export class DroppedBeforeBanner extends Unreachable {}
 
 /** The phases of connecting, in order: TCP connection, banner and key exchange, authentication, ready. */
-export type Phase = 'connect' | 'banner' | 'auth' | 'ready'
+export type ConnectPhase = 'connect' | 'banner' | 'auth' | 'ready'
 
 /** The state of a connection attempt, used to build error messages. */
-export interface Asked {
+export interface ConnectAttempt {
   readonly host: string
   /** The host as shown in messages, such as 'm1 (root@192.0.2.1:22)'. */
   readonly where: string
-  readonly phase: Phase
+  readonly phase: ConnectPhase
   readonly connectTimeoutSeconds: number
-  readonly distrust?: Distrust | undefined
+  readonly distrust?: HostKeyRejection | undefined
   readonly tried: readonly string[]
   readonly offered: readonly string[]
   /** True if the server accepted one authentication method and requires a second. */
@@ -25,21 +25,21 @@ export interface Asked {
   readonly greeting?: string
 }
 
-export function tookTooLong({ host, where, phase, connectTimeoutSeconds }: Asked): Unreachable {
+export function connectTimeoutError({ host, where, phase, connectTimeoutSeconds }: ConnectAttempt): Unreachable {
   const after = `within ${String(connectTimeoutSeconds)} s`
   const [reason, help] =
     phase === 'connect'
-      ? [`no TCP connection ${after}`, HELP.connect]
+      ? [`no TCP connection ${after}`, CONNECT_HELP.connect]
       : phase === 'banner'
-        ? [`connected, but the SSH server did not finish its greeting ${after}`, HELP.banner]
-        : [`the login did not end ${after}`, HELP.slowLogin]
+        ? [`connected, but the SSH server did not finish its greeting ${after}`, CONNECT_HELP.banner]
+        : [`the login did not end ${after}`, CONNECT_HELP.slowLogin]
   return new Unreachable(host, 'timeout', `${where}: ${reason}`, help)
 }
 
 /** Converts a connection error into a message with advice, depending on the phase in which the error occurred. */
-export function explain(
+export function explainConnectError(
   error: Error & { readonly level?: string; readonly code?: string | number },
-  attempt: Asked,
+  attempt: ConnectAttempt,
 ): Unreachable {
   const { host, where, phase, distrust } = attempt
   if (distrust !== undefined)
@@ -48,28 +48,28 @@ export function explain(
     error.level === 'client-authentication' ||
     (phase === 'auth' && /authentication/i.test(error.message))
   ) {
-    return loginRefused(attempt, error.level === 'client-authentication' ? '' : error.message)
+    return loginRefusedError(attempt, error.level === 'client-authentication' ? '' : error.message)
   }
   if (phase === 'connect') {
     const why = CONNECT_ERRORS[String(error.code)] ?? error.message
-    return new Unreachable(host, 'connect', `${where}: no connection: ${why}`, HELP.connect)
+    return new Unreachable(host, 'connect', `${where}: no connection: ${why}`, CONNECT_HELP.connect)
   }
   if (phase === 'auth') {
     const reason = `the connection broke during the login: ${error.message}`
-    return new Unreachable(host, 'connect', `${where}: ${reason}`, HELP.brokenLogin)
+    return new Unreachable(host, 'connect', `${where}: ${reason}`, CONNECT_HELP.brokenLogin)
   }
   if (/no matching/i.test(error.message))
-    return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, HELP.algorithms)
+    return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, CONNECT_HELP.algorithms)
   if (
-    isDroppedAtOnce(attempt.greeting) ||
+    hasNotAllowedNotice(attempt.greeting) ||
     /before handshake/.test(error.message) ||
     error.code === 'ECONNRESET'
   )
-    return hungUp(host, where, attempt.greeting)
-  return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, HELP.banner)
+    return droppedBeforeBannerError(host, where, attempt.greeting)
+  return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, CONNECT_HELP.banner)
 }
 
-export function loginRefused(
+export function loginRefusedError(
   {
     host,
     where,
@@ -77,7 +77,7 @@ export function loginRefused(
     offered,
     wantsMore,
     unusable,
-  }: Pick<Asked, 'host' | 'where' | 'tried' | 'offered' | 'wantsMore' | 'unusable'>,
+  }: Pick<ConnectAttempt, 'host' | 'where' | 'tried' | 'offered' | 'wantsMore' | 'unusable'>,
   serverText: string,
 ): Unreachable {
   const ways = tried.length === 0 ? 'no key or password was available' : `tried ${tried.join(', ')}`
@@ -89,24 +89,24 @@ export function loginRefused(
       host,
       'auth',
       `${where}: the server accepted the first authentication method and requires a second one (${offered.join(', ')})${why}: ${ways}${notes}`,
-      HELP.secondWay,
+      CONNECT_HELP.secondWay,
     )
   return new Unreachable(
     host,
     'auth',
     `${where}: the login was refused${why}: ${ways}${takes}${notes}`,
-    HELP.auth,
+    CONNECT_HELP.auth,
   )
 }
 
-export function hungUp(host: string, where: string, serverText?: string): TurnedAway {
-  return isDroppedAtOnce(serverText)
-    ? new TurnedAway(host, 'connect', `${where}: the server says "Not allowed at this time"`, HELP.penalty)
-    : new TurnedAway(host, 'connect', `${where}: the server hung up before its greeting`, HELP.turnedAway)
+export function droppedBeforeBannerError(host: string, where: string, serverText?: string): DroppedBeforeBanner {
+  return hasNotAllowedNotice(serverText)
+    ? new DroppedBeforeBanner(host, 'connect', `${where}: the server says "Not allowed at this time"`, CONNECT_HELP.penalty)
+    : new DroppedBeforeBanner(host, 'connect', `${where}: the server hung up before its greeting`, CONNECT_HELP.turnedAway)
 }
 
 /** OpenSSH 9.8 and later send this text instead of a banner when dropping a connection (sshd.c, drop_connection). */
-function isDroppedAtOnce(serverText = ''): boolean {
+function hasNotAllowedNotice(serverText = ''): boolean {
   return serverText.includes('Not allowed at this time')
 }
 
@@ -123,7 +123,7 @@ const CONNECT_ERRORS: { readonly [code: string]: string } = {
   ETIMEDOUT: 'no answer',
 }
 
-export const HELP = {
+export const CONNECT_HELP = {
   connect:
     'Check the address and port in the playbook, that the host is up, and that no firewall is in between.',
   banner:

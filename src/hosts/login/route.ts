@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import type { Host } from '../../plan/step.ts'
-import { configHelp } from './configHelp.ts'
+import { helpForSshConfigError } from './configHelp.ts'
 import type { SshOptions } from './options.ts'
 import { Unreachable } from '../session.ts'
-import { expandTokens, NoConfig, type SshConfig } from './sshConfig.ts'
+import { expandTokens, SshConfigError, type SshConfig } from './sshConfig.ts'
 
 /** The resolved SSH settings of one host. The playbook overrides OpenSSH's configuration, which overrides defaults. */
-export interface Route {
+export interface SshRoute {
   readonly address: string
   readonly port: number
   readonly user: string
@@ -20,14 +20,14 @@ export interface Route {
   readonly identitiesOnly: boolean
   readonly agent: string | undefined
   /** The ProxyCommand or the jump hosts, in connection order. Absent for a direct connection. */
-  readonly proxy?: { readonly command: string } | { readonly hops: readonly Hop[] }
+  readonly proxy?: { readonly command: string } | { readonly hops: readonly JumpHop[] }
   readonly family?: 4 | 6
   readonly bindAddress?: string
   /** Configured keys and certificates that cannot be used, each with the reason. */
   readonly unusable: readonly string[]
 }
 
-export interface Hop {
+export interface JumpHop {
   readonly user?: string
   readonly address: string
   readonly port?: number
@@ -39,11 +39,11 @@ export const USE_OPENSSH = 'set ssh.transport: openssh'
 const DEFAULT_KEYS = ['~/.ssh/id_ed25519', '~/.ssh/id_ecdsa', '~/.ssh/id_rsa']
 
 /** @throws Unreachable if OpenSSH's configuration is unreadable or has settings that ssh2 does not support */
-export async function routeTo(host: Host, options: SshOptions, home: string): Promise<Route> {
-  const hostAddress = bare(host.address)
+export async function resolveRoute(host: Host, options: SshOptions, home: string): Promise<SshRoute> {
+  const hostAddress = stripIpv6Brackets(host.address)
   const unsetFields = options.open?.[host.name] ?? []
-  const config = await configOf(host, options)
-  if (config !== undefined) refuseBeyond(host, config)
+  const config = await readHostSshConfig(host, options)
+  if (config !== undefined) assertConfigSupported(host, config)
   const address = config?.hostname ?? hostAddress
   const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
   const port = (unsetFields.includes('port') ? config?.port : undefined) ?? host.port
@@ -66,7 +66,7 @@ export async function routeTo(host: Host, options: SshOptions, home: string): Pr
     unusable.push(
       `${file}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`,
     )
-  const proxy = proxyOf(host, config, tokens)
+  const proxy = resolveProxy(host, config, tokens)
   return {
     address,
     port,
@@ -78,11 +78,11 @@ export async function routeTo(host: Host, options: SshOptions, home: string): Pr
       (config === undefined
         ? ['~/.ssh/known_hosts']
         : [...config.userKnownHostsFiles, ...config.globalKnownHostsFiles].flatMap(expand))
-    ).map(file => inHome(file, home)),
+    ).map(file => expandHome(file, home)),
     hostKeys: options.hostKeys ?? config?.hostKeys ?? 'strict',
     identities,
     identitiesOnly: host.identityFile !== undefined || config?.identitiesOnly === true,
-    agent: agentOf(options, config, expand, home),
+    agent: resolveAgentSocket(options, config, expand, home),
     ...(proxy !== undefined && { proxy }),
     ...(config?.family !== undefined && { family: config.family }),
     ...(config?.bindAddress !== undefined && { bindAddress: config.bindAddress }),
@@ -90,8 +90,8 @@ export async function routeTo(host: Host, options: SshOptions, home: string): Pr
   }
 }
 
-export async function configOf(host: Host, options: SshOptions): Promise<SshConfig | undefined> {
-  const hostAddress = bare(host.address)
+export async function readHostSshConfig(host: Host, options: SshOptions): Promise<SshConfig | undefined> {
+  const hostAddress = stripIpv6Brackets(host.address)
   const unsetFields = options.open?.[host.name] ?? []
   try {
     return await options.config?.(hostAddress, {
@@ -99,25 +99,25 @@ export async function configOf(host: Host, options: SshOptions): Promise<SshConf
       port: unsetFields.includes('port') ? undefined : host.port,
     })
   } catch (error) {
-    if (!(error instanceof NoConfig)) throw error
+    if (!(error instanceof SshConfigError)) throw error
     throw new Unreachable(
       host.name,
       'connect',
       `${host.name}: OpenSSH's configuration for ${hostAddress} cannot be read: ${error.message}`,
-      configHelp(error.message) ?? `Make "ssh -G ${hostAddress}" work on this machine.`,
+      helpForSshConfigError(error.message) ?? `Make "ssh -G ${hostAddress}" work on this machine.`,
     )
   }
 }
 
-function bare(address: string): string {
+function stripIpv6Brackets(address: string): string {
   return address.replace(/^\[(.*)\]$/, '$1')
 }
 
-export function inHome(file: string, home: string): string {
+export function expandHome(file: string, home: string): string {
   return file.startsWith('~/') ? join(home, file.slice(2)) : file
 }
 
-function refuseBeyond(host: Host, config: SshConfig): void {
+function assertConfigSupported(host: Host, config: SshConfig): void {
   // Ignoring KnownHostsCommand is safe, because that setting can only add trusted keys.
   const unsupported = config.beyond.filter(setting => !setting.startsWith('KnownHostsCommand'))
   if (unsupported.length === 0) return
@@ -129,7 +129,7 @@ function refuseBeyond(host: Host, config: SshConfig): void {
   )
 }
 
-function agentOf(
+function resolveAgentSocket(
   options: SshOptions,
   config: SshConfig | undefined,
   expand: (text: string) => string[],
@@ -146,17 +146,17 @@ function agentOf(
   if (configured === undefined || configured === 'SSH_AUTH_SOCK') return fromEnv('SSH_AUTH_SOCK')
   if (/^\$\w+$/.test(configured)) return fromEnv(configured.slice(1))
   const [path] = expand(configured)
-  return path === undefined ? undefined : inHome(path, home)
+  return path === undefined ? undefined : expandHome(path, home)
 }
 
-function proxyOf(
+function resolveProxy(
   host: Host,
   config: SshConfig | undefined,
   tokens: Parameters<typeof expandTokens>[1],
-): Route['proxy'] {
+): SshRoute['proxy'] {
   // A jump host in the playbook overrides any proxy in OpenSSH's configuration.
   if (config === undefined || host.jump !== undefined) return undefined
-  if (config.proxyJump !== undefined) return { hops: config.proxyJump.split(',').map(parseHop) }
+  if (config.proxyJump !== undefined) return { hops: config.proxyJump.split(',').map(parseJumpHop) }
   if (config.proxyCommand === undefined) return undefined
   const unsafeValue = [tokens.asked, tokens.hostname, tokens.user].find(
     word => !/^[\w.:%@][\w.:%@-]*$/.test(word),
@@ -174,7 +174,7 @@ function proxyOf(
 }
 
 /** Parses one ProxyJump entry: `[user@]host[:port]` or an ssh:// URI. */
-export function parseHop(text: string): Hop {
+export function parseJumpHop(text: string): JumpHop {
   const plain = text
     .trim()
     .replace(/^ssh:\/\//, '')

@@ -5,28 +5,28 @@ import { isIPv4 } from 'node:net'
  * True if OpenSSH's configuration is the same for every host, so that one `ssh -G` result can be reused.
  * @param log the output of `ssh -v -G`, which lists the configuration files that were read
  */
-export function isSameForAll(log: string): boolean {
+export function isConfigSameForAllHosts(log: string): boolean {
   const files = [...log.matchAll(/^debug1: Reading configuration data (.+?)\r?$/gm)].map(([, file]) => file)
   try {
-    return files.length > 0 && files.every(file => lines(file ?? '').every(isOfAll))
+    return files.length > 0 && files.every(file => readConfigLines(file ?? '').every(appliesToAllHosts))
   } catch {
     return false
   }
 }
 
 /** True for host names that `ssh` uses unchanged, without normalizing them. */
-export function isPlainName(host: string): boolean {
+export function isPlainHostName(host: string): boolean {
   return /^[\d.]+$/.test(host) ? isIPv4(host) : /^[a-z0-9][a-z0-9.-]*$/.test(host)
 }
 
-function lines(file: string): readonly string[] {
+function readConfigLines(file: string): readonly string[] {
   return readFileSync(file, 'utf8')
     .split('\n')
     .map(line => line.trim())
     .filter(line => line !== '' && !line.startsWith('#'))
 }
 
-function isOfAll(line: string): boolean {
+function appliesToAllHosts(line: string): boolean {
   const [, name = '', value = ''] = /^"?(\w+)"?(?:\s*=\s*|\s+)(.*)$/.exec(line) ?? []
   switch (name.toLowerCase()) {
     case '':

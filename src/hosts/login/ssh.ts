@@ -1,19 +1,19 @@
 import type { Duplex } from 'node:stream'
 import type { Host } from '../../plan/step.ts'
-import { privateRoom, type Room } from './askpass.ts'
-import { type Connection, connectOnce } from './connection.ts'
-import { type Gate, gates } from './gates.ts'
+import { createPrivateFolder, type PrivateFolder } from './askpass.ts'
+import { type SshConnection, connectWithSsh2 } from './connection.ts'
+import { type HandshakeLimiter, createHandshakeLimiter } from './gates.ts'
 import { sshHome } from './home.ts'
-import { createLink, type Link } from '../protocol/link.ts'
-import { localUser } from './localUser.ts'
-import { openMaster } from './master.ts'
-import type { LeftOpen, SshOptions } from './options.ts'
-import { startProxy } from './proxy.ts'
-import { remoteSession } from '../protocol/remote.ts'
+import { createHostLink, type HostLink } from '../protocol/link.ts'
+import { localUserName } from './localUser.ts'
+import { openControlMaster } from './master.ts'
+import type { UnsetSshField, SshOptions } from './options.ts'
+import { startProxyCommand } from './proxy.ts'
+import { createRemoteSession } from '../protocol/remote.ts'
 import { type Connect, Unreachable } from '../session.ts'
-import { refused } from './sudo.ts'
-import { type Trust, trustFiles } from './trust.ts'
-import { configOf, type Hop, type Route, routeTo } from './route.ts'
+import { sudoRefusedError } from './sudo.ts'
+import { type HostKeyStore, createHostKeyStore } from './trust.ts'
+import { readHostSshConfig, type JumpHop, type SshRoute, resolveRoute } from './route.ts'
 
 /**
  * Creates the function that opens SSH sessions. All sessions of a host share one connection, which is re-established
@@ -21,10 +21,10 @@ import { configOf, type Hop, type Route, routeTo } from './route.ts'
  * surfaces on the first request.
  */
 export function connectSsh(options: SshOptions): Connect {
-  const links = new Map<string, { readonly link: Link; users: number }>()
+  const links = new Map<string, { readonly link: HostLink; users: number }>()
 
   /** @param via the hosts already on the jump chain, used to detect cycles */
-  const acquire = (target: Target, via: readonly string[]): Taken => {
+  const acquire = (target: SshTarget, via: readonly string[]): AcquiredLink => {
     let entry = links.get(target.key)
     if (entry === undefined) {
       entry = { link: createTargetLink(target, via, shared), users: 0 }
@@ -49,8 +49,8 @@ export function connectSsh(options: SshOptions): Connect {
   const shared: SharedSshState = {
     options,
     home: options.home ?? sshHome(process.env),
-    limitHandshakes: gates(),
-    trust: trustFiles(options.knownHosts),
+    limitHandshakes: createHandshakeLimiter(),
+    trust: createHostKeyStore(options.knownHosts),
     acquire,
     isAnyLinkOpen: () => links.size > 0,
     room: undefined,
@@ -63,36 +63,36 @@ export function connectSsh(options: SshOptions): Connect {
       await release()
       throw error
     }
-    return remoteSession(link, release, host.name)
+    return createRemoteSession(link, release, host.name)
   }
 }
 
 interface SharedSshState {
   readonly options: SshOptions
   readonly home: string
-  readonly limitHandshakes: Gate
-  readonly trust: Trust
-  readonly acquire: (target: Target, via: readonly string[]) => Taken
+  readonly limitHandshakes: HandshakeLimiter
+  readonly trust: HostKeyStore
+  readonly acquire: (target: SshTarget, via: readonly string[]) => AcquiredLink
   readonly isAnyLinkOpen: () => boolean
   /** The folder for OpenSSH's control sockets. Created on first use and removed with the last link. */
-  room: Room | undefined
+  room: PrivateFolder | undefined
 }
 
 /** Creates the link to one host. Connecting acquires the link to its jump host, and closing releases that link. */
-function createTargetLink(target: Target, via: readonly string[], shared: SharedSshState): Link {
+function createTargetLink(target: SshTarget, via: readonly string[], shared: SharedSshState): HostLink {
   const { options, home, limitHandshakes, trust, acquire } = shared
   const { host } = target
   const config = target.open === undefined ? options : { ...options, open: { [host.name]: target.open } }
-  let jumpLink: Taken | undefined
-  let route: Route | undefined
-  const connectWithOpenSsh = async (): Promise<Connection> => {
-    const room = (shared.room ??= privateRoom())
-    const next = host.jump === undefined ? undefined : beforeOf(target, undefined, via, options)
+  let jumpLink: AcquiredLink | undefined
+  let route: SshRoute | undefined
+  const connectWithOpenSsh = async (): Promise<SshConnection> => {
+    const room = (shared.room ??= createPrivateFolder())
+    const next = host.jump === undefined ? undefined : findPreviousHop(target, undefined, via, options)
     if (next !== undefined) jumpLink ??= acquire(next, [...via, target.key])
     const through = await jumpLink?.link.connection()
-    const ssh = await configOf(host, options)
+    const ssh = await readHostSshConfig(host, options)
     return limitHandshakes(next === undefined ? host.address : `through ${next.host.name}`, () =>
-      openMaster(host, options, {
+      openControlMaster(host, options, {
         room,
         home,
         config: ssh,
@@ -100,14 +100,14 @@ function createTargetLink(target: Target, via: readonly string[], shared: Shared
       }),
     )
   }
-  const connect = async (): Promise<Connection> => {
+  const connect = async (): Promise<SshConnection> => {
     if (options.transport === 'openssh') return connectWithOpenSsh()
     // Start loading ssh2 now, while `ssh -G` runs in another process.
     void import('ssh2').catch(() => undefined)
-    route ??= await routeTo(host, config, home)
+    route ??= await resolveRoute(host, config, home)
     const { proxy, ...found } = route
-    const decided: Route = found
-    const next = beforeOf(target, proxy, via, options)
+    const decided: SshRoute = found
+    const next = findPreviousHop(target, proxy, via, options)
     const name = next?.host.name ?? route.address
     if (next !== undefined) {
       jumpLink ??= acquire(next, [...via, target.key])
@@ -115,18 +115,18 @@ function createTargetLink(target: Target, via: readonly string[], shared: Shared
       await jumpLink.link.connection()
     }
     return limitHandshakes(next === undefined ? name : `through ${name}`, () =>
-      connectOnce(host, decided, config, async () => {
+      connectWithSsh2(host, decided, config, async () => {
         const common = { trust, home, isJumpHost: via.length > 0 }
         if (jumpLink !== undefined)
-          return { ...common, through: await throughJump(host, decided, name, jumpLink.link, options) }
+          return { ...common, through: await openTunnel(host, decided, name, jumpLink.link, options) }
         const command = proxy !== undefined && 'command' in proxy ? proxy.command : undefined
-        return { ...common, ...(command !== undefined && { proxy: startProxy(command) }) }
+        return { ...common, ...(command !== undefined && { proxy: startProxyCommand(command) }) }
       }),
     )
   }
-  const link = createLink(host.name, connect, {
+  const link = createHostLink(host.name, connect, {
     reconnectSeconds: options.reconnectSeconds ?? 60,
-    refused: output => noShell({ ...host, user: route?.user ?? host.user }, output),
+    refused: output => noShellError({ ...host, user: route?.user ?? host.user }, output),
   })
   const close = async (): Promise<void> => {
     await link.close()
@@ -138,30 +138,30 @@ function createTargetLink(target: Target, via: readonly string[], shared: Shared
   return { ...link, close }
 }
 
-interface Taken {
-  readonly link: Link
+interface AcquiredLink {
+  readonly link: HostLink
   readonly release: () => void | Promise<void>
 }
 
 /** A host of the playbook, or a jump host from OpenSSH's configuration. */
-interface Target {
+interface SshTarget {
   readonly key: string
   readonly host: Host
   /** For a jump host: the settings that its ProxyJump entry omits. */
-  readonly open?: readonly LeftOpen[]
+  readonly open?: readonly UnsetSshField[]
   /** For a jump host: the preceding jump hosts, which override its own proxy configuration. */
-  readonly hops?: readonly Hop[]
+  readonly hops?: readonly JumpHop[]
 }
 
 /** Returns the jump host through which the target is reached, or undefined for a direct connection. */
-function beforeOf(
-  target: Target,
-  proxy: Route['proxy'],
+function findPreviousHop(
+  target: SshTarget,
+  proxy: SshRoute['proxy'],
   via: readonly string[],
   options: SshOptions,
-): Target | undefined {
+): SshTarget | undefined {
   if (target.host.jump !== undefined) {
-    const jump = jumpOf(target.host, via, options)
+    const jump = resolveJumpHost(target.host, via, options)
     return { key: jump.name, host: jump }
   }
   const hops = target.hops ?? (proxy !== undefined && 'hops' in proxy ? proxy.hops : [])
@@ -171,7 +171,7 @@ function beforeOf(
     .map(({ user, address, port }) => `${user ?? ''}@${address}:${String(port ?? '')}`)
     .join(',')
   const key = `ProxyJump ${text}`
-  if (via.includes(key)) throw circle(target.host.name, [...via, target.key, key])
+  if (via.includes(key)) throw jumpCycleError(target.host.name, [...via, target.key, key])
   const earlier = hops.slice(0, -1)
   return {
     key,
@@ -179,7 +179,7 @@ function beforeOf(
       name: `${last.address} (ProxyJump of ${via[0] ?? target.key})`,
       address: last.address,
       port: last.port ?? 22,
-      user: last.user ?? localUser(),
+      user: last.user ?? localUserName(),
       roles: [],
       sudo: 'no',
     },
@@ -192,7 +192,7 @@ function beforeOf(
   }
 }
 
-function jumpOf(host: Host, via: readonly string[], options: SshOptions): Host {
+function resolveJumpHost(host: Host, via: readonly string[], options: SshOptions): Host {
   const name = host.jump ?? ''
   const jump = options.host(name)
   if (jump === undefined) {
@@ -203,20 +203,20 @@ function jumpOf(host: Host, via: readonly string[], options: SshOptions): Host {
       'Name a host of the playbook in "jump".',
     )
   }
-  if (name === host.name || via.includes(name)) throw circle(host.name, [...via, host.name, name])
+  if (name === host.name || via.includes(name)) throw jumpCycleError(host.name, [...via, host.name, name])
   return jump
 }
 
-function circle(host: string, via: readonly string[]): Unreachable {
+function jumpCycleError(host: string, via: readonly string[]): Unreachable {
   const text = `the jump hosts form a cycle: ${via.join(' through ')}`
   return new Unreachable(host, 'connect', text, 'Take one "jump" (or ProxyJump) away.')
 }
 
-async function throughJump(
+async function openTunnel(
   host: Host,
-  route: Route,
+  route: SshRoute,
   jumpName: string,
-  jump: Link,
+  jump: HostLink,
   { connectTimeoutSeconds: seconds }: SshOptions,
 ): Promise<Duplex> {
   const connection = await jump.connection()
@@ -244,9 +244,9 @@ async function throughJump(
   }
 }
 
-function noShell(host: Host, output: string): Unreachable {
+function noShellError(host: Host, output: string): Unreachable {
   // sudo always prints a message when it refuses. Without that message, the cause is a login script or forced command.
-  if (host.sudo !== 'no' && /sudo/i.test(output)) return refused(host, output)
+  if (host.sudo !== 'no' && /sudo/i.test(output)) return sudoRefusedError(host, output)
   return new Unreachable(
     host.name,
     'connect',

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { hostname, networkInterfaces } from 'node:os'
-import { isPlainName, isSameForAll } from './sameForAll.ts'
-import { localUser } from './localUser.ts'
+import { isPlainHostName, isConfigSameForAllHosts } from './sameForAll.ts'
+import { localUserName } from './localUser.ts'
 
 /** The settings from `ssh -G` for one host that the ssh2 transport understands. */
 export interface SshConfig {
@@ -33,39 +33,39 @@ export interface SshConfig {
 }
 
 /** The user and port from the playbook. Passed to `ssh -G` so that `Match user` and %p work. */
-export interface Said {
+export interface PlaybookSshSettings {
   readonly user?: string | undefined
   readonly port?: number | undefined
 }
 
 /** Resolves to undefined if `ssh` is not installed or cannot run as this user. @throws SshConfigError */
-export type ReadSshConfig = (host: string, settings: Said) => Promise<SshConfig | undefined>
+export type ReadSshConfig = (host: string, settings: PlaybookSshSettings) => Promise<SshConfig | undefined>
 
 /** `ssh -G` failed. The message is the error output of `ssh`, with file and line. */
-export class NoConfig extends Error {
+export class SshConfigError extends Error {
   override readonly name = 'NoConfig'
 }
 
-interface Output {
+interface ProcessOutput {
   readonly out: string
   readonly err: string
 }
 
-interface Read {
+interface ConfigResult {
   readonly config: SshConfig
   /** True if the configuration is the same for every host. */
   readonly appliesToAll: boolean
 }
 
-const LIMIT_MS = 10_000
-const AT_ONCE = 4
+const TIMEOUT_MS = 10_000
+const MAX_CONCURRENT_READS = 4
 
 /**
  * Reads OpenSSH's configuration by running `ssh -G`, so that Host, Match and Include behave exactly as in `ssh`.
  * Results are cached, and shared between hosts if the configuration is the same for all.
  * @param options.file replaces the default configuration files, like `ssh -F`
  */
-export function sshConfigReader(
+export function createSshConfigReader(
   options: {
     readonly program?: string
     readonly file?: string
@@ -75,22 +75,22 @@ export function sshConfigReader(
   } = {},
 ): ReadSshConfig {
   const cache = new Map<string, Promise<SshConfig | undefined>>()
-  const firstReads = new Map<string, Promise<Read | undefined>>()
+  const firstReads = new Map<string, Promise<ConfigResult | undefined>>()
   const program = options.program ?? 'ssh'
-  const me = options.me ?? localUser()
+  const me = options.me ?? localUserName()
   const from = options.file === undefined ? [] : ['-F', options.file]
   let isWarned = false
   let running = 0
   const waiting: (() => void)[] = []
 
-  const ask = async (args: readonly string[]): Promise<Output | undefined> => {
-    if (running >= AT_ONCE) await new Promise<void>(start => waiting.push(start))
+  const ask = async (args: readonly string[]): Promise<ProcessOutput | undefined> => {
+    if (running >= MAX_CONCURRENT_READS) await new Promise<void>(start => waiting.push(start))
     running += 1
     try {
-      return await output(program, args)
+      return await runProgram(program, args)
     } catch (error) {
       // `ssh` refuses to run under a user id without an account, which is common in OpenShift containers.
-      if (!(error instanceof NoConfig) || !/no user exists|you don't exist/i.test(error.message)) throw error
+      if (!(error instanceof SshConfigError) || !/no user exists|you don't exist/i.test(error.message)) throw error
       if (!isWarned) options.warn?.(`OpenSSH's configuration is not used: ${error.message}`)
       isWarned = true
       return undefined
@@ -99,7 +99,7 @@ export function sshConfigReader(
       waiting.shift()?.()
     }
   }
-  const read = async (host: string, { user, port }: Said): Promise<Read | undefined> => {
+  const read = async (host: string, { user, port }: PlaybookSshSettings): Promise<ConfigResult | undefined> => {
     const words = [
       ...(user === undefined ? [] : ['-l', user]),
       ...(port === undefined ? [] : ['-p', `${port}`]),
@@ -111,10 +111,10 @@ export function sshConfigReader(
     const named = user ?? (shown === me && !(await isUserConfigured(host)) ? undefined : shown)
     return {
       config: { ...config, ...(named !== undefined && { user: named }) },
-      appliesToAll: isPlainName(host) && isSameForAll(answer.err),
+      appliesToAll: isPlainHostName(host) && isConfigSameForAllHosts(answer.err),
     }
   }
-  const readOrShare = async (host: string, settings: Said): Promise<SshConfig | undefined> => {
+  const readOrShare = async (host: string, settings: PlaybookSshSettings): Promise<SshConfig | undefined> => {
     const key = JSON.stringify([settings.user, settings.port])
     const first = firstReads.get(key)
     if (first === undefined) {
@@ -123,7 +123,7 @@ export function sshConfigReader(
       return (await reading)?.config
     }
     const other = await first.catch(() => undefined)
-    if (other?.appliesToAll === true && isPlainName(host))
+    if (other?.appliesToAll === true && isPlainHostName(host))
       return { ...other.config, asked: host, hostname: host }
     return (await read(host, settings))?.config
   }
@@ -132,7 +132,7 @@ export function sshConfigReader(
     const files = options.file === undefined ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : [options.file]
     const placeholderUser = 'runbook-nobody'
     const text = [...files.map(file => `Include "${file}"`), 'Host *', `User ${placeholderUser}`].join('\n')
-    const asked = await outputWith(program, text, host)
+    const asked = await runSshWithConfigText(program, text, host)
     return parseSshConfig(asked?.out ?? '', host).user !== placeholderUser
   }
   return (host, settings) => {
@@ -144,21 +144,21 @@ export function sshConfigReader(
 }
 
 /** Runs `ssh -G` on the given configuration text. Uses a pipe because there may be no writable folder. */
-function outputWith(program: string, text: string, host: string): Promise<Output | undefined> {
+function runSshWithConfigText(program: string, text: string, host: string): Promise<ProcessOutput | undefined> {
   const line = 'printf "%s\\n" "$1" | "$2" -F /dev/stdin -G -- "$3"'
-  return output('sh', ['-c', line, 'runbook-ssh', text, program, host])
+  return runProgram('sh', ['-c', line, 'runbook-ssh', text, program, host])
 }
 
-function output(program: string, args: readonly string[]): Promise<Output | undefined> {
+function runProgram(program: string, args: readonly string[]): Promise<ProcessOutput | undefined> {
   return new Promise((resolve, reject) => {
-    const child = execFile(program, [...args], { timeout: LIMIT_MS, encoding: 'utf8' }, (error, out, err) => {
+    const child = execFile(program, [...args], { timeout: TIMEOUT_MS, encoding: 'utf8' }, (error, out, err) => {
       if (error === null) resolve({ out, err })
       else if (error.code === 'ENOENT') resolve(undefined)
       else if (error.killed === true)
-        reject(new NoConfig(`"${program} -G" gave no answer within ${LIMIT_MS / 1000} s`))
+        reject(new SshConfigError(`"${program} -G" gave no answer within ${TIMEOUT_MS / 1000} s`))
       else {
         const errorLines = err.split('\n').filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
-        reject(new NoConfig(errorLines.slice(-3).join('; ') || error.message))
+        reject(new SshConfigError(errorLines.slice(-3).join('; ') || error.message))
       }
     })
     child.stdin?.end()
@@ -189,12 +189,12 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
   const strict = firstValue('stricthostkeychecking') ?? 'ask'
   const family = firstValue('addressfamily')
   const boundTo = firstValue('bindinterface')
-  const bound = boundTo === undefined ? undefined : addressOf(boundTo, family === 'inet6' ? 'IPv6' : 'IPv4')
+  const bound = boundTo === undefined ? undefined : findInterfaceAddress(boundTo, family === 'inet6' ? 'IPv6' : 'IPv4')
   const beyond = [
     ...(boundTo !== undefined && bound === undefined ? [`BindInterface ${boundTo}`] : []),
     ...['revokedhostkeys', 'knownhostscommand'].flatMap(name => {
       const value = firstValue(name)
-      return value === undefined ? [] : [`${SPELT[name] ?? name} ${value}`]
+      return value === undefined ? [] : [`${OPTION_SPELLINGS[name] ?? name} ${value}`]
     }),
     ...(firstValue('proxyusefdpass') === 'yes' && firstValue('proxycommand') !== undefined
       ? ['ProxyUseFdpass yes']
@@ -227,11 +227,11 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
   }
 }
 
-function addressOf(name: string, family: 'IPv4' | 'IPv6'): string | undefined {
+function findInterfaceAddress(name: string, family: 'IPv4' | 'IPv6'): string | undefined {
   return networkInterfaces()[name]?.find(entry => entry.family === family)?.address
 }
 
-const SPELT: { readonly [name: string]: string } = {
+const OPTION_SPELLINGS: { readonly [name: string]: string } = {
   revokedhostkeys: 'RevokedHostKeys',
   knownhostscommand: 'KnownHostsCommand',
 }
@@ -259,7 +259,7 @@ export function expandTokens(text: string, at: TokenValues): string | undefined 
     n: at.asked,
     p: String(at.port),
     r: at.user,
-    u: localUser(),
+    u: localUserName(),
     C: createHash('sha1')
       .update(`${local}${at.hostname}${String(at.port)}${at.user}`)
       .digest('hex'),

@@ -9,27 +9,27 @@ const READY = 'runbook-sudo-ready'
  * Returns the command that starts `sh` on a channel, with sudo if configured. Valid in sh, bash, fish and csh. The
  * custom sudo prompt ensures that the password is sent only on request, and only once.
  */
-export function bootCommand(sudo: Host['sudo']): string {
+export function shellStartCommand(sudo: Host['sudo']): string {
   if (sudo === 'no') return 'exec sh'
   if (sudo === 'nopasswd') return 'exec sudo -H -n sh'
   return `exec sudo -H -S -p ${PROMPT} sh -c 'echo ${READY};exec sh'`
 }
 
 /** Exported so that the simulated SSH server can imitate sudo. */
-export const SUDO_WORDS = { prompt: PROMPT, ready: READY }
+export const SUDO_MARKERS = { prompt: PROMPT, ready: READY }
 
 /** Allows for slow DNS or a second-factor confirmation. Some sudo setups would wait forever. */
-const LIMIT_MS = 60_000
+const SUDO_TIMEOUT_MS = 60_000
 
 /**
  * Sends the password when sudo prompts, and resolves once the shell has started.
  * @throws Unreachable ('sudo'), ShellLost
  */
-export function becomeRoot(
+export function answerSudoPrompt(
   host: Host,
   channel: ShellChannel,
   password: string | undefined,
-  limitMs = LIMIT_MS,
+  limitMs = SUDO_TIMEOUT_MS,
 ): Promise<void> {
   if (password === undefined) return Promise.resolve()
   return new Promise((resolve, reject) => {
@@ -48,7 +48,7 @@ export function becomeRoot(
         if (promptCount === 1) channel.write(`${password}\n`)
         else
           settle(() => {
-            reject(refused(host, 'sudo refused the password'))
+            reject(sudoRefusedError(host, 'sudo refused the password'))
           })
       }
     }
@@ -56,7 +56,7 @@ export function becomeRoot(
       settle(() => {
         reject(
           promptCount > 0 || /sudo/.test(err)
-            ? refused(host, err.trim())
+            ? sudoRefusedError(host, err.trim())
             : new ShellLost(false, (out + err).trim()),
         )
       })
@@ -65,7 +65,7 @@ export function becomeRoot(
       const last = err.trim() === '' ? 'it said nothing' : `its last words: ${err.trim().slice(-200)}`
       const reason = `sudo did not finish within ${String(limitMs / 1000)} s (${last}); it may ask for something else than the password, or wait for a name service`
       settle(() => {
-        reject(refused(host, reason))
+        reject(sudoRefusedError(host, reason))
       })
     }, limitMs)
     const settle = (finish: () => void): void => {
@@ -81,7 +81,7 @@ export function becomeRoot(
   })
 }
 
-export function refused(host: Host, reason: string): Unreachable {
+export function sudoRefusedError(host: Host, reason: string): Unreachable {
   return new Unreachable(
     host.name,
     'sudo',

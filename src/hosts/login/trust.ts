@@ -1,52 +1,52 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { decodeText, utf16OrderOf } from '../../plan/encoding.ts'
+import { decodeText, detectUtf16Order } from '../../plan/encoding.ts'
 import {
-  algorithmsFor,
+  knownKeyAlgorithms,
   fingerprint,
-  hostName,
-  judge,
+  knownHostsName,
+  verifyHostKey,
   keyType,
   type KnownHost,
-  knownHostsLine,
+  formatKnownHostsLine,
   parseKnownHosts,
 } from './knownHosts.ts'
-import { type Route, USE_OPENSSH } from './route.ts'
+import { type SshRoute, USE_OPENSSH } from './route.ts'
 
-export interface Distrust {
+export interface HostKeyRejection {
   readonly message: string
   readonly help: string
 }
 
 /** The known_hosts entries, including keys accepted during this run. */
-export interface Trust {
+export interface HostKeyStore {
   /** Returns undefined if the key is trusted. With `accept-new`, records an unknown key and trusts it. */
-  check(route: Route, key: Uint8Array): Distrust | undefined
+  check(route: SshRoute, key: Uint8Array): HostKeyRejection | undefined
   /** Returns the host key algorithms to request first. */
-  algorithms(route: Route): string[]
+  algorithms(route: SshRoute): string[]
 }
 
 /** Reads each known_hosts file once, on first use. A missing file counts as empty; an unreadable file throws. */
-export function trustFiles(extraLines = ''): Trust {
+export function createHostKeyStore(extraLines = ''): HostKeyStore {
   const lines = new Map<string, KnownHost[]>([['', parseKnownHosts(extraLines, 'given')]])
   const read = (file: string): KnownHost[] => {
     let known = lines.get(file)
-    if (known === undefined) lines.set(file, (known = parseKnownHosts(readIfThere(file), file)))
+    if (known === undefined) lines.set(file, (known = parseKnownHosts(readFileOrEmpty(file), file)))
     return known
   }
-  const linesOfRoute = (route: Route): KnownHost[] => ['', ...route.knownHostsFiles].flatMap(read)
+  const linesOfRoute = (route: SshRoute): KnownHost[] => ['', ...route.knownHostsFiles].flatMap(read)
 
   return {
-    algorithms: route => algorithmsFor(linesOfRoute(route), route.known.address, route.known.port),
+    algorithms: route => knownKeyAlgorithms(linesOfRoute(route), route.known.address, route.known.port),
     check(route, key) {
       const { address, port } = route.known
       const known = linesOfRoute(route)
       const first = route.knownHostsFiles[0]
-      const verdict = judge(known, address, port, key)
+      const verdict = verifyHostKey(known, address, port, key)
       if (verdict.ok) return undefined
-      const name = hostName(address, port)
+      const name = knownHostsName(address, port)
       // ssh-keyscan ignores HostKeyAlias, so the suggested command rewrites the host name with sed.
-      const renamed = name === hostName(route.address, route.port) ? '' : ` | sed 's/^[^ ]*/${name}/'`
+      const renamed = name === knownHostsName(route.address, route.port) ? '' : ` | sed 's/^[^ ]*/${name}/'`
       const scan = `ssh-keyscan -p ${String(route.port)} ${route.address}${renamed}`
       const shown = `${keyType(key)} ${fingerprint(key)}`
       const places =
@@ -56,7 +56,7 @@ export function trustFiles(extraLines = ''): Trust {
       switch (verdict.why) {
         case 'changed':
           return {
-            message: `the host key of ${name} has changed: it shows ${shown}, known_hosts has ${verdict.expected.map(shownLine).join(' and ')} (${places})`,
+            message: `the host key of ${name} has changed: it shows ${shown}, known_hosts has ${verdict.expected.map(formatKnownKey).join(' and ')} (${places})`,
             help: `This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then: ssh-keygen -R '${name}'`,
           }
         case 'revoked':
@@ -78,10 +78,10 @@ export function trustFiles(extraLines = ''): Trust {
           help: `Compare the fingerprint on the host's console, then: ${scan} >> ${first ?? '~/.ssh/known_hosts'}. Or set ssh.hostKeys: accept-new.`,
         }
       }
-      const line = knownHostsLine(address, port, key)
+      const line = formatKnownHostsLine(address, port, key)
       if (first !== undefined) {
         try {
-          append(first, line)
+          appendKnownHostsLine(first, line)
         } catch (error) {
           return {
             message: `the new host key of ${name} could not be added to known_hosts: ${error instanceof Error ? error.message : String(error)}`,
@@ -95,11 +95,11 @@ export function trustFiles(extraLines = ''): Trust {
   }
 }
 
-function shownLine(line: KnownHost): string {
+function formatKnownKey(line: KnownHost): string {
   return `${line.type} ${fingerprint(Buffer.from(line.key, 'base64'))}`
 }
 
-function readIfThere(file: string): string {
+function readFileOrEmpty(file: string): string {
   try {
     return decodeText(readFileSync(file))
   } catch (error) {
@@ -109,11 +109,11 @@ function readIfThere(file: string): string {
 }
 
 /** Appends in the file's existing encoding. A single write keeps lines of concurrent processes from interleaving. */
-function append(file: string, line: string): void {
+function appendKnownHostsLine(file: string, line: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
-  const text = readIfThere(file)
+  const text = readFileOrEmpty(file)
   const added = text === '' || text.endsWith('\n') ? line : `\n${line}`
-  const order = existsSync(file) ? utf16OrderOf(readFileSync(file)) : undefined
+  const order = existsSync(file) ? detectUtf16Order(readFileSync(file)) : undefined
   const bytes = Buffer.from(added, order === undefined ? 'utf8' : 'utf16le')
   appendFileSync(file, order === 'big' ? bytes.swap16() : bytes, { mode: 0o600 })
 }

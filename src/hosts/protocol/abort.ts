@@ -1,5 +1,5 @@
-import type { Line, Session } from '../session.ts'
-import { jobFolder } from './calls.ts'
+import type { CommandLine, Session } from '../session.ts'
+import { jobFolderName } from './calls.ts'
 
 /**
  * Aborts a job on the host. Arguments: job folder, audit line, message.
@@ -8,7 +8,7 @@ import { jobFolder } from './calls.ts'
  * 3. Sends TERM to the process group, then KILL after ten seconds. Under systemd, also kills the unit.
  * A batched command has no process group of its own. Its shell's watcher sees the marker and kills the command.
  */
-const SCRIPT = `if [ "$(id -u)" = 0 ]; then home=/var/lib/runbook log=/var/log/runbook; else home=$HOME/.runbook log=$HOME/.runbook; fi
+const ABORT_SCRIPT = `if [ "$(id -u)" = 0 ]; then home=/var/lib/runbook log=/var/log/runbook; else home=$HOME/.runbook log=$HOME/.runbook; fi
 dir=$home/jobs/$1
 umask 077
 ended() { for rc in "$dir"/rc.*; do [ -e "$rc" ] && return; done; return 1; }
@@ -48,10 +48,10 @@ if [ -d /run/systemd/system ]; then
 fi
 echo aborted`
 
-const NOT_STARTED = 126
+const NOT_STARTED_CODE = 126
 
 /** Leaves enough time for SIGTERM, the ten-second grace period and SIGKILL. */
-const LIMIT_MS = 60_000
+const ABORT_TIMEOUT_MS = 60_000
 
 /**
  * The result of aborting a job:
@@ -60,7 +60,7 @@ const LIMIT_MS = 60_000
  * - gone: the job was no longer running and left no exit code.
  * - unknown: the host has no such job.
  */
-export type Aborted =
+export type AbortResult =
   | { readonly state: 'aborted' | 'gone' | 'unknown' }
   | { readonly state: 'ended'; readonly code: number }
 
@@ -74,31 +74,31 @@ export async function abortJob(
   job: string,
   abortJobName: string,
   notes: { readonly audit: object; readonly words: string },
-): Promise<Aborted | undefined> {
-  const line: Line = {
-    argv: ['sh', '-c', SCRIPT, 'runbook-abort', jobFolder(job), JSON.stringify(notes.audit), notes.words],
+): Promise<AbortResult | undefined> {
+  const line: CommandLine = {
+    argv: ['sh', '-c', ABORT_SCRIPT, 'runbook-abort', jobFolderName(job), JSON.stringify(notes.audit), notes.words],
     env: {},
   }
-  let end = await session.exec(line, { job: abortJobName, timeoutMs: LIMIT_MS, onLine: () => undefined })
+  let end = await session.exec(line, { job: abortJobName, timeoutMs: ABORT_TIMEOUT_MS, onLine: () => undefined })
   // Starting a job fails on a full disk. Retry as a probe, which needs no disk space.
-  if (end.code === NOT_STARTED) [end = end] = await session.probe([line], { timeoutMs: LIMIT_MS })
+  if (end.code === NOT_STARTED_CODE) [end = end] = await session.probe([line], { timeoutMs: ABORT_TIMEOUT_MS })
   const { code, stdout } = end
   const [, state, ended] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
   if (code !== 0 || state === undefined) return undefined
   return state === 'ended'
     ? { state, code: Number(ended) }
-    : { state: state as Exclude<Aborted['state'], 'ended'> }
+    : { state: state as Exclude<AbortResult['state'], 'ended'> }
 }
 
 /** A job starts only if its launcher can create the file `sup`, so creating that file first blocks the job. */
-const CALL_OFF = `home=/var/lib/runbook
+const CANCEL_SCRIPT = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C
 true >"$home/jobs/$1/sup"`
 
 /** Prevents a submitted job from starting. Returns false if the job has started or the outcome is unknown. */
-export async function callOff(session: Pick<Session, 'probe'>, job: string): Promise<boolean> {
-  const line = { argv: ['sh', '-c', CALL_OFF, 'runbook-call-off', jobFolder(job)], env: {} }
+export async function cancelUnstartedJob(session: Pick<Session, 'probe'>, job: string): Promise<boolean> {
+  const line = { argv: ['sh', '-c', CANCEL_SCRIPT, 'runbook-call-off', jobFolderName(job)], env: {} }
   const [exit] = await session.probe([line], { timeoutMs: 10_000 })
   return exit?.code === 0
 }

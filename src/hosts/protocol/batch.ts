@@ -1,17 +1,17 @@
 import type { Exit } from '../../plan/fact.ts'
 import { judgeAnswer, type ShellCheck, type ShellVerdict } from '../../plan/shellCheck.ts'
 import type { Fence } from '../agent/lease.ts'
-import type { Line, Session } from '../session.ts'
+import type { CommandLine, Session } from '../session.ts'
 
 /** A read-only command and the rule by which the host evaluates its result. */
 export interface BatchCheck {
-  readonly line: Line
+  readonly line: CommandLine
   readonly check: ShellCheck
 }
 
 /** A short command or a file write. A host never starts the same job name twice. */
 export type BatchEffect =
-  | { readonly exec: Line; readonly job: string; readonly timeoutSeconds: number }
+  | { readonly exec: CommandLine; readonly job: string; readonly timeoutSeconds: number }
   | { readonly write: string; readonly content: Uint8Array; readonly mode: string }
 
 /**
@@ -58,10 +58,10 @@ export interface BatchStop {
   readonly lost?: true
 }
 
-export const CHECK_SECONDS = 30
+export const CHECK_TIMEOUT_SECONDS = 30
 
 /** Runs a batch through ordinary session calls. Simulated hosts use this in place of agent/batch.sh. */
-export async function stepByStep(
+export async function runBatchSequentially(
   session: Pick<Session, 'probe' | 'exec' | 'write'>,
   { steps, fence, listener }: Batch,
 ): Promise<BatchStop | undefined> {
@@ -70,7 +70,7 @@ export async function stepByStep(
   ): Promise<{ readonly results: readonly Exit[]; readonly verdicts: readonly ShellVerdict[] }> => {
     const results = await session.probe(
       checks.map(({ line }) => line),
-      { timeoutMs: CHECK_SECONDS * 1000 },
+      { timeoutMs: CHECK_TIMEOUT_SECONDS * 1000 },
     )
     const verdicts = checks.map(({ check }, i) =>
       judgeAnswer(check, results[i] ?? { code: undefined, stdout: '', stderr: '' }),

@@ -1,9 +1,9 @@
-import { pathLookOf } from '../../plan/pathLook.ts'
-import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_SECONDS } from './batch.ts'
-import type { Line } from '../session.ts'
+import { parsePathProbe } from '../../plan/pathLook.ts'
+import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
+import type { CommandLine } from '../session.ts'
 
 /** The purpose of a check: a precondition, the goal before the effects, or the goal after the effects. */
-export type Role = 'needs' | 'goal' | 'after'
+export type CheckRole = 'needs' | 'goal' | 'after'
 
 /** The remote calls that make up a batch. The host answers with a stream of progress events, not once per call. */
 export type BatchCall =
@@ -11,11 +11,11 @@ export type BatchCall =
   | { readonly call: 'batch'; readonly names: readonly string[] }
   | { readonly call: 'step' }
   /** Checks whether a path exists, without starting a process. */
-  | { readonly call: 'there'; readonly role: Role; readonly path: string }
+  | { readonly call: 'there'; readonly role: CheckRole; readonly path: string }
   /** Checks the metadata of a path and, for a file, its checksum. */
   | {
       readonly call: 'see'
-      readonly role: Role
+      readonly role: CheckRole
       readonly asks: 'path' | 'file'
       readonly holds: string
       readonly known: readonly [string, string]
@@ -24,15 +24,15 @@ export type BatchCall =
   /** Runs a check command. `seconds: 0` means no timeout. */
   | {
       readonly call: 'glance'
-      readonly role: Role
+      readonly role: CheckRole
       readonly seconds: number
       readonly holds: string
       readonly known: readonly [string, string]
-      readonly line: Line
+      readonly line: CommandLine
     }
   /** Ends the initial checks of a step. With `always`, the effects run unconditionally. */
   | { readonly call: 'act'; readonly always?: true }
-  | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: Line }
+  | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: CommandLine }
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }
   | { readonly call: 'over' }
 
@@ -43,7 +43,7 @@ export type BatchCall =
  * - `begun`, then `out`, `err` and `ended STATE [CODE]` for each effect, then `done`.
  * - `halt look|goal`, `fenced`, `unable`: the batch stopped (failed check, lost lease, or batches unsupported).
  */
-export type BatchWord =
+export type BatchEventWord =
   | 'there'
   | 'seen'
   | 'noted'
@@ -57,7 +57,7 @@ export type BatchWord =
   | 'fenced'
   | 'unable'
 
-export function batchCalls(
+export function buildBatchCalls(
   steps: readonly BatchStep[],
   upcomingJobs: readonly string[] = [],
 ): readonly BatchCall[] {
@@ -68,26 +68,26 @@ export function batchCalls(
     { call: 'batch', names: [...names, ...upcomingJobs] },
     ...steps.flatMap(({ needs, goal, effects }): readonly BatchCall[] => [
       { call: 'step' },
-      ...needs.map(check => lookCall('needs', check)),
-      ...goal.map(check => lookCall('goal', check)),
+      ...needs.map(check => toCheckCall('needs', check)),
+      ...goal.map(check => toCheckCall('goal', check)),
       { call: 'act', ...(goal.length === 0 && { always: true }) },
-      ...effects.map(effectCall),
-      ...goal.map(check => lookCall('after', check)),
+      ...effects.map(toEffectCall),
+      ...goal.map(check => toCheckCall('after', check)),
     ]),
     { call: 'over' },
   ]
 }
 
-function lookCall(role: Role, { line, check }: BatchCheck): BatchCall {
-  const pathQuery = pathLookOf(line.argv)
+function toCheckCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
+  const pathQuery = parsePathProbe(line.argv)
   if (pathQuery?.asks === 'there') return { call: 'there', role, path: pathQuery.path }
   const { holds, known } = check
   if (pathQuery !== undefined)
     return { call: 'see', role, asks: pathQuery.asks, holds, known, path: pathQuery.path }
-  return { call: 'glance', role, seconds: check.quick ? 0 : CHECK_SECONDS, holds, known, line }
+  return { call: 'glance', role, seconds: check.quick ? 0 : CHECK_TIMEOUT_SECONDS, holds, known, line }
 }
 
-function effectCall(effect: BatchEffect): BatchCall {
+function toEffectCall(effect: BatchEffect): BatchCall {
   if ('write' in effect) return { call: 'put', path: effect.write, mode: effect.mode, bytes: effect.content }
   return { call: 'effect', name: effect.job, seconds: effect.timeoutSeconds, line: effect.exec }
 }

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
 import type { BatchCall } from './batchCalls.ts'
-import type { Fence, KeepAct, LeaseAct } from '../agent/lease.ts'
-import { isPlain } from './plain.ts'
+import type { Fence, RunStoreAction, LeaseAction } from '../agent/lease.ts'
+import { isSimpleCommand } from './plain.ts'
 import { quote } from '../../plan/quote.ts'
-import type { Line, Source } from '../session.ts'
+import type { CommandLine, ByteSource } from '../session.ts'
 
 /**
  * A call to one of the shell functions in hosts/agent, sent as the line `{ name arg arg; }`. A truncated line lacks the
  * closing brace, so the shell never runs half a command.
  */
-export type Call =
+export type AgentCall =
   | BatchCall
   /** Starts the session. `env` overrides the login environment for all commands. */
-  | { readonly call: 'hello'; readonly nonce: string; readonly env?: Line['env'] }
-  | { readonly call: 'probe'; readonly id: number; readonly seconds: number; readonly line: Line }
+  | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
+  | { readonly call: 'probe'; readonly id: number; readonly seconds: number; readonly line: CommandLine }
   /** Fetches the metadata of many paths, and checksums for some, in one call. */
   | {
       readonly call: 'paths'
@@ -29,7 +29,7 @@ export type Call =
       readonly id: number
       readonly name: string
       readonly seconds: number
-      readonly line: Line
+      readonly line: CommandLine
     }
   /** Streams a job's output from the given byte offsets, polling after each delay (in seconds) until the job ends. */
   | {
@@ -47,10 +47,10 @@ export type Call =
   | { readonly call: 'more'; readonly text: string }
   /** Makes the following calls of the message conditional on this lease. */
   | { readonly call: 'fence'; readonly epoch: number; readonly nonce: string }
-  | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAct }
+  | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAction }
   /** Fetches the last lines of the host's audit log. */
   | { readonly call: 'audit'; readonly id: number; readonly lines: number }
-  | { readonly call: 'keep'; readonly id: number; readonly act: KeepAct }
+  | { readonly call: 'keep'; readonly id: number; readonly act: RunStoreAction }
   /** Prints `blocks` blocks of a file to stdout, starting at block `from`. */
   | {
       readonly call: 'read'
@@ -66,7 +66,7 @@ export type Call =
       readonly path: string
       readonly from: number
       readonly mode: string
-      readonly bytes: Uint8Array | Source
+      readonly bytes: Uint8Array | ByteSource
     }
 
 /** Maximum number of content bytes in one `data` call. */
@@ -75,37 +75,37 @@ export const DATA_BYTES = 16_384
 /** Block size for chunked file transfers. Chunks start at multiples of this size. */
 export const BLOCK_BYTES = 65_536
 
-export function fenceCalls(fence: Fence | undefined): Call[] {
+export function fenceCalls(fence: Fence | undefined): AgentCall[] {
   return fence === undefined ? [] : [{ call: 'fence', ...fence }]
 }
 
 /** @throws RangeError if an argument contains NUL, a variable name is invalid, or the command is empty */
-export function encode(call: Call): string {
-  const name = nameOf(call)
-  return `{ rb_${name} ${words(call).map(quote).join(' ')}; }\n`
+export function encodeCall(call: AgentCall): string {
+  const name = shellFunctionName(call)
+  return `{ rb_${name} ${callArguments(call).map(quote).join(' ')}; }\n`
 }
 
-function nameOf(call: Call): string {
+function shellFunctionName(call: AgentCall): string {
   if (call.call === 'audit') return 'lease'
-  return call.call === 'effect' && isPlain(call.line) ? 'plain' : call.call
+  return call.call === 'effect' && isSimpleCommand(call.line) ? 'plain' : call.call
 }
 
-function words(call: Call): string[] {
+function callArguments(call: AgentCall): string[] {
   switch (call.call) {
     case 'hello':
       return [call.nonce, ...Object.entries(call.env ?? {}).map(([name, value]) => `${name}=${value}`)]
     case 'more':
       return [call.text]
     case 'probe':
-      return [String(call.id), String(call.seconds), ...lineWords(call.line)]
+      return [String(call.id), String(call.seconds), ...commandArguments(call.line)]
     case 'paths':
       return [String(call.id), String(call.seconds), String(call.files), ...call.paths]
     case 'job':
-      return [String(call.id), jobFolder(call.name), String(call.seconds), ...lineWords(call.line)]
+      return [String(call.id), jobFolderName(call.name), String(call.seconds), ...commandArguments(call.line)]
     case 'follow':
       return [
         String(call.id),
-        jobFolder(call.name),
+        jobFolderName(call.name),
         String(call.out),
         String(call.err),
         ...call.delays.map(String),
@@ -113,20 +113,20 @@ function words(call: Call): string[] {
     case 'open':
       return [String(call.id), call.path, call.mode]
     case 'batch':
-      return call.names.map(jobFolder)
+      return call.names.map(jobFolderName)
     case 'there':
       return [call.role, call.path]
     case 'see':
       return [call.role, call.asks, call.holds, ...call.known, call.path]
     case 'glance':
-      return [...[call.role, String(call.seconds), call.holds, ...call.known], ...lineWords(call.line)]
+      return [...[call.role, String(call.seconds), call.holds, ...call.known], ...commandArguments(call.line)]
     case 'act':
       return call.always === true ? ['always'] : []
     case 'step':
     case 'over':
       return []
     case 'effect':
-      return [jobFolder(call.name), String(call.seconds), ...lineWords(call.line)]
+      return [jobFolderName(call.name), String(call.seconds), ...commandArguments(call.line)]
     case 'put':
       return [call.path, call.mode, escapeBytes(call.bytes)]
     case 'data':
@@ -134,13 +134,13 @@ function words(call: Call): string[] {
     case 'close':
       return [String(call.id), String(call.size)]
     case 'fence':
-      return [String(call.epoch), nonceWord(call.nonce)]
+      return [String(call.epoch), validateNonce(call.nonce)]
     case 'lease':
-      return [String(call.id), call.act.verb, ...leaseWords(call.act)]
+      return [String(call.id), call.act.verb, ...leaseArguments(call.act)]
     case 'audit':
       return [String(call.id), 'audit', String(call.lines)]
     case 'keep':
-      return [String(call.id), call.act.verb, ...keepWords(call.act)]
+      return [String(call.id), call.act.verb, ...runStoreArguments(call.act)]
     case 'read':
       return [String(call.id), call.path, String(call.from), String(call.blocks)]
     case 'take':
@@ -148,20 +148,20 @@ function words(call: Call): string[] {
   }
 }
 
-function leaseWords(action: LeaseAct): string[] {
+function leaseArguments(action: LeaseAction): string[] {
   switch (action.verb) {
     case 'look':
       return []
     case 'take':
-      return [String(action.over), nonceWord(action.nonce), oneLine(action.record), oneLine(action.audit)]
+      return [String(action.over), validateNonce(action.nonce), escapeSingleLine(action.record), escapeSingleLine(action.audit)]
     case 'beat':
       return [String(action.epoch)]
     case 'end':
-      return [String(action.epoch), '-', oneLine(action.record), oneLine(action.audit)]
+      return [String(action.epoch), '-', escapeSingleLine(action.record), escapeSingleLine(action.audit)]
   }
 }
 
-function keepWords(action: KeepAct): string[] {
+function runStoreArguments(action: RunStoreAction): string[] {
   if (action.verb === 'list') return ['-']
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/.test(action.path))
     throw new RangeError(`not the name of a file that a run keeps: ${JSON.stringify(action.path)}`)
@@ -170,17 +170,17 @@ function keepWords(action: KeepAct): string[] {
   return [action.path, String(action.offset), ...bytes]
 }
 
-function nonceWord(nonce: string): string {
+function validateNonce(nonce: string): string {
   if (!/^[a-z0-9]+$/i.test(nonce)) throw new RangeError('a nonce is letters and digits')
   return nonce
 }
 
-function oneLine(text: string): string {
+function escapeSingleLine(text: string): string {
   if (text.includes('\n')) throw new RangeError('what is said about a lease is one line')
   return escapeBytes(new TextEncoder().encode(text))
 }
 
-function lineWords(line: Line): string[] {
+function commandArguments(line: CommandLine): string[] {
   if (line.argv.length === 0 || line.argv[0] === '') throw new RangeError('a command needs at least one word')
   const env = Object.entries(line.env)
   for (const [name] of env) {
@@ -200,19 +200,19 @@ function lineWords(line: Line): string[] {
 }
 
 /** Longer names are shortened with a hash, because file names and systemd unit names are limited to 255 bytes. */
-const FOLDER_CHARS = 200
+const MAX_FOLDER_NAME_LENGTH = 200
 
 /** Converts a job name into a unique, safe folder name. */
-export function jobFolder(name: string): string {
+export function jobFolderName(name: string): string {
   const safe = name
-    .replaceAll(/[^A-Za-z0-9._@-]/gu, char => encodeURIComponent(char).replace(/^[^%]$/, hex))
+    .replaceAll(/[^A-Za-z0-9._@-]/gu, char => encodeURIComponent(char).replace(/^[^%]$/, percentEncode))
     .replace(/^\./, '%2E')
   if (safe === '') throw new RangeError('a job has a name')
-  if (safe.length <= FOLDER_CHARS) return safe
+  if (safe.length <= MAX_FOLDER_NAME_LENGTH) return safe
   return `${safe.slice(0, 130).replaceAll('%', '_')}_${createHash('sha256').update(name).digest('hex')}`
 }
 
-function hex(char: string): string {
+function percentEncode(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }
 

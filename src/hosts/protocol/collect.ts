@@ -1,6 +1,6 @@
-export const KEPT_BYTES = 4 * 1024 * 1024
+export const MAX_OUTPUT_BYTES = 4 * 1024 * 1024
 
-export interface Collected {
+export interface OutputBuffer {
   add(bytes: Uint8Array): void
   /** Total number of bytes received, including dropped bytes. */
   size(): number
@@ -9,7 +9,7 @@ export interface Collected {
 }
 
 /** Buffers output up to `limit` bytes, keeping the beginning and the end. */
-export function collector(limit = KEPT_BYTES): Collected {
+export function createOutputBuffer(limit = MAX_OUTPUT_BYTES): OutputBuffer {
   const half = Math.floor(limit / 2)
   const head: Uint8Array[] = []
   const tail: Uint8Array[] = []
@@ -37,13 +37,13 @@ export function collector(limit = KEPT_BYTES): Collected {
       const last = Buffer.concat(tail)
       const cut = size - first.length - last.length
       const over = Math.max(0, last.length - half)
-      if (cut + over === 0) return decode(Buffer.concat([first, last]))
-      return `${decode(first)}\n[runbook: ${String(cut + over)} bytes left out]\n${decode(last.subarray(over))}`
+      if (cut + over === 0) return decodeUtf8(Buffer.concat([first, last]))
+      return `${decodeUtf8(first)}\n[runbook: ${String(cut + over)} bytes left out]\n${decodeUtf8(last.subarray(over))}`
     },
   }
 }
 
-function decode(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 }
 
@@ -51,9 +51,9 @@ function decode(bytes: Uint8Array): string {
  * Calls `onLine` for each complete line. A line longer than `limit` is replaced by a note rather than split, because a
  * split secret could not be masked.
  */
-export function lineSplitter(
+export function createLineSplitter(
   onLine: (text: string) => void,
-  limit = KEPT_BYTES,
+  limit = MAX_OUTPUT_BYTES,
 ): { add(bytes: Uint8Array): void; end(): void } {
   let parts: Uint8Array[] = []
   let size = 0
@@ -65,7 +65,7 @@ export function lineSplitter(
   const emitLine = (): void => {
     const line = Buffer.concat(parts)
     if (size > limit) onLine(`[runbook: a line of ${String(size)} bytes left out]`)
-    else onLine(decode(line.at(-1) === 13 ? line.subarray(0, -1) : line))
+    else onLine(decodeUtf8(line.at(-1) === 13 ? line.subarray(0, -1) : line))
     parts = []
     size = 0
   }

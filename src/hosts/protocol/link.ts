@@ -1,62 +1,62 @@
-import type { Connection } from '../login/connection.ts'
-import { TurnedAway } from '../login/refusal.ts'
-import { type Pool, shellPool } from './pool.ts'
+import type { SshConnection } from '../login/connection.ts'
+import { DroppedBeforeBanner } from '../login/refusal.ts'
+import { type ShellPool, createShellPool } from './pool.ts'
 import { Unreachable } from '../session.ts'
 import { type Shell, ShellLost } from './shell.ts'
 
 /** A connection to a host that reconnects automatically. */
-export interface Link {
+export interface HostLink {
   /** Returns the current connection, connecting first if needed. @throws Unreachable */
-  connection(): Promise<Connection>
+  connection(): Promise<SshConnection>
   /**
    * Runs the task on a shell and retries if the shell is lost, so the task must be idempotent. Calling `progress()`
    * resets the retry limit.
    * @param brief true for a short task that can share a shell
    * @throws Unreachable
    */
-  use<T>(task: (shell: Shell, pool: Pool, progress: () => void) => Promise<T>, brief?: boolean): Promise<T>
+  use<T>(task: (shell: Shell, pool: ShellPool, progress: () => void) => Promise<T>, brief?: boolean): Promise<T>
   /** Returns the number of idle shells. */
   idle(): number
   close(): void | Promise<void>
 }
 
 /** A request is retried at least this many times after lost connections, even past the reconnect timeout. */
-const LOSSES = 5
+const MIN_RETRIES_AFTER_LOSS = 5
 /** Attempts at a first connection that sshd drops because of MaxStartups. Eight attempts take about 12 seconds. */
-const FIRST_TRIES = 8
+const MAX_FIRST_CONNECT_TRIES = 8
 
 /** @param options.refused builds the error for a host that accepts the login but starts no shell */
-export function createLink(
+export function createHostLink(
   name: string,
-  connect: () => Promise<Connection>,
+  connect: () => Promise<SshConnection>,
   options: { readonly reconnectSeconds: number; readonly refused: (output: string) => Unreachable },
-): Link {
-  let current: { readonly connection: Connection; readonly pool: Pool } | undefined
-  let connecting: Promise<{ readonly connection: Connection; readonly pool: Pool }> | undefined
+): HostLink {
+  let current: { readonly connection: SshConnection; readonly pool: ShellPool } | undefined
+  let connecting: Promise<{ readonly connection: SshConnection; readonly pool: ShellPool }> | undefined
   let hasConnected = false
   /** True once any shell has answered. Later failures are then treated as network problems. */
   let hasAnswered = false
   let closed = false
 
-  const connectWithRetry = async (): Promise<{ readonly connection: Connection; readonly pool: Pool }> => {
+  const connectWithRetry = async (): Promise<{ readonly connection: SshConnection; readonly pool: ShellPool }> => {
     const deadline = performance.now() + options.reconnectSeconds * 1000
     for (let tries = 1; ; tries++) {
       try {
         const connection = await connect()
         hasConnected = true
-        current = { connection, pool: shellPool(() => connection.shell()) }
+        current = { connection, pool: createShellPool(() => connection.shell()) }
         if (closed) await current.connection.close()
         return current
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         const isTransient =
-          error instanceof TurnedAway ||
+          error instanceof DroppedBeforeBanner ||
           (hasConnected && (error.reason === 'connect' || error.reason === 'timeout'))
         if (
           !isTransient ||
           closed ||
           performance.now() > deadline ||
-          (!hasConnected && tries >= FIRST_TRIES)
+          (!hasConnected && tries >= MAX_FIRST_CONNECT_TRIES)
         ) {
           if (!hasConnected || error.reason === 'hostkey' || error.reason === 'auth') throw error
           throw new Unreachable(
@@ -66,12 +66,12 @@ export function createLink(
             'Commands already started on the host keep running. When the host is reachable again, resume the run to pick them up.',
           )
         }
-        await pause(Math.min(5000, 100 * 2 ** tries))
+        await sleepWithJitter(Math.min(5000, 100 * 2 ** tries))
       }
     }
   }
 
-  const getConnection = (): Promise<{ readonly connection: Connection; readonly pool: Pool }> => {
+  const getConnection = (): Promise<{ readonly connection: SshConnection; readonly pool: ShellPool }> => {
     if (closed)
       return Promise.reject(
         new Unreachable(name, 'lost', `the session with ${name} was closed`, 'Connect again.'),
@@ -111,7 +111,7 @@ export function createLink(
           if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
           if (!hasAnswered && losses > 1 && isPastDeadline)
             throw options.refused(error.noise === '' ? 'it says nothing after the login' : error.noise)
-          if (losses > LOSSES && isPastDeadline) {
+          if (losses > MIN_RETRIES_AFTER_LOSS && isPastDeadline) {
             throw new Unreachable(
               name,
               'lost',
@@ -119,7 +119,7 @@ export function createLink(
               'Look at the network to this host, then resume.',
             )
           }
-          await pause(Math.min(2000, 50 * 2 ** losses))
+          await sleepWithJitter(Math.min(2000, 50 * 2 ** losses))
         }
       }
     },
@@ -133,6 +133,6 @@ export function createLink(
 }
 
 /** Sleeps for 50 to 100 % of `ms`, so that many clients do not retry at the same moment. */
-function pause(ms: number): Promise<void> {
+function sleepWithJitter(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms * (0.5 + Math.random() / 2)))
 }

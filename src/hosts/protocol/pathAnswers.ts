@@ -1,18 +1,18 @@
 import type { Exit } from '../../plan/fact.ts'
-import { pathLookOf, type PathQuestion } from '../../plan/pathLook.ts'
-import type { Line } from '../session.ts'
+import { parsePathProbe, type PathQuestion } from '../../plan/pathLook.ts'
+import type { CommandLine } from '../session.ts'
 
 /** A query about one path that can be combined with other queries into one command. */
-export interface PathAsked {
+export interface PathQuery {
   readonly asks: PathQuestion
   readonly path: string
 }
 
-export const MOST_PATHS = 1_000
+export const MAX_PATHS_PER_CALL = 1_000
 
 /** Returns undefined if the command is not a path query, or if the path has characters that `stat` would escape. */
-export function pathAsked({ argv, env, stdin }: Line): PathAsked | undefined {
-  const query = pathLookOf(argv)
+export function toCombinablePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
+  const query = parsePathProbe(argv)
   const isPlain = stdin === undefined && Object.keys(env).length === 0
   return isPlain && query !== undefined && /^\/[\w@%+=:,./ -]*$/.test(query.path) ? query : undefined
 }
@@ -21,8 +21,8 @@ export function pathAsked({ argv, env, stdin }: Line): PathAsked | undefined {
  * Splits the combined output of `stat` and `sha256sum` into one result per query. An undefined result means that the
  * query must be repeated separately.
  */
-export function pathAnswers(
-  queries: readonly PathAsked[],
+export function splitPathResults(
+  queries: readonly PathQuery[],
   { stdout, stderr }: Pick<Exit, 'stdout' | 'stderr'>,
 ): readonly (Exit | undefined)[] {
   const stats = new Map<string, string>()

@@ -1,10 +1,10 @@
-import type { Line } from '../session.ts'
+import type { CommandLine } from '../session.ts'
 
 /**
  * Builtins and keywords of dash, bash, busybox and ksh. Omits echo, test, true and false, which cannot change the
  * shell's state.
  */
-const OWN = new Set(
+const SHELL_BUILTINS = new Set(
   (
     '! . : [ [[ ]] alias bg bind break builtin caller case cd chdir command compgen complete compopt continue coproc declare dirs disown do done ' +
     'elif else enable esac eval exec exit export fc fg fi for function getopts hash help history if in integer jobs kill let local ' +
@@ -14,17 +14,17 @@ const OWN = new Set(
 )
 
 /** Matches one program with literal arguments and an optional output redirection. */
-const ONE_PROGRAM = /^([\w./-]+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
+const SIMPLE_COMMAND = /^([\w./-]+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
 
 /**
  * True if the command runs a single external program. The host can run such a command without a subshell, which halves
  * the cost of short commands.
  */
-export function isPlain({ argv, env, stdin }: Line): boolean {
+export function isSimpleCommand({ argv, env, stdin }: CommandLine): boolean {
   if (stdin !== undefined || Object.keys(env).length > 0) return false
   const [program = '', flag, script = '', ...extraArgs] = argv
-  if (program !== 'sh' || flag !== '-c') return !OWN.has(program)
+  if (program !== 'sh' || flag !== '-c') return !SHELL_BUILTINS.has(program)
   if (extraArgs.length > 0) return false
-  const first = ONE_PROGRAM.exec(script)?.[1]
-  return first !== undefined && !OWN.has(first)
+  const first = SIMPLE_COMMAND.exec(script)?.[1]
+  return first !== undefined && !SHELL_BUILTINS.has(first)
 }

@@ -1,11 +1,11 @@
 import { type Shell, ShellLost } from './shell.ts'
 
 /** The server refused to open another channel on this connection (sshd's MaxSessions). */
-export class NoRoom extends Error {
+export class ChannelRefused extends Error {
   override readonly name = 'NoRoom'
 }
 
-export interface Pool {
+export interface ShellPool {
   /**
    * Runs the task on a free shell, waiting if all shells are busy.
    * @param brief true if the task sends one message that is answered immediately, so other tasks can share the shell
@@ -28,13 +28,13 @@ interface Waiter {
 }
 
 /** Opening a shell costs the host about ten processes, so short tasks wait this long for an existing shell. */
-const PATIENCE_MS = 2000
+const BRIEF_TASK_WAIT_MS = 2000
 
 /** sshd allows 10 sessions per connection by default, and briefly counts closing sessions too. */
-export const MOST_SHELLS = 8
+export const MAX_SHELLS = 8
 
 /** Opens shells on demand, up to `maxShells`, and keeps them open. Lowers the limit if the server refuses a channel. */
-export function shellPool(open: () => Promise<Shell>, maxShells = MOST_SHELLS): Pool {
+export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHELLS): ShellPool {
   /** Idle shells, with the most recently used shell last. */
   const free: Shell[] = []
   const all = new Set<Shell>()
@@ -71,9 +71,9 @@ export function shellPool(open: () => Promise<Shell>, maxShells = MOST_SHELLS): 
         },
         (error: unknown) => {
           opening -= 1
-          if (error instanceof NoRoom && all.size + opening > 0) limit = Math.max(1, all.size + opening)
+          if (error instanceof ChannelRefused && all.size + opening > 0) limit = Math.max(1, all.size + opening)
           else {
-            const why = error instanceof NoRoom ? new ShellLost(false, error.message) : error
+            const why = error instanceof ChannelRefused ? new ShellLost(false, error.message) : error
             waiters.shift()?.reject(why instanceof Error ? why : new Error(String(why)))
           }
           dispatch()
@@ -92,7 +92,7 @@ export function shellPool(open: () => Promise<Shell>, maxShells = MOST_SHELLS): 
         setTimeout(() => {
           waiter.isOverdue = true
           if (waiters.includes(waiter)) dispatch()
-        }, PATIENCE_MS).unref()
+        }, BRIEF_TASK_WAIT_MS).unref()
       })
       try {
         return await task(shell)

@@ -3,17 +3,17 @@ import {
   type Fence,
   Fenced,
   FENCED_CODE,
-  type KeepAct,
-  type LeaseAct,
-  type LeaseSeen,
+  type RunStoreAction,
+  type LeaseAction,
+  type LeaseStatus,
   parseLease,
 } from '../agent/lease.ts'
-import type { Line, ProbeOptions, Session } from '../session.ts'
-import { bigFiles } from './bigFiles.ts'
-import { type Call, DATA_BYTES, fenceCalls } from './calls.ts'
-import { collector } from './collect.ts'
-import type { Link } from './link.ts'
-import { MOST_PATHS, pathAnswers, type PathAsked, pathAsked } from './pathAnswers.ts'
+import type { CommandLine, ProbeOptions, Session } from '../session.ts'
+import { createChunkTransfer } from './bigFiles.ts'
+import { type AgentCall, DATA_BYTES, fenceCalls } from './calls.ts'
+import { createOutputBuffer } from './collect.ts'
+import type { HostLink } from './link.ts'
+import { MAX_PATHS_PER_CALL, splitPathResults, type PathQuery, toCombinablePathQuery } from './pathAnswers.ts'
 import { appendNote, ceilToSeconds, requestResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { runJob } from './runJob.ts'
 import { sendBatch } from './sendBatch.ts'
@@ -23,57 +23,57 @@ import { ShellLost } from './shell.ts'
  * Creates a session on top of a connection's shells. Jobs are polled in intervals, so a long job never blocks a shell.
  * A probe that times out has `code: undefined`.
  */
-export function remoteSession(link: Link, close: () => void | Promise<void>, host = 'the host'): Session {
+export function createRemoteSession(link: HostLink, close: () => void | Promise<void>, host = 'the host'): Session {
   return {
-    probe: (lines, options) => probe(link, lines, options),
+    probe: (lines, options) => runProbes(link, lines, options),
     exec: (line, options) =>
-      runJob({ link, host, probe: (lines, limits) => probe(link, lines, limits) }, line, options),
-    write: (path, content, mode, fence) => write(link, path, content, mode, fence, host),
+      runJob({ link, host, probe: (lines, limits) => runProbes(link, lines, limits) }, line, options),
+    write: (path, content, mode, fence) => writeRemoteFile(link, path, content, mode, fence, host),
     batch: batch => sendBatch(link, batch, host),
-    lease: action => lease(link, action),
-    keep: action => keep(link, action),
+    lease: action => sendLeaseAction(link, action),
+    keep: action => sendRunStoreAction(link, action),
     audit: async lines => {
-      const { out } = await small(link, { call: 'audit', id: 0, lines })
+      const { out } = await sendBriefCall(link, { call: 'audit', id: 0, lines })
       return out.toString('utf8')
     },
-    ...bigFiles(link, host),
+    ...createChunkTransfer(link, host),
     hostKey: async () => (await link.connection()).hostKey,
     close: async () => close(),
   }
 }
 
 /** Runs the probes, combining path queries into one command to save processes on the host. */
-async function probe(
-  link: Link,
-  lines: readonly Line[],
+async function runProbes(
+  link: HostLink,
+  lines: readonly CommandLine[],
   { timeoutMs, onLease }: ProbeOptions,
 ): Promise<readonly Exit[]> {
-  const queries = lines.map(pathAsked)
+  const queries = lines.map(toCombinablePathQuery)
   // The `paths` call expects the paths that need a checksum first.
   const paths = queries
     .filter(query => query !== undefined)
     .sort((query, other) => Number(other.asks === 'file') - Number(query.asks === 'file'))
-  if (paths.length < 2) return questions(link, lines.map(probeCall(timeoutMs)), timeoutMs, onLease)
-  const others = lines.filter((_, i) => queries[i] === undefined).map(probeCall(timeoutMs))
-  const groups = Array.from({ length: Math.ceil(paths.length / MOST_PATHS) }, (_, i) =>
-    paths.slice(i * MOST_PATHS, (i + 1) * MOST_PATHS),
+  if (paths.length < 2) return spreadProbesOverShells(link, lines.map(probeCallBuilder(timeoutMs)), timeoutMs, onLease)
+  const others = lines.filter((_, i) => queries[i] === undefined).map(probeCallBuilder(timeoutMs))
+  const groups = Array.from({ length: Math.ceil(paths.length / MAX_PATHS_PER_CALL) }, (_, i) =>
+    paths.slice(i * MAX_PATHS_PER_CALL, (i + 1) * MAX_PATHS_PER_CALL),
   )
-  const calls = groups.map((group, i): QuestionCall => ({
+  const calls = groups.map((group, i): ProbeCall => ({
     call: 'paths',
     id: others.length + i,
     seconds: ceilToSeconds(timeoutMs),
     files: group.filter(({ asks }) => asks === 'file').length,
     paths: group.map(({ path }) => path),
   }))
-  const exits = await questions(link, [...others, ...calls], timeoutMs, onLease)
-  const answers = new Map<PathAsked, Exit | undefined>()
+  const exits = await spreadProbesOverShells(link, [...others, ...calls], timeoutMs, onLease)
+  const answers = new Map<PathQuery, Exit | undefined>()
   for (const [i, group] of groups.entries()) {
     const exit = exits[others.length + i]
-    const results = exit?.code === undefined ? group.map(() => exit) : pathAnswers(group, exit)
+    const results = exit?.code === undefined ? group.map(() => exit) : splitPathResults(group, exit)
     for (const [at, query] of group.entries()) answers.set(query, results[at])
   }
   const open = lines.filter((_, i) => queries[i] !== undefined && answers.get(queries[i]) === undefined)
-  const later = open.length === 0 ? [] : await questions(link, open.map(probeCall(timeoutMs)), timeoutMs)
+  const later = open.length === 0 ? [] : await spreadProbesOverShells(link, open.map(probeCallBuilder(timeoutMs)), timeoutMs)
   let [nextOther, nextLater] = [0, 0]
   return queries.map(query => {
     const exit = query === undefined ? exits[nextOther++] : (answers.get(query) ?? later[nextLater++])
@@ -81,25 +81,25 @@ async function probe(
   })
 }
 
-type QuestionCall = Extract<Call, { readonly call: 'probe' | 'paths' }>
+type ProbeCall = Extract<AgentCall, { readonly call: 'probe' | 'paths' }>
 
-function probeCall(timeoutMs: number): (line: Line, id: number) => QuestionCall {
+function probeCallBuilder(timeoutMs: number): (line: CommandLine, id: number) => ProbeCall {
   return (line, id) => ({ call: 'probe', id, seconds: line.quick ? 0 : ceilToSeconds(timeoutMs), line })
 }
 
 /** Distributes probes over the idle shells. With `onLease`, uses one shell, because the lease must be read first. */
-async function questions(
-  link: Link,
-  calls: readonly QuestionCall[],
+async function spreadProbesOverShells(
+  link: HostLink,
+  calls: readonly ProbeCall[],
   timeoutMs: number,
   onLease?: ProbeOptions['onLease'],
 ): Promise<readonly Exit[]> {
   const parts = onLease === undefined ? Math.min(link.idle(), Math.ceil(calls.length / 2)) : 1
-  if (parts < 2) return message(link, calls, timeoutMs, onLease)
+  if (parts < 2) return sendProbes(link, calls, timeoutMs, onLease)
   const answers = await Promise.all(
     Array.from({ length: parts }, async (_, part) => {
       const share = calls.filter((_, i) => i % parts === part)
-      return message(
+      return sendProbes(
         link,
         share.map((call, id) => ({ ...call, id })),
         timeoutMs,
@@ -110,18 +110,18 @@ async function questions(
 }
 
 /** Sends the probes in one message. The id of each call must equal its index. */
-async function message(
-  link: Link,
-  calls: readonly QuestionCall[],
+async function sendProbes(
+  link: HostLink,
+  calls: readonly ProbeCall[],
   timeoutMs: number,
   onLease?: ProbeOptions['onLease'],
 ): Promise<readonly Exit[]> {
   if (calls.length === 0) return []
-  const look: readonly Call[] =
+  const look: readonly AgentCall[] =
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
   return link.use(async shell => {
-    const outputs = calls.map(() => ({ out: collector(), err: collector() }))
-    const held = collector()
+    const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))
+    const held = createOutputBuffer()
     const ends = new Map<number, readonly string[]>()
     const result = await shell.ask(
       [...look, ...calls],
@@ -147,8 +147,8 @@ async function message(
   })
 }
 
-async function write(
-  link: Link,
+async function writeRemoteFile(
+  link: HostLink,
   path: string,
   content: Uint8Array,
   mode: string,
@@ -159,12 +159,12 @@ async function write(
     throw new RangeError(`a file to write needs an absolute path: ${path}`)
   if (!/^[0-7]{3,4}$/.test(mode))
     throw new RangeError(`a file's mode is three or four octal digits, as a string: ${mode}`)
-  const calls: Call[] = [...fenceCalls(fence), { call: 'open', id: 0, path, mode }]
+  const calls: AgentCall[] = [...fenceCalls(fence), { call: 'open', id: 0, path, mode }]
   for (let at = 0; at < content.length; at += DATA_BYTES)
     calls.push({ call: 'data', bytes: content.subarray(at, at + DATA_BYTES) })
   calls.push({ call: 'close', id: 1, size: content.length })
   return link.use(async shell => {
-    const err = collector()
+    const err = createOutputBuffer()
     const ends = new Map<number, readonly string[]>()
     // The timeout assumes a transfer rate of at least 100 kB/s.
     const limitMs = 60_000 + content.length / 100
@@ -190,9 +190,9 @@ async function write(
 }
 
 /** Sends one call that is answered immediately, so the shell can be shared. */
-async function small(
-  link: Link,
-  call: Call,
+async function sendBriefCall(
+  link: HostLink,
+  call: AgentCall,
 ): Promise<{ readonly out: Buffer; readonly err: string; readonly code: number; readonly again: boolean }> {
   let times = 0
   return link.use(async shell => {
@@ -203,13 +203,13 @@ async function small(
 }
 
 /** Resending after a lost connection is safe, because the host never grants the same epoch twice. */
-async function lease(link: Link, action: LeaseAct): Promise<LeaseSeen> {
-  const { out, err, code, again } = await small(link, { call: 'lease', id: 0, act: action })
+async function sendLeaseAction(link: HostLink, action: LeaseAction): Promise<LeaseStatus> {
+  const { out, err, code, again } = await sendBriefCall(link, { call: 'lease', id: 0, act: action })
   const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
   return again ? { ...status, again } : status
 }
 
-async function keep(link: Link, action: KeepAct): Promise<Uint8Array | undefined> {
-  const { out, code } = await small(link, { call: 'keep', id: 0, act: action })
+async function sendRunStoreAction(link: HostLink, action: RunStoreAction): Promise<Uint8Array | undefined> {
+  const { out, code } = await sendBriefCall(link, { call: 'keep', id: 0, act: action })
   return code === 0 ? out : undefined
 }

@@ -1,6 +1,6 @@
-import type { Call } from './calls.ts'
-import { collector } from './collect.ts'
-import { type Shell, ShellLost, type Sink } from './shell.ts'
+import type { AgentCall } from './calls.ts'
+import { createOutputBuffer } from './collect.ts'
+import { type Shell, ShellLost, type OutputSink } from './shell.ts'
 
 /** Extra time to wait for a response, beyond the timeout that the host enforces. */
 export const RESPONSE_GRACE_MS = 20_000
@@ -15,14 +15,14 @@ export interface CallResponse {
 /** Sends the calls and collects the response to the call with the given id. @throws ShellLost on timeout */
 export async function requestResponse(
   shell: Shell,
-  calls: readonly Call[],
+  calls: readonly AgentCall[],
   id: number,
   timeoutMs: number,
 ): Promise<CallResponse> {
   const out: Uint8Array[] = []
-  const err = collector()
+  const err = createOutputBuffer()
   const ends = new Map<number, readonly string[]>()
-  const sink: Sink = (_, stream, bytes) => {
+  const sink: OutputSink = (_, stream, bytes) => {
     if (stream === 'out') out.push(Uint8Array.from(bytes))
     else err.add(bytes)
   }

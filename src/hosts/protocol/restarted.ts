@@ -2,12 +2,12 @@ import { requestResponse, RESPONSE_GRACE_MS } from './request.ts'
 import type { Shell } from './shell.ts'
 
 /** A time on both local clocks. The monotonic clock stops during suspend, and the wall clock can be set back. */
-export interface Moment {
+export interface Timestamp {
   readonly wallMs: number
   readonly awakeMs: number
 }
 
-export function thisMoment(): Moment {
+export function currentTimestamp(): Timestamp {
   return { wallMs: Date.now(), awakeMs: performance.now() }
 }
 
@@ -16,8 +16,8 @@ export function thisMoment(): Moment {
  * resending the command could run it twice.
  * @throws ShellLost
  */
-export async function restartedSince(shell: Shell, sent: Moment): Promise<boolean> {
-  const now = thisMoment()
+export async function hasRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
+  const now = currentTimestamp()
   const passedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
   const line = { argv: ['cat', '/proc/uptime'], env: {} }
   const { out } = await requestResponse(

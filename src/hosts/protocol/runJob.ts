@@ -1,13 +1,13 @@
 import type { Exit } from '../../plan/fact.ts'
 import { Fenced } from '../agent/lease.ts'
-import { type ExecOptions, type Line, type Session, TIMED_OUT } from '../session.ts'
-import { callOff } from './abort.ts'
-import { type Call, fenceCalls, jobFolder } from './calls.ts'
-import { collector, lineSplitter } from './collect.ts'
-import type { Link } from './link.ts'
+import { type ExecOptions, type CommandLine, type Session, TIMED_OUT } from '../session.ts'
+import { cancelUnstartedJob } from './abort.ts'
+import { type AgentCall, fenceCalls, jobFolderName } from './calls.ts'
+import { createOutputBuffer, createLineSplitter } from './collect.ts'
+import type { HostLink } from './link.ts'
 import { appendNote, ceilToSeconds, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
-import { type Moment, restartedSince, thisMoment } from './restarted.ts'
-import type { Sink } from './shell.ts'
+import { type Timestamp, hasRebootedSince, currentTimestamp } from './restarted.ts'
+import type { OutputSink } from './shell.ts'
 
 /** The first polls of a job come quickly, so that short commands finish with little delay. */
 const FIRST_POLL_SECONDS = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
@@ -27,22 +27,22 @@ const NOTES = {
 
 interface JobHost {
   readonly probe: Session['probe']
-  readonly link: Link
+  readonly link: HostLink
   readonly host: string
 }
 
 interface TrackedJob {
-  readonly line: Line
+  readonly line: CommandLine
   readonly options: ExecOptions
   readonly output: ReturnType<typeof createJobOutput>
   /** True once the host has confirmed the start. Until then, every poll sends the start call again. */
   isStarted: boolean
-  firstSentAt?: Moment
+  firstSentAt?: Timestamp
   pollCount: number
 }
 
 /** Starts a named job on the host, or attaches to the existing job, and polls until the job ends. */
-export async function runJob(target: JobHost, line: Line, options: ExecOptions): Promise<Exit> {
+export async function runJob(target: JobHost, line: CommandLine, options: ExecOptions): Promise<Exit> {
   const seconds = String(ceilToSeconds(options.timeoutMs))
   const output = createJobOutput(options.onLine)
   const { finish } = output
@@ -76,7 +76,7 @@ export async function runJob(target: JobHost, line: Line, options: ExecOptions):
         if (job.isStarted) return finish(undefined, NOTES.forgotten)
         if (performance.now() > startDeadline) {
           // Cancel the job. Otherwise it could still start later, in parallel with a retry.
-          if (await callOff(target, options.job)) return finish(126, NOTES.cancelled)
+          if (await cancelUnstartedJob(target, options.job)) return finish(126, NOTES.cancelled)
           startDeadline = Number.POSITIVE_INFINITY
         }
         break
@@ -92,7 +92,7 @@ export async function runJob(target: JobHost, line: Line, options: ExecOptions):
 
 /** Starts the job if needed and streams its output for up to ten seconds. Returns the job's state afterwards. */
 async function pollJob(
-  link: Link,
+  link: HostLink,
   job: TrackedJob,
 ): Promise<{ status: readonly string[]; startError: string }> {
   const { line, options, output, isStarted } = job
@@ -100,19 +100,19 @@ async function pollJob(
   const isFirst = job.pollCount === 0
   let startError = ''
   const status = await link.use(async (shell, pool, progress) => {
-    if (!isStarted && job.firstSentAt !== undefined && (await restartedSince(shell, job.firstSentAt)))
+    if (!isStarted && job.firstSentAt !== undefined && (await hasRebootedSince(shell, job.firstSentAt)))
       return ['restarted']
-    job.firstSentAt ??= thisMoment()
+    job.firstSentAt ??= currentTimestamp()
     // When only attaching, the first quick polls are enough to find out whether the job exists.
     const waitSeconds = options.attachOnly && isFirst ? 0 : pool.limit() < 3 ? 2 : 10
     const delays = [
       ...(isFirst ? FIRST_POLL_SECONDS : []),
       ...Array.from({ length: waitSeconds / POLL_SECONDS }, () => POLL_SECONDS),
     ]
-    const start: Call = { call: 'job', id: 0, name, seconds: ceilToSeconds(options.timeoutMs), line }
-    const follow: Call = { call: 'follow', id: 1, name, ...output.offsets(), delays }
+    const start: AgentCall = { call: 'job', id: 0, name, seconds: ceilToSeconds(options.timeoutMs), line }
+    const follow: AgentCall = { call: 'follow', id: 1, name, ...output.offsets(), delays }
     const calls = isStarted ? [follow] : [...fenceCalls(options.fence), start, follow]
-    const sink: Sink = (id, stream, bytes) => {
+    const sink: OutputSink = (id, stream, bytes) => {
       if (id === start.id) startError += Buffer.from(bytes).toString('utf8')
       else {
         progress()
@@ -130,10 +130,10 @@ async function pollJob(
 }
 
 function createJobOutput(onLine: ExecOptions['onLine']) {
-  const buffers = { out: collector(), err: collector() }
+  const buffers = { out: createOutputBuffer(), err: createOutputBuffer() }
   const splitters = {
-    out: lineSplitter(text => onLine('out', text)),
-    err: lineSplitter(text => onLine('err', text)),
+    out: createLineSplitter(text => onLine('out', text)),
+    err: createLineSplitter(text => onLine('err', text)),
   }
   return {
     offsets: () => ({ out: buffers.out.size(), err: buffers.err.size() }),
@@ -158,7 +158,7 @@ function createJobOutput(onLine: ExecOptions['onLine']) {
 async function readAbortNote({ probe }: JobHost, job: string): Promise<string> {
   const script =
     'home=/var/lib/runbook; [ "$(id -u)" = 0 ] || home=$HOME/.runbook; cat "$home/jobs/$1/aborted"'
-  const line: Line = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolder(job)], env: {} }
+  const line: CommandLine = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolderName(job)], env: {} }
   const [result] = await probe([line], { timeoutMs: 10_000 })
   const note = result?.stdout.trim() ?? ''
   return `${note === '' ? 'ended by hand' : note}: its progress is unknown`

@@ -5,15 +5,15 @@ import {
   type BatchListener,
   type BatchStep,
   type BatchStop,
-  CHECK_SECONDS,
+  CHECK_TIMEOUT_SECONDS,
 } from './batch.ts'
-import { type BatchCall, batchCalls, type BatchWord } from './batchCalls.ts'
-import { collector, lineSplitter } from './collect.ts'
+import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCalls.ts'
+import { createOutputBuffer, createLineSplitter } from './collect.ts'
 import { Fenced } from '../agent/lease.ts'
-import type { Link } from './link.ts'
-import { type Moment, restartedSince, thisMoment } from './restarted.ts'
+import type { HostLink } from './link.ts'
+import { type Timestamp, hasRebootedSince, currentTimestamp } from './restarted.ts'
 import { TIMED_OUT } from '../session.ts'
-import type { Teller } from './shell.ts'
+import type { BatchReceiver } from './shell.ts'
 import { appendNote, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
 import { fenceCalls } from './calls.ts'
 
@@ -22,21 +22,21 @@ import { fenceCalls } from './calls.ts'
  * Resending is safe because jobs never start twice and file writes are atomic.
  * @throws Unreachable, Fenced
  */
-export async function sendBatch(link: Link, batch: Batch, host: string): Promise<BatchStop | undefined> {
+export async function sendBatch(link: HostLink, batch: Batch, host: string): Promise<BatchStop | undefined> {
   const { steps, soon, fence, listener } = batch
   /** Index of the first step that has not finished. */
   let from = 0
   let begun = -1
-  let sent: Moment | undefined
+  let sent: Timestamp | undefined
   /** Index of the step that last timed out. A second timeout at the same step suggests a hung disk and ends the batch. */
   let silentAt: number | undefined
   return link.use(async (shell, _, progress) => {
     const lost = sent !== undefined
-    if (sent !== undefined && (await restartedSince(shell, sent)))
+    if (sent !== undefined && (await hasRebootedSince(shell, sent)))
       return { index: from, at: 'look', lost: true }
-    sent ??= thisMoment()
-    const calls = batchCalls(steps.slice(from), soon)
-    const parser = listen(steps, from, {
+    sent ??= currentTimestamp()
+    const calls = buildBatchCalls(steps.slice(from), soon)
+    const parser = createBatchParser(steps, from, {
       already(step, results) {
         from = step + 1
         listener.already(step, results, lost)
@@ -56,7 +56,7 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
         listener.done(step, results)
       },
     })
-    const teller: Teller = {
+    const teller: BatchReceiver = {
       tell(words) {
         progress()
         parser.tell(words)
@@ -65,7 +65,7 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
         parser.hear(bytes)
       },
     }
-    const answer = await shell.tell([...fenceCalls(fence), ...calls], teller, limitMs(calls))
+    const answer = await shell.tell([...fenceCalls(fence), ...calls], teller, batchTimeoutMs(calls))
     if (answer === 'late') {
       if (lost && silentAt === from) return { index: from, at: 'look', lost }
       silentAt = from
@@ -77,10 +77,10 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
   })
 }
 
-function limitMs(calls: readonly BatchCall[]): number {
+function batchTimeoutMs(calls: readonly BatchCall[]): number {
   const seconds = calls.map(call =>
     call.call === 'glance'
-      ? call.seconds || CHECK_SECONDS / 10
+      ? call.seconds || CHECK_TIMEOUT_SECONDS / 10
       : call.call === 'effect'
         ? call.seconds + 15
         : 1,
@@ -88,24 +88,24 @@ function limitMs(calls: readonly BatchCall[]): number {
   return RESPONSE_GRACE_MS + 1000 * seconds.reduce((sum, value) => sum + value, 0)
 }
 
-type Told = Omit<BatchListener, 'already'> & { already(step: number, results: readonly Exit[]): void }
+type StepListener = Omit<BatchListener, 'already'> & { already(step: number, results: readonly Exit[]): void }
 
-interface Listening extends Teller {
+interface BatchParser extends BatchReceiver {
   halt(): BatchStop | undefined
   isFenced(): boolean
 }
 
-const THERE: Exit = { code: 0, stdout: 'there\n', stderr: '' }
+const PATH_EXISTS_RESULT: Exit = { code: 0, stdout: 'there\n', stderr: '' }
 
 /** Converts the host's progress events into listener calls, starting at step index `first`. */
-function listen(steps: readonly BatchStep[], first: number, listener: Told): Listening {
+function createBatchParser(steps: readonly BatchStep[], first: number, listener: StepListener): BatchParser {
   let step = first
   let effect = 0
   let halt: BatchStop | undefined
   let isFenced = false
   let answers: (() => Exit)[] = []
-  let output = hearing()
-  let notes = collector()
+  let output = createEffectOutput()
+  let notes = createOutputBuffer()
   /** Receives the output bytes that follow the most recent event. */
   let onBytes: (bytes: Uint8Array) => void = () => undefined
   const nextStep = (): void => {
@@ -121,12 +121,12 @@ function listen(steps: readonly BatchStep[], first: number, listener: Told): Lis
     },
     tell([word, state = '', code = '']) {
       onBytes = () => undefined
-      switch (word as BatchWord) {
+      switch (word as BatchEventWord) {
         case 'there':
-          answers.push(() => THERE)
+          answers.push(() => PATH_EXISTS_RESULT)
           return
         case 'seen': {
-          const [out, err] = [collector(), (notes = collector())]
+          const [out, err] = [createOutputBuffer(), (notes = createOutputBuffer())]
           answers.push(() => ({ code: Number(state), stdout: out.text(), stderr: err.text() }))
           onBytes = bytes => {
             out.add(bytes)
@@ -161,7 +161,7 @@ function listen(steps: readonly BatchStep[], first: number, listener: Told): Lis
           const exit = output.exit(state, code, steps[step]?.effects[effect], text => {
             listener.line(step, 'err', text)
           })
-          output = hearing()
+          output = createEffectOutput()
           listener.ended(step, effect, exit)
           effect += 1
           if (exit.code !== 0 || exit.timedOut) halt = { index: step, at: 'effect' }
@@ -184,19 +184,19 @@ function listen(steps: readonly BatchStep[], first: number, listener: Told): Lis
   }
 }
 
-interface Hearing {
+interface EffectOutput {
   hear(stream: 'out' | 'err', bytes: Uint8Array, onLine: (text: string) => void): void
   /** Builds the effect's result. `onLine` receives runbook's own notes, such as a timeout message. */
   exit(state: string, code: string, effect: BatchEffect | undefined, onLine: (text: string) => void): Exit
 }
 
-function hearing(): Hearing {
-  const kept = { out: collector(), err: collector() }
-  const splitters: { out?: ReturnType<typeof lineSplitter>; err?: ReturnType<typeof lineSplitter> } = {}
+function createEffectOutput(): EffectOutput {
+  const kept = { out: createOutputBuffer(), err: createOutputBuffer() }
+  const splitters: { out?: ReturnType<typeof createLineSplitter>; err?: ReturnType<typeof createLineSplitter> } = {}
   return {
     hear(stream, bytes, onLine) {
       kept[stream].add(bytes)
-      const splitter = (splitters[stream] ??= lineSplitter(onLine))
+      const splitter = (splitters[stream] ??= createLineSplitter(onLine))
       splitter.add(bytes)
     },
     exit(state, code, effect, onLine) {

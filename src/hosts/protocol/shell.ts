@@ -1,8 +1,8 @@
 import type { Duplex, Readable } from 'node:stream'
-import { BASE_SCRIPT, RARE_SCRIPT } from '../agent/scripts.ts'
-import { type Piece, scanner } from './scan.ts'
-import type { Line, Source } from '../session.ts'
-import { type Call, encode } from './calls.ts'
+import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../agent/scripts.ts'
+import { type ScannedPiece, createMarkerScanner } from './scan.ts'
+import type { CommandLine, ByteSource } from '../session.ts'
+import { type AgentCall, encodeCall } from './calls.ts'
 
 /** The part of an ssh2 channel that the shell protocol uses. */
 export interface ShellChannel extends Duplex {
@@ -29,17 +29,17 @@ export class ShellLost extends Error {
 }
 
 /** Receives the words of each call's end marker, such as the exit code. */
-export interface Ends {
+export interface CallResults {
   set(id: number, words: readonly string[]): unknown
 }
 
 /** Receives the progress of a batch: `tell` gets each event, and `hear` gets the output that follows the event. */
-export interface Teller {
+export interface BatchReceiver {
   tell(words: readonly string[]): void
   hear(bytes: Uint8Array): void
 }
 
-export type Sink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
+export type OutputSink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
 
 export interface Shell {
   /**
@@ -48,14 +48,14 @@ export interface Shell {
    * @throws ShellLost
    */
   ask(
-    calls: readonly Call[],
+    calls: readonly AgentCall[],
     wanted: readonly number[],
-    sink: Sink,
+    sink: OutputSink,
     limitMs: number,
-    ends: Ends,
+    ends: CallResults,
   ): Promise<'done' | 'late'>
   /** Sends a batch in one message and waits until the batch has ended. @throws ShellLost */
-  tell(calls: readonly Call[], teller: Teller, limitMs: number): Promise<'done' | 'late'>
+  tell(calls: readonly AgentCall[], teller: BatchReceiver, limitMs: number): Promise<'done' | 'late'>
   /** True once the remote shell has answered the `hello` call. */
   readonly greeted: () => boolean
   readonly closed: () => boolean
@@ -64,27 +64,27 @@ export interface Shell {
 
 type Stream = 'out' | 'err'
 
-interface Waiting {
+interface PendingMessage {
   /** For each stream, the ids of the calls that have not ended yet. */
   readonly missing: Readonly<Record<Stream, Set<number | 'batch'>>>
-  readonly ends: Ends
-  readonly sink: Sink
-  readonly teller?: Teller
+  readonly ends: CallResults
+  readonly sink: OutputSink
+  readonly teller?: BatchReceiver
   /** Bytes to send on stdin when a call starts, by call id. */
-  readonly raw: ReadonlyMap<number, Uint8Array | Source>
+  readonly raw: ReadonlyMap<number, Uint8Array | ByteSource>
   readonly settle: (result: 'done' | 'late' | Error) => void
 }
 
-const NOISE_CHARS = 2000
+const MAX_NOISE_CHARS = 2000
 
 /**
  * Runs the call protocol on a channel to a remote `sh`. Messages can be pipelined and are answered in order. No message
  * may follow a pending `take` call, because that call reads raw bytes from the channel.
  */
-export function openShell(channel: ShellChannel, nonce: string, env: Line['env'] = {}): Shell {
-  const sent: Waiting[] = []
+export function openShell(channel: ShellChannel, nonce: string, env: CommandLine['env'] = {}): Shell {
+  const sent: PendingMessage[] = []
   /** Returns the oldest message that still expects output on this stream. */
-  const currentMessage = (stream: Stream): Waiting | undefined =>
+  const currentMessage = (stream: Stream): PendingMessage | undefined =>
     sent.find(({ missing }) => missing[stream].size > 0)
   let greeted = false
   let gone = false
@@ -94,10 +94,10 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
   const lost = (): ShellLost => new ShellLost(greeted, noise.trim())
 
   const listen = (stream: Stream, readable: Readable): void => {
-    const scan = scanner(nonce)
+    const scan = createMarkerScanner(nonce)
     let current: number | 'told' | undefined
     readable.on('data', (chunk: Buffer) => {
-      let pieces: readonly Piece[]
+      let pieces: readonly ScannedPiece[]
       try {
         pieces = scan(chunk)
       } catch {
@@ -109,7 +109,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
         if ('bytes' in piece) {
           if (current === 'told') waiting?.teller?.hear(piece.bytes)
           else if (current !== undefined) waiting?.sink(current, stream, piece.bytes)
-          else noise = (noise + Buffer.from(piece.bytes).toString('utf8')).slice(-NOISE_CHARS)
+          else noise = (noise + Buffer.from(piece.bytes).toString('utf8')).slice(-MAX_NOISE_CHARS)
           continue
         }
         const [word = '', id = '', ...rest] = piece.mark
@@ -119,14 +119,14 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
         } else if (word === 'w') {
           const isOver = id === 'over'
           current = isOver ? undefined : 'told'
-          if (isOver) ended(waiting, stream, 'batch')
+          if (isOver) markCallEnded(waiting, stream, 'batch')
           else waiting?.teller?.tell([id, ...rest])
         } else if (word === 'b') {
           current = Number(id)
           const raw = stream === 'out' ? waiting?.raw.get(current) : undefined
           if (raw instanceof Uint8Array) channel.write(raw)
           else if (raw !== undefined)
-            pour(channel, raw.read()).catch((error: unknown) => {
+            streamToChannel(channel, raw.read()).catch((error: unknown) => {
               // Reading the source failed. Close the channel, or the host would wait for the missing bytes forever.
               waiting?.settle(error instanceof Error ? error : new Error(String(error)))
               channel.destroy()
@@ -135,7 +135,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
           current = undefined
           const other = stream === 'out' ? 'err' : 'out'
           if (waiting?.missing[other].has(Number(id)) === false) waiting.ends.set(Number(id), rest)
-          ended(waiting, stream, Number(id))
+          markCallEnded(waiting, stream, Number(id))
         }
       }
     })
@@ -149,22 +149,22 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
   channel.on('close', end)
   channel.on('error', end)
   channel.stderr.on('error', end)
-  channel.write(BASE_SCRIPT + encode({ call: 'hello', nonce, env }))
+  channel.write(BASE_SCRIPT + encodeCall({ call: 'hello', nonce, env }))
 
   const sendMessage = async (
-    calls: readonly Call[],
-    listening: Omit<Waiting, 'raw' | 'settle'>,
+    calls: readonly AgentCall[],
+    listening: Omit<PendingMessage, 'raw' | 'settle'>,
     limitMs: number,
   ): Promise<'done' | 'late'> => {
     if (gone) throw lost()
     // Encode first, so that an invalid call throws before anything is sent.
-    const parts = calls.map(call => (call.call === 'data' ? call : encode(call)))
+    const parts = calls.map(call => (call.call === 'data' ? call : encodeCall(call)))
     const more = (until: number): readonly string[] => {
-      const wanted = RARE_SCRIPT.slice(scriptsSent, until)
+      const wanted = ON_DEMAND_SCRIPTS.slice(scriptsSent, until)
       scriptsSent = Math.max(scriptsSent, until)
-      return wanted.map(text => encode({ call: 'more', text }))
+      return wanted.map(text => encodeCall({ call: 'more', text }))
     }
-    parts.unshift(...more(Math.max(...calls.map(partsFor))))
+    parts.unshift(...more(Math.max(...calls.map(scriptsNeededBy))))
     // A batch usually follows taking a lease, so send the batch functions now.
     if (calls.some(call => call.call === 'lease' && call.act.verb === 'take')) parts.push(...more(1))
     return new Promise((resolve, reject) => {
@@ -173,7 +173,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
         waiting.settle('late')
         channel.destroy()
       }, limitMs)
-      const waiting: Waiting = {
+      const waiting: PendingMessage = {
         ...listening,
         raw: new Map(calls.flatMap(call => (call.call === 'take' ? [[call.id, call.bytes] as const] : []))),
         settle(result) {
@@ -186,7 +186,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
         },
       }
       sent.push(waiting)
-      send(channel, parts)
+      sendWithBackpressure(channel, parts)
     })
   }
 
@@ -216,12 +216,12 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
 }
 
 /** Returns how many of the on-demand scripts the host needs to run this call. */
-function partsFor({ call }: Call): number {
+function scriptsNeededBy({ call }: AgentCall): number {
   if (['probe', 'paths', 'lease', 'audit', 'keep', 'fence'].includes(call)) return 0
   return ['batch', 'step', 'there', 'see', 'glance', 'act', 'effect', 'put', 'over'].includes(call) ? 1 : 2
 }
 
-function ended(waiting: Waiting | undefined, stream: Stream, callId: number | 'batch'): void {
+function markCallEnded(waiting: PendingMessage | undefined, stream: Stream, callId: number | 'batch'): void {
   if (waiting === undefined) return
   const { missing } = waiting
   missing[stream].delete(callId)
@@ -229,7 +229,7 @@ function ended(waiting: Waiting | undefined, stream: Stream, callId: number | 'b
 }
 
 /** Writes one chunk at a time to keep memory use low. Stops early if the channel closes. */
-async function pour(channel: ShellChannel, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+async function streamToChannel(channel: ShellChannel, bytes: AsyncIterable<Uint8Array>): Promise<void> {
   let gone = Promise.resolve()
   for await (const piece of bytes) {
     await gone
@@ -246,13 +246,13 @@ async function pour(channel: ShellChannel, bytes: AsyncIterable<Uint8Array>): Pr
 }
 
 /** Joins small calls into one write, and waits for 'drain' on large messages to keep memory use low. */
-function send(channel: ShellChannel, parts: readonly (string | Call)[]): void {
+function sendWithBackpressure(channel: ShellChannel, parts: readonly (string | AgentCall)[]): void {
   let at = 0
   const more = (): void => {
     let text = ''
     while (at < parts.length && text.length < 256 * 1024) {
       const part = parts[at++] ?? ''
-      text += typeof part === 'string' ? part : encode(part)
+      text += typeof part === 'string' ? part : encodeCall(part)
     }
     if (!channel.writable) return
     if (channel.write(text) || at >= parts.length) {

@@ -5,7 +5,7 @@ import { createGunzip } from 'node:zlib'
 import type { ReadEntry } from 'tar'
 
 /** Returns the sha256 of a file, read as a stream. */
-export async function digestOf(path: string): Promise<string> {
+export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')
   for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 }) as AsyncIterable<Buffer>)
     hash.update(chunk)
@@ -25,7 +25,7 @@ const ZSTD_MAGIC = Buffer.from([0x28, 0xb5, 0x2f, 0xfd])
 const ZSTD_RATIO = 4
 
 /** Reads a whole archive of images. Returns undefined if the file is damaged or is no such archive. */
-export async function imagesIn(path: string): Promise<SavedImages | undefined> {
+export async function readImageArchive(path: string): Promise<SavedImages | undefined> {
   const { Parser } = await import('tar')
   const sizes: Promise<number>[] = []
   let manifest: Promise<Buffer> | undefined
@@ -55,7 +55,7 @@ export async function imagesIn(path: string): Promise<SavedImages | undefined> {
 /** Returns the size of an entry, plus its unpacked size if it is compressed, as layers are from Docker Engine 29 on. */
 async function measureEntry(entry: ReadEntry): Promise<number> {
   const stream = entry.pipe(new PassThrough())
-  const head = await peek(stream, ZSTD_MAGIC.length)
+  const head = await peekStream(stream, ZSTD_MAGIC.length)
   if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) {
     stream.resume()
     return head.equals(ZSTD_MAGIC) ? entry.size * (1 + ZSTD_RATIO) : entry.size
@@ -71,7 +71,7 @@ async function measureEntry(entry: ReadEntry): Promise<number> {
 }
 
 /** Returns the first bytes of a stream and leaves them in it. */
-function peek(stream: Readable, count: number): Promise<Buffer> {
+function peekStream(stream: Readable, count: number): Promise<Buffer> {
   return new Promise(resolve => {
     const finish = (head: Buffer): void => {
       stream.off('readable', read)

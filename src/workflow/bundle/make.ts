@@ -14,15 +14,15 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { listCommand } from '../../catalog/images/commands.ts'
-import { names, type Release } from '../../catalog/images/release.ts'
+import { listImagesCommand } from '../../catalog/images/commands.ts'
+import { productDisplayNames, type Release } from '../../catalog/images/release.ts'
 import { pullScript } from '../../catalog/images/scripts.ts'
-import { sizeText } from '../../plan/size.ts'
-import { BUNDLE_LIST, type BundleList, listIn } from '../../playbook/resolveBundle.ts'
+import { formatBytes } from '../../plan/size.ts'
+import { BUNDLE_LIST, type BundleList, parseBundleList } from '../../playbook/resolveBundle.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { digestOf, imagesIn, type SavedImages } from './archive.ts'
+import { hashFile, readImageArchive, type SavedImages } from './archive.ts'
 
 type Archive = BundleList['archives'][number]
 type Package = BundleList['packages'][number]
@@ -39,23 +39,23 @@ export async function makeBundle(
   io: Pick<Io, 'err'>,
 ): Promise<BundleList> {
   mkdirSync(folder, { recursive: true })
-  const previousList = listAt(folder)
+  const previousList = readBundleList(folder)
   const archives: Archive[] = []
-  const findArchive = archivesLying(folder, previousList)
+  const findArchive = createArchiveFinder(folder, previousList)
   for (const release of releases) {
     const found = await findArchive(release)
     if (found) archives.push(found)
     else {
       const file = `${release.product}_images_${release.version}.tar.gz`
-      io.err(`${file}: pulling the images of ${names[release.product]} ${release.version}\n`)
-      await fetch(release, ucp, join(folder, file), io)
-      archives.push(await listed(release, folder, file))
+      io.err(`${file}: pulling the images of ${productDisplayNames[release.product]} ${release.version}\n`)
+      await pullAndSaveImages(release, ucp, join(folder, file), io)
+      archives.push(await describeArchive(release, folder, file))
     }
     const last = archives.at(-1)
-    if (last) io.err(`${last.file}: ${sizeText(last.bytes)}, sha256 ${last.sha256.slice(0, 12)}\n`)
+    if (last) io.err(`${last.file}: ${formatBytes(last.bytes)}, sha256 ${last.sha256.slice(0, 12)}\n`)
   }
   const engines = [docker.version, ...(docker.through ?? []).map(hop => hop.version)]
-  const packages = (await Promise.all(engines.map(engine => packagesOf(folder, engine)))).flat()
+  const packages = (await Promise.all(engines.map(engine => listEnginePackages(folder, engine)))).flat()
   // Keep the entries of archives that other playbooks use.
   const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
   const others = (previousList?.archives ?? []).filter(
@@ -72,13 +72,13 @@ export async function makeBundle(
   return list
 }
 
-function listAt(folder: string): BundleList | undefined {
+function readBundleList(folder: string): BundleList | undefined {
   const path = join(folder, BUNDLE_LIST)
-  return existsSync(path) ? listIn(readFileSync(path, 'utf8')) : undefined
+  return existsSync(path) ? parseBundleList(readFileSync(path, 'utf8')) : undefined
 }
 
 /** Returns a function that finds a release among the folder's archives by content. That function throws Quit for a damaged archive. */
-function archivesLying(
+function createArchiveFinder(
   folder: string,
   previousList: BundleList | undefined,
 ): (release: Release) => Promise<Archive | undefined> {
@@ -94,11 +94,11 @@ function archivesLying(
     if (
       isMeasured &&
       files.includes(known.file) &&
-      (await digestOf(join(folder, known.file))) === known.sha256
+      (await hashFile(join(folder, known.file))) === known.sha256
     )
       return known
     for (const file of files) {
-      const saved = imagesByFile.get(file) ?? (await imagesIn(join(folder, file)))
+      const saved = imagesByFile.get(file) ?? (await readImageArchive(join(folder, file)))
       if (!saved)
         throw new Quit(
           'refused',
@@ -106,28 +106,28 @@ function archivesLying(
           'delete it and run this again; what is missing is then pulled',
         )
       imagesByFile.set(file, saved)
-      if (imageOf(release, saved) !== undefined) return listed(release, folder, file, saved)
+      if (findInstallerImage(release, saved) !== undefined) return describeArchive(release, folder, file, saved)
     }
     return undefined
   }
 }
 
-function imageOf({ product, version }: Release, { names: imageNames }: SavedImages): string | undefined {
+function findInstallerImage({ product, version }: Release, { names: imageNames }: SavedImages): string | undefined {
   return imageNames.find(name => name.endsWith(`/${product}:${version}`))
 }
 
-async function listed(release: Release, folder: string, file: string, known?: SavedImages): Promise<Archive> {
+async function describeArchive(release: Release, folder: string, file: string, known?: SavedImages): Promise<Archive> {
   const { product, version } = release
   const path = join(folder, file)
-  const saved = known ?? (await imagesIn(path))
-  const image = saved && imageOf(release, saved)
-  if (!saved || image === undefined) throw failed(release, `${path} does not hold them`)
-  const [sha256, { size: bytes }] = [await digestOf(path), statSync(path)]
+  const saved = known ?? (await readImageArchive(path))
+  const image = saved && findInstallerImage(release, saved)
+  if (!saved || image === undefined) throw fetchFailedError(release, `${path} does not hold them`)
+  const [sha256, { size: bytes }] = [await hashFile(path), statSync(path)]
   return { file, product, version, image, sha256, bytes, unpackedBytes: saved.unpackedBytes }
 }
 
 /** Lists the packages that the user has put into the folder `engine-VERSION`. */
-async function packagesOf(folder: string, engine: string): Promise<readonly Package[]> {
+async function listEnginePackages(folder: string, engine: string): Promise<readonly Package[]> {
   const subfolder = `engine-${engine}`
   if (!existsSync(join(folder, subfolder))) return []
   const files = readdirSync(join(folder, subfolder)).filter(name => /\.(deb|rpm)$/.test(name))
@@ -137,7 +137,7 @@ async function packagesOf(folder: string, engine: string): Promise<readonly Pack
       return {
         file: `${subfolder}/${name}`,
         engine,
-        sha256: await digestOf(path),
+        sha256: await hashFile(path),
         bytes: statSync(path).size,
       }
     }),
@@ -145,36 +145,36 @@ async function packagesOf(folder: string, engine: string): Promise<readonly Pack
 }
 
 /** Pulls all images of a release and saves them to `path` atomically. */
-async function fetch(
+async function pullAndSaveImages(
   release: Release,
   ucp: UcpSpec | undefined,
   path: string,
   io: Pick<Io, 'err'>,
 ): Promise<void> {
-  const list = listCommand(release, ucp)
+  const list = listImagesCommand(release, ucp)
   const printLine = (line: string): void => {
     io.err(`  ${line}\n`)
   }
-  await local(
+  await runLocally(
     release,
     ['sh', '-c', pullScript, 'runbook-images-pull', release.image, release.mirror ?? '', ...list],
     printLine,
   )
   const found: string[] = []
-  await local(release, list, line => found.push(line.trim()))
+  await runLocally(release, list, line => found.push(line.trim()))
   const images = new Set([...found.filter(name => /^[^ =]+\/[^ =]+:[^ /=]+$/.test(name)), release.image])
   const child = spawn('docker', ['save', ...images], { stdio: ['ignore', 'pipe', 'inherit'] })
   const ended = new Promise<number | null>(resolve => child.once('close', resolve))
   await pipeline(child.stdout, createGzip({ level: 1 }), createWriteStream(`${path}.part`))
   if ((await ended) !== 0) {
     rmSync(`${path}.part`, { force: true })
-    throw failed(release, 'docker save failed')
+    throw fetchFailedError(release, 'docker save failed')
   }
   renameSync(`${path}.part`, path)
 }
 
 /** Runs a command on the controller. @throws Quit if it fails */
-async function local(
+async function runLocally(
   release: Release,
   [program = '', ...args]: readonly string[],
   onLine: (text: string) => void,
@@ -189,13 +189,13 @@ async function local(
     })
     child.once('close', resolve)
   })
-  if (code !== 0) throw failed(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
+  if (code !== 0) throw fetchFailedError(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
 }
 
-function failed({ product, version }: Release, reason: string): Quit {
+function fetchFailedError({ product, version }: Release, reason: string): Quit {
   return new Quit(
     'failed',
-    `the images of ${names[product]} ${version} could not be fetched: ${reason}`,
+    `the images of ${productDisplayNames[product]} ${version} could not be fetched: ${reason}`,
     `this needs a Docker Engine that reaches the registry; or put the vendor's archive into the folder as ${product}_images_${version}.tar.gz, and run this again`,
   )
 }

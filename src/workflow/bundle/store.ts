@@ -3,21 +3,21 @@ import { createReadStream, createWriteStream, existsSync, mkdirSync, renameSync,
 import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { showStore } from '../../plan/show.ts'
-import { sizeText } from '../../plan/size.ts'
+import { formatBytes } from '../../plan/size.ts'
 import type { StoreAddress } from '../../plan/step.ts'
-import { BUNDLE_LIST, listIn } from '../../playbook/resolveBundle.ts'
+import { BUNDLE_LIST, parseBundleList } from '../../playbook/resolveBundle.ts'
 import type { BundledFile, BundleSpec } from '../../playbook/topology.ts'
 import type { Bytes, Store } from '../../run/store.ts'
 import { openSessions } from '../../run/world.ts'
-import { orQuit } from '../backups.ts'
-import { fetchSecrets, secretsIn } from '../reach/secrets.ts'
+import { quitOnStoreError } from '../backups.ts'
+import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
 import { openStore } from '../reach/store/open.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { thisProcess } from '../terminal/thisProcess.ts'
+import { currentProcessId } from '../terminal/thisProcess.ts'
 
 /** Downloads the bundle files that are missing locally, each atomically. @throws Quit if a file is unavailable or damaged */
-export async function fetchMissing(
+export async function fetchMissingBundleFiles(
   files: readonly BundledFile[],
   bundle: BundleSpec,
   folder: string,
@@ -26,11 +26,11 @@ export async function fetchMissing(
   const missing = files.filter(entry => !existsSync(resolve(folder, entry.file)))
   if (!bundle.store || missing.length === 0) return
   const location = showStore(bundle.store)
-  const store = await open(bundle.store, folder, io)
+  const store = await openBundleStore(bundle.store, folder, io)
   for (const { file, sha256, bytes } of missing) {
-    io.err(`${file}: fetching ${sizeText(bytes)} from ${location}\n`)
+    io.err(`${file}: fetching ${formatBytes(bytes)} from ${location}\n`)
     const path = resolve(folder, file)
-    const tempPath = `${path}.${String(thisProcess().pid)}.part`
+    const tempPath = `${path}.${String(currentProcessId().pid)}.part`
     mkdirSync(dirname(path), { recursive: true })
     const hash = createHash('sha256')
     const hashChunks = async function* (from: Bytes): Bytes {
@@ -41,7 +41,7 @@ export async function fetchMissing(
     }
     try {
       const name = file.slice(bundle.folder.replace(/\/+$/, '').length + 1)
-      await orQuit(pipeline(store.get(name), hashChunks, createWriteStream(tempPath)))
+      await quitOnStoreError(pipeline(store.get(name), hashChunks, createWriteStream(tempPath)))
       const actualDigest = hash.digest('hex')
       if (actualDigest !== sha256)
         throw new Quit(
@@ -66,8 +66,8 @@ export async function openBucket(
   io: Pick<Io, 'err' | 'env'>,
 ): Promise<(files: readonly Omit<BundledFile, 'wrong'>[], from: string) => Promise<void>> {
   const location = showStore(address)
-  const store = await open(address, folder, io)
-  const remoteList = listIn((await orQuit(store.text(BUNDLE_LIST))) ?? '')
+  const store = await openBundleStore(address, folder, io)
+  const remoteList = parseBundleList((await quitOnStoreError(store.text(BUNDLE_LIST))) ?? '')
   const remoteDigests = new Map(
     [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])].map(entry => [
       entry.file,
@@ -77,15 +77,15 @@ export async function openBucket(
   return async (files, from) => {
     for (const { file, sha256, bytes } of files) {
       if (remoteDigests.get(file) === sha256) continue
-      io.err(`${file}: putting ${sizeText(bytes)} into ${location}\n`)
-      await orQuit(store.put(file, createReadStream(join(from, file)), () => bytes))
+      io.err(`${file}: putting ${formatBytes(bytes)} into ${location}\n`)
+      await quitOnStoreError(store.put(file, createReadStream(join(from, file)), () => bytes))
     }
-    await orQuit(store.put(BUNDLE_LIST, createReadStream(join(from, BUNDLE_LIST))))
+    await quitOnStoreError(store.put(BUNDLE_LIST, createReadStream(join(from, BUNDLE_LIST))))
   }
 }
 
-async function open(store: StoreAddress, folder: string, { env }: Pick<Io, 'env'>): Promise<Store> {
-  const secret = await fetchSecrets(secretsIn([store]), { env, folder })
+async function openBundleStore(store: StoreAddress, folder: string, { env }: Pick<Io, 'env'>): Promise<Store> {
+  const secret = await fetchSecrets(listSecretReferences([store]), { env, folder })
   const sessions = openSessions({}, () => Promise.reject(new Error('a bucket is on no host')))
   return openStore(store, { folder, secret, sessions, env })
 }

@@ -1,18 +1,18 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { sizeText } from '../../plan/size.ts'
+import { formatBytes } from '../../plan/size.ts'
 import type { BundledFile } from '../../playbook/topology.ts'
 import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { digestOf } from './archive.ts'
+import { hashFile } from './archive.ts'
 
 /**
  * Verifies the digest of every bundle file that the plan will upload, before any host is changed. Missing files are first
  * fetched from the bundle's store. @throws Quit if a file is damaged
  */
-export async function requireWhole(
+export async function verifyBundleFiles(
   { topology, folder, file }: ValidPlaybook,
   { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
   io: Pick<Io, 'err' | 'env'>,
@@ -29,12 +29,12 @@ export async function requireWhole(
     sent.has(entry.file),
   )
   if (files.length === 0) return
-  if (bundle.store) await (await import('./store.ts')).fetchMissing(files, bundle, folder, io)
+  if (bundle.store) await (await import('./store.ts')).fetchMissingBundleFiles(files, bundle, folder, io)
   const bytes = files.reduce((sum, entry) => sum + entry.bytes, 0)
-  io.err(`reading ${sizeText(bytes)} of ${bundle.folder} to verify the checksums\n`)
+  io.err(`reading ${formatBytes(bytes)} of ${bundle.folder} to verify the checksums\n`)
   const damaged: string[] = []
   for (const entry of files) {
-    const sha256 = await digestOf(resolve(folder, entry.file)).catch(() => undefined)
+    const sha256 = await hashFile(resolve(folder, entry.file)).catch(() => undefined)
     if (sha256 === undefined) damaged.push(`${entry.file} cannot be read`)
     else if (sha256 !== entry.sha256)
       damaged.push(

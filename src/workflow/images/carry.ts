@@ -2,32 +2,32 @@ import { createHash } from 'node:crypto'
 import { PassThrough, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { RegistryError } from '../../run/images.ts'
-import { each } from './each.ts'
-import { adviceOnRefusal, digestOf, type Part, partsOf } from './manifest.ts'
+import { forEachConcurrently } from './each.ts'
+import { getManifestRejectionAdvice, computeManifestDigest, type Part, listManifestParts } from './manifest.ts'
 import type { Registry } from './registry.ts'
 
 /** Number of layers of one image that are copied in parallel. */
-const LAYERS = 3
+const PARALLEL_LAYERS = 3
 /** Maximum number of attempts per layer upload. */
-const TRIES = 4
+const MAX_UPLOAD_ATTEMPTS = 4
 /** Number of layer locations to cache for cross-repository mounts. */
-const REMEMBERED = 50_000
+const MAX_CACHED_LAYERS = 50_000
 /** Maximum nesting depth of manifest lists. */
-const DEEPEST = 4
+const MAX_MANIFEST_DEPTH = 4
 
 /** Thrown if an image is incomplete or corrupt in the source registry. */
-export class NotWhole extends Error {
+export class IncompleteImageError extends Error {
   override readonly name = 'NotWhole'
 }
 
 /** Copies single images from one registry to another. */
-export interface Carrier {
+export interface ImageTransfer {
   /** Uploads the layers that the target registry lacks, then the image's manifest. */
   readonly image: (repository: string, reference: string, digest: string) => Promise<void>
   readonly sentBytes: () => number
 }
 
-export function carrier(from: Registry, into: Registry): Carrier {
+export function createImageTransfer(from: Registry, into: Registry): ImageTransfer {
   let sent = 0
   /** Repositories that have been created in the target registry. */
   const prepared = new Map<string, Promise<void>>()
@@ -56,17 +56,17 @@ export function carrier(from: Registry, into: Registry): Carrier {
       transfer.catch(() => undefined),
     )
     const [oldest] = layerLocations.keys()
-    if (layerLocations.size > REMEMBERED && oldest !== undefined) layerLocations.delete(oldest)
+    if (layerLocations.size > MAX_CACHED_LAYERS && oldest !== undefined) layerLocations.delete(oldest)
     await transfer
   }
   const send = async (repository: string, { digest, isForeign }: Part): Promise<void> => {
-    for (let left = TRIES - 1; ; left--) {
+    for (let left = MAX_UPLOAD_ATTEMPTS - 1; ; left--) {
       const download = await from.blob(repository, digest)
       if (download === null) {
         if (isForeign) return
-        throw new NotWhole(`${from.host} does not have its layer ${digest}`)
+        throw new IncompleteImageError(`${from.host} does not have its layer ${digest}`)
       }
-      const measured = hashed(download.body)
+      const measured = measureStream(download.body)
       try {
         await into.upload(repository, digest, measured.body, download.bytes)
         sent += measured.bytes()
@@ -76,8 +76,8 @@ export function carrier(from: Registry, into: Registry): Carrier {
         const broken = measured.broken()
         // If the downloaded bytes do not match the digest, the source registry is at fault.
         if (measured.isWhole(download.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
-          throw new NotWhole(`${from.host} gives other bytes for ${digest} than were pushed`)
-        if (left > 0 && (broken !== undefined || mayPass(error))) continue
+          throw new IncompleteImageError(`${from.host} gives other bytes for ${digest} than were pushed`)
+        if (left > 0 && (broken !== undefined || isRetryableUploadError(error))) continue
         if (broken === undefined) throw error
         throw new RegistryError(
           `${from.host} broke off while it gave ${digest}: ${broken.message}`,
@@ -88,11 +88,11 @@ export function carrier(from: Registry, into: Registry): Carrier {
   }
   const image = async (repository: string, reference: string, digest: string, depth = 0): Promise<void> => {
     const manifest = await from.manifest(repository, digest)
-    if (manifest === null) throw new NotWhole(`${from.host} does not have its manifest ${digest}`)
-    if (digest.startsWith('sha256:') && digestOf(manifest.bytes) !== digest)
-      throw new NotWhole(`${from.host} gives another manifest for ${digest} than was pushed`)
-    const parts = partsOf(manifest)
-    if (parts === undefined || depth > DEEPEST)
+    if (manifest === null) throw new IncompleteImageError(`${from.host} does not have its manifest ${digest}`)
+    if (digest.startsWith('sha256:') && computeManifestDigest(manifest.bytes) !== digest)
+      throw new IncompleteImageError(`${from.host} gives another manifest for ${digest} than was pushed`)
+    const parts = listManifestParts(manifest)
+    if (parts === undefined || depth > MAX_MANIFEST_DEPTH)
       throw new RegistryError(
         `its manifest ${digest} (${manifest.type}) cannot be read`,
         'push the image again',
@@ -101,10 +101,10 @@ export function carrier(from: Registry, into: Registry): Carrier {
     // If the target already has the manifest, it also has all the layers.
     if ((await into.digestOf(repository, digest)) === null) {
       for (const child of parts.manifests) await image(repository, child.digest, child.digest, depth + 1)
-      await each(parts.blobs, LAYERS, part => blob(repository, part))
+      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => blob(repository, part))
     }
     await into.put(repository, reference, { ...manifest, digest }).catch((error: unknown) => {
-      const advice = adviceOnRefusal(manifest)
+      const advice = getManifestRejectionAdvice(manifest)
       if (advice === undefined || !(error instanceof RegistryError)) throw error
       const { message, status = 0 } = error
       throw [400, 415, 500].includes(status)
@@ -116,14 +116,14 @@ export function carrier(from: Registry, into: Registry): Carrier {
 }
 
 /** True for errors that a retry may fix, such as a broken connection, an expired upload or a server error. */
-function mayPass(error: unknown): boolean {
+function isRetryableUploadError(error: unknown): boolean {
   if (!(error instanceof RegistryError)) return false
   const { status = 0 } = error
   return status === 0 || status >= 500 || [401, 404, 408, 416, 429].includes(status)
 }
 
 /** Passes a stream through while counting and hashing its bytes. */
-function hashed(source: Readable): {
+function measureStream(source: Readable): {
   readonly body: Readable
   readonly bytes: () => number
   readonly digest: () => string

@@ -1,10 +1,10 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import { passedMs } from '../../run/world.ts'
+import { monotonicMs } from '../../run/world.ts'
 import { openRegistry, type Registry } from './registry.ts'
-import type { WireOptions } from './wire.ts'
+import type { RegistryConnectionOptions } from './wire.ts'
 
 /** Time allowed for all registry replicas to pick up the read-only setting, which may involve restarts. */
-const WITHIN_MS = 120_000
+const READ_ONLY_TIMEOUT_MS = 120_000
 const PAUSE_MS = 500
 
 /**
@@ -12,18 +12,18 @@ const PAUSE_MS = 500
  * read-only, because it reads the setting at startup.
  * @param from open client for the registry, used to pick a repository for the test
  */
-export async function refusesPushes(
+export async function waitUntilReadOnly(
   registry: OpenImageRegistry,
   from: Registry,
-  options: WireOptions,
+  options: RegistryConnectionOptions,
 ): Promise<void> {
-  const repository = await firstOf(from.repositories())
+  const repository = await getFirstItem(from.repositories())
   if (repository === undefined) return
-  const untilMs = passedMs(options.clock) + WITHIN_MS
+  const untilMs = monotonicMs(options.clock) + READ_ONLY_TIMEOUT_MS
   for (const member of registry.members) {
-    while (await takesPushes({ ...registry, members: [member] }, repository, options)) {
+    while (await acceptsPushes({ ...registry, members: [member] }, repository, options)) {
       options.signal?.throwIfAborted()
-      if (passedMs(options.clock) > untilMs)
+      if (monotonicMs(options.clock) > untilMs)
         throw new RegistryError(
           `${from.host} still takes pushes through ${member}, though it was told to refuse them`,
           'see that its members run and reach their database; what was pushed meanwhile is not lost, but was not copied',
@@ -34,10 +34,10 @@ export async function refusesPushes(
   }
 }
 
-async function takesPushes(
+async function acceptsPushes(
   member: OpenImageRegistry,
   repository: string,
-  options: WireOptions,
+  options: RegistryConnectionOptions,
 ): Promise<boolean> {
   let client: Registry | undefined
   try {
@@ -54,7 +54,7 @@ async function takesPushes(
   }
 }
 
-async function firstOf(names: AsyncIterable<string>): Promise<string | undefined> {
+async function getFirstItem(names: AsyncIterable<string>): Promise<string | undefined> {
   for await (const name of names) return name
   return undefined
 }

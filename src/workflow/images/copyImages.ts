@@ -1,27 +1,27 @@
 import {
-  type Copied,
+  type CopyResult,
   type CopyImages,
   type CopyOptions,
-  type ImageLeft,
+  type SkippedImage,
   type OpenImageCopy,
   RegistryError,
 } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import { each } from './each.ts'
-import { carrier, NotWhole } from './carry.ts'
-import { refusesPushes } from './closed.ts'
+import { forEachConcurrently } from './each.ts'
+import { createImageTransfer, IncompleteImageError } from './carry.ts'
+import { waitUntilReadOnly } from './closed.ts'
 import { openRegistry, type Registry } from './registry.ts'
 
 const PARALLEL = 8
 /** Number of connections per image, matching the number of layers copied in parallel. */
 const CONNECTIONS = 3
 /** Number of consecutive server failures after which the whole copy is aborted. */
-const MOST_IN_A_ROW = 25
+const MAX_CONSECUTIVE_FAILURES = 25
 /** Maximum number of target-only tags to list in the result. */
-const NAMED = 1000
+const MAX_LISTED_EXTRA_TAGS = 1000
 
 /** One image to compare and, if necessary, copy. */
-interface Job {
+interface ImageJob {
   readonly repository: string
   /** A tag, or the digest of an untagged image. */
   readonly reference: string
@@ -33,7 +33,7 @@ interface Job {
  * Creates the function that copies images between real registries.
  * @param waitMs maximum time that one request waits for an overloaded registry
  */
-export function imageCopier(clock: Clock, waitMs?: number): CopyImages {
+export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   return async (what, options = {}) => {
     const { parallel = PARALLEL, signal } = options
     const wire = {
@@ -44,10 +44,10 @@ export function imageCopier(clock: Clock, waitMs?: number): CopyImages {
     }
     const from = await openRegistry(what.copy, wire)
     try {
-      if (what.last) await refusesPushes(what.copy, from, wire)
+      if (what.last) await waitUntilReadOnly(what.copy, from, wire)
       const into = await openRegistry(what.into, wire)
       try {
-        return await pass(from, into, what, options)
+        return await copyAllImages(from, into, what, options)
       } finally {
         await into.close()
       }
@@ -57,18 +57,18 @@ export function imageCopier(clock: Clock, waitMs?: number): CopyImages {
   }
 }
 
-async function pass(
+async function copyAllImages(
   from: Registry,
   into: Registry,
   { also, except }: OpenImageCopy,
   { look = false, parallel = PARALLEL, signal, onState }: CopyOptions,
-): Promise<Copied> {
+): Promise<CopyResult> {
   const skipped = new Set(except)
   const repositories: string[] = []
   for await (const name of from.repositories()) if (!skipped.has(name)) repositories.push(name)
-  const transfer = carrier(from, into)
+  const transfer = createImageTransfer(from, into)
   const totals = { images: 0, same: 0, copied: 0, compared: 0 }
-  const left = { failed: [] as ImageLeft[], broken: [] as ImageLeft[] }
+  const left = { failed: [] as SkippedImage[], broken: [] as SkippedImage[] }
   const others: string[] = []
   let done = 0
   let consecutiveFailures = 0
@@ -80,13 +80,13 @@ async function pass(
       bytes: transfer.sentBytes(),
     })
 
-  const copyImage = async ({ repository, reference, isThere }: Job): Promise<void> => {
+  const copyImage = async ({ repository, reference, isThere }: ImageJob): Promise<void> => {
     signal?.throwIfAborted()
     const wanted = await from.digestOf(repository, reference)
     // The image was deleted after it was listed.
     if (wanted === null) {
       if (!reference.includes(':')) return
-      throw new NotWhole('the first registry does not have it any more')
+      throw new IncompleteImageError('the first registry does not have it any more')
     }
     totals.images++
     if (isThere && (await into.digestOf(repository, reference)) === wanted) {
@@ -106,17 +106,17 @@ async function pass(
     }
     totals.copied++
   }
-  const copyAndRecordFailure = async (job: Job): Promise<void> => {
+  const copyAndRecordFailure = async (job: ImageJob): Promise<void> => {
     const image = `${job.repository}${job.reference.includes(':') ? '@' : ':'}${job.reference}`
     try {
       await copyImage(job)
       consecutiveFailures = 0
     } catch (error) {
       if (signal?.aborted === true || (error instanceof RegistryError && error.isGeneral)) throw error
-      if (error instanceof NotWhole) left.broken.push({ image, why: error.message })
+      if (error instanceof IncompleteImageError) left.broken.push({ image, why: error.message })
       else {
         left.failed.push({ image, why: (error as Error).message })
-        if (isFault(error) && ++consecutiveFailures >= MOST_IN_A_ROW)
+        if (isServerFault(error) && ++consecutiveFailures >= MAX_CONSECUTIVE_FAILURES)
           throw new RegistryError(
             `${String(consecutiveFailures)} images in a row could not be copied; the last one: ${image}: ${(error as Error).message}`,
             'mend that, then give the same command again: what was copied stays',
@@ -127,7 +127,7 @@ async function pass(
     reportProgress()
   }
 
-  async function* jobs(): AsyncIterable<Job> {
+  async function* jobs(): AsyncIterable<ImageJob> {
     for (const repository of repositories) {
       const targetTags = new Set<string>()
       for await (const tag of into.tags(repository)) targetTags.add(tag)
@@ -136,7 +136,7 @@ async function pass(
         if (!skipped.has(`${repository}:${reference}`)) yield { repository, reference, isThere }
       }
       for (const tag of targetTags) {
-        if (others.length < NAMED) others.push(`${repository}:${tag}`)
+        if (others.length < MAX_LISTED_EXTRA_TAGS) others.push(`${repository}:${tag}`)
       }
       done++
       reportProgress()
@@ -146,20 +146,20 @@ async function pass(
       if (!skipped.has(repository)) yield { repository, reference, isThere: true }
     }
   }
-  await each(jobs(), parallel, copyAndRecordFailure)
+  await forEachConcurrently(jobs(), parallel, copyAndRecordFailure)
   return {
     repositories: repositories.length,
     ...totals,
     bytes: transfer.sentBytes(),
-    failed: left.failed.sort(byName),
-    broken: left.broken.sort(byName),
+    failed: left.failed.sort(compareByImageName),
+    broken: left.broken.sort(compareByImageName),
     others: others.sort(),
   }
 }
 
 /** True for connection and server errors, as opposed to problems with one image or its permissions. */
-function isFault(error: unknown): boolean {
+function isServerFault(error: unknown): boolean {
   return error instanceof RegistryError && (error.status === undefined || error.status >= 500)
 }
 
-const byName = (a: ImageLeft, b: ImageLeft): number => (a.image < b.image ? -1 : 1)
+const compareByImageName = (a: SkippedImage, b: SkippedImage): number => (a.image < b.image ? -1 : 1)

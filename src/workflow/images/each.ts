@@ -2,7 +2,7 @@
  * Runs an async function on each item with limited concurrency. After a failure, starts no new items, waits for the
  * running ones and rethrows.
  */
-export async function each<T>(
+export async function forEachConcurrently<T>(
   items: Iterable<T> | AsyncIterable<T>,
   concurrency: number,
   work: (item: T) => Promise<void>,

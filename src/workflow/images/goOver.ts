@@ -1,14 +1,14 @@
-import { migrating } from '../../catalog/migrate/products.ts'
-import { servedBy } from '../../catalog/migrate/registries.ts'
-import type { BothPlaybooks } from '../bothPlaybooks.ts'
+import { productsForMigration } from '../../catalog/migrate/products.ts'
+import { memberEndpoints } from '../../catalog/migrate/registries.ts'
+import type { MigrationPlaybooks } from '../bothPlaybooks.ts'
 import { planAndRun, type RunArgs } from '../planAndRun.ts'
-import { ownCertificates } from '../reach/certificates.ts'
-import { consent } from '../terminal/consent.ts'
+import { checkCustomCertificates } from '../reach/certificates.ts'
+import { confirmPlan } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
 /** Arguments for `migrate --cutover` and `migrate --back`. */
-export interface GoOverArgs extends RunArgs {
+export interface SwitchClientsArgs extends RunArgs {
   /** Path of the open-source registry's playbook, as the user typed it. */
   readonly to: string
   readonly way: 'cutover' | 'back'
@@ -20,23 +20,23 @@ export interface GoOverArgs extends RunArgs {
  * Switches clients from DTR to the open-source registry, or back. If the run stops before the switch, it is rolled back
  * so that pushes work again.
  */
-export async function goOver(both: BothPlaybooks, args: GoOverArgs, io: Io): Promise<number> {
+export async function switchClients(both: MigrationPlaybooks, args: SwitchClientsArgs, io: Io): Promise<number> {
   const { old, young, spec } = both
   const { way, to, except } = args
-  if (way === 'cutover') requireSameName(both, to)
+  if (way === 'cutover') requireCertificateForDtrName(both, to)
   const { code } = await planAndRun(
     {
       playbook: old,
-      of: migrating({ way, young, spec, also: [], except }),
+      of: productsForMigration({ way, young, spec, also: [], except }),
       by: { verb: 'migrate', way, to, ...(except.length > 0 && { except: except.join(',') }) },
       undoStopped: true,
-      agree: report => (args.yes ? undefined : consent(report, io)),
+      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
     },
     { ...args, onFailure: 'rollback' },
     io,
   )
   if (code !== exits.ok || args.dryRun) return code
-  const members = Object.entries(servedBy(young, spec)).map(([name, at]) => `      ${name}: ${at}`)
+  const members = Object.entries(memberEndpoints(young, spec)).map(([name, at]) => `      ${name}: ${at}`)
   const print = args.output === 'json' ? io.err : io.out
   print(
     way === 'cutover'
@@ -47,7 +47,7 @@ export async function goOver(both: BothPlaybooks, args: GoOverArgs, io: Io): Pro
 }
 
 /** Checks that the new registry's certificate covers DTR's host name, which clients keep using after the cutover. */
-function requireSameName({ old, young, spec }: BothPlaybooks, to: string): void {
+function requireCertificateForDtrName({ old, young, spec }: MigrationPlaybooks, to: string): void {
   const url = old.topology.dtr?.externalUrl ?? ''
   const name = new URL(url).host
   if (spec.certificates === undefined)
@@ -57,7 +57,7 @@ function requireSameName({ old, young, spec }: BothPlaybooks, to: string): void 
       `give it 'certificates' in ${to} for ${name}, and apply that`,
     )
   const { loadBalancer: _, ...alone } = young
-  const errors = ownCertificates({ ...alone, registry: { ...spec, externalUrl: url } }, old.folder).filter(
+  const errors = checkCustomCertificates({ ...alone, registry: { ...spec, externalUrl: url } }, old.folder).filter(
     ({ severity, path }) => severity === 'error' && path[0] === 'registry',
   )
   if (errors.length === 0) return

@@ -1,12 +1,12 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import { type Call, isStream, type Reply, type Wire } from './wire.ts'
+import { type RegistryRequest, hasStreamBody, type RegistryResponse, type RegistryConnection } from './wire.ts'
 
 /** Marks requests to DTR's own API, which always uses basic authentication instead of tokens. */
 export const OWN_API = 'own'
 
 /** Minimum token lifetime, also assumed for tokens without `expires_in`. */
-const SHORTEST_SECONDS = 60
+const MIN_TOKEN_SECONDS = 60
 
 interface Token {
   readonly text: string
@@ -23,7 +23,7 @@ export interface Challenge {
 }
 
 /** Parses a `WWW-Authenticate` header. Returns undefined for schemes other than Basic and Bearer. */
-export function challengeOf(header: string | null): Challenge | undefined {
+export function parseAuthChallenge(header: string | null): Challenge | undefined {
   const [, scheme = '', rest = ''] = /^\s*(basic|bearer)\b(.*)$/i.exec(header ?? '') ?? []
   if (scheme === '') return undefined
   const parameters = new Map(
@@ -38,19 +38,19 @@ export function challengeOf(header: string | null): Challenge | undefined {
 }
 
 /** A registry client that authenticates its requests. */
-export interface Door {
+export interface AuthenticatedClient {
   /**
    * Sends an authenticated request. Throws `RegistryError` if the login is rejected.
    * @param purpose cache key for the token, such as 'team/app pull'
    */
-  readonly call: (purpose: string, call: Call) => Promise<Reply>
+  readonly call: (purpose: string, call: RegistryRequest) => Promise<RegistryResponse>
 }
 
 /**
  * Creates a client that uses basic authentication or bearer tokens, as the registry demands. A streamed upload cannot
  * be retried, so an earlier request must have fetched its token.
  */
-export function doorOf(wire: Wire, { url, login }: OpenImageRegistry, clock: Clock): Door {
+export function createAuthenticatedClient(wire: RegistryConnection, { url, login }: OpenImageRegistry, clock: Clock): AuthenticatedClient {
   const registryUrl = new URL(url)
   const basic = login && `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`
   const tokens = new Map<string, Token>()
@@ -63,8 +63,8 @@ export function doorOf(wire: Wire, { url, login }: OpenImageRegistry, clock: Clo
     if (token !== undefined && token.untilMs > clock.now()) return `Bearer ${token.text}`
     return isBearer ? undefined : basic
   }
-  const send = (purpose: string, call: Call): Promise<Reply> => {
-    const key = isOwn(call.at, registryUrl) ? getAuthorization(purpose) : undefined
+  const send = (purpose: string, call: RegistryRequest): Promise<RegistryResponse> => {
+    const key = isRegistryHost(call.at, registryUrl) ? getAuthorization(purpose) : undefined
     return wire.call({
       ...call,
       headers: { ...call.headers, ...(key !== undefined && { authorization: key }) },
@@ -84,20 +84,20 @@ export function doorOf(wire: Wire, { url, login }: OpenImageRegistry, clock: Clo
     const headers = basic === undefined ? {} : { authorization: basic }
     const reply = await wire.call({ method: 'GET', at: at.href, headers })
     const text = await reply.body.text()
-    const token = reply.status === 200 ? readToken(text, clock.now()) : undefined
-    if (token === undefined) throw refused(registryUrl, login?.username, reply.status, text)
+    const token = reply.status === 200 ? parseTokenResponse(text, clock.now()) : undefined
+    if (token === undefined) throw loginRejectedError(registryUrl, login?.username, reply.status, text)
     return token
   }
   return {
     async call(purpose, call) {
       const reply = await send(purpose, call)
-      if (reply.status !== 401 || !isOwn(call.at, registryUrl)) return reply
-      const challenge = challengeOf(reply.headers.get('www-authenticate'))
+      if (reply.status !== 401 || !isRegistryHost(call.at, registryUrl)) return reply
+      const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
       const body = await reply.body.text()
-      if (challenge?.scheme !== 'bearer') throw refused(registryUrl, login?.username, reply.status, body)
+      if (challenge?.scheme !== 'bearer') throw loginRejectedError(registryUrl, login?.username, reply.status, body)
       isBearer = true
       tokens.set(purpose, await fetchToken(challenge))
-      if (isStream(call))
+      if (hasStreamBody(call))
         throw new RegistryError(
           `${registryUrl.host} wanted another login in the middle of an upload`,
           'the upload is begun again',
@@ -108,11 +108,11 @@ export function doorOf(wire: Wire, { url, login }: OpenImageRegistry, clock: Clo
   }
 }
 
-function isOwn(target: string, registryUrl: URL): boolean {
+function isRegistryHost(target: string, registryUrl: URL): boolean {
   return new URL(target, registryUrl).host === registryUrl.host
 }
 
-function readToken(text: string, nowMs: number): Token | undefined {
+function parseTokenResponse(text: string, nowMs: number): Token | undefined {
   try {
     const response = JSON.parse(text) as {
       readonly token?: string
@@ -121,7 +121,7 @@ function readToken(text: string, nowMs: number): Token | undefined {
     }
     const token = response.token ?? response.access_token
     if (typeof token !== 'string' || token === '') return undefined
-    const seconds = Math.max(SHORTEST_SECONDS, response.expires_in ?? 0)
+    const seconds = Math.max(MIN_TOKEN_SECONDS, response.expires_in ?? 0)
     // Treat the token as expired after 90% of its lifetime, so that it cannot expire in transit.
     return { text: token, untilMs: nowMs + seconds * 900 }
   } catch {
@@ -129,14 +129,14 @@ function readToken(text: string, nowMs: number): Token | undefined {
   }
 }
 
-function refused(
+function loginRejectedError(
   registryUrl: URL,
   username: string | undefined,
   status: number,
   body: string,
 ): RegistryError {
   return new RegistryError(
-    `${registryUrl.host} does not let ${username === undefined ? 'us in without a login' : `'${username}' in`}: it answers ${String(status)} ${wordsOf(body)}`.trimEnd(),
+    `${registryUrl.host} does not let ${username === undefined ? 'us in without a login' : `'${username}' in`}: it answers ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
     username === undefined
       ? 'its playbook has to name a user'
       : 'see whether the password of the playbook is still the right one',
@@ -145,7 +145,7 @@ function refused(
 }
 
 /** Extracts a short, single-line error message from a registry's response body. */
-export function wordsOf(body: string): string {
+export function extractErrorMessage(body: string): string {
   try {
     const { errors } = JSON.parse(body) as {
       readonly errors?: readonly {

@@ -42,9 +42,9 @@ const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-f0-9]{32,}$/
  * Computes a manifest's digest. Schema 1 signatures are excluded, because registries sign the manifest again for each
  * request.
  */
-export function digestOf(bytes: Buffer): string {
+export function computeManifestDigest(bytes: Buffer): string {
   return `sha256:${createHash('sha256')
-    .update(signedPayload(bytes) ?? bytes)
+    .update(extractSignedPayload(bytes) ?? bytes)
     .digest('hex')}`
 }
 
@@ -52,48 +52,48 @@ export function digestOf(bytes: Buffer): string {
  * Returns a signed schema 1 manifest without its signatures, or undefined for other manifests. The signature's
  * protected header gives the payload's length and its closing bytes.
  */
-function signedPayload(bytes: Buffer): Buffer | undefined {
-  const manifest = read(bytes)
+function extractSignedPayload(bytes: Buffer): Buffer | undefined {
+  const manifest = parseJsonObject(bytes)
   if (manifest?.['schemaVersion'] !== 1) return undefined
-  const header = (listed(manifest['signatures'])?.[0] as { readonly protected?: unknown } | null | undefined)
+  const header = (asArray(manifest['signatures'])?.[0] as { readonly protected?: unknown } | null | undefined)
     ?.protected
   if (typeof header !== 'string') return undefined
-  const { formatLength, formatTail } = read(Buffer.from(header, 'base64url')) ?? {}
+  const { formatLength, formatTail } = parseJsonObject(Buffer.from(header, 'base64url')) ?? {}
   if (typeof formatLength !== 'number' || typeof formatTail !== 'string') return undefined
   return Buffer.concat([bytes.subarray(0, formatLength), Buffer.from(formatTail, 'base64url')])
 }
 
 /** Returns advice for manifest types that a registry may reject, or undefined for ordinary manifests. */
-export function adviceOnRefusal({ bytes }: Pick<Manifest, 'bytes'>): string | undefined {
-  if (read(bytes)?.['schemaVersion'] === 1)
+export function getManifestRejectionAdvice({ bytes }: Pick<Manifest, 'bytes'>): string | undefined {
+  if (parseJsonObject(bytes)?.['schemaVersion'] === 1)
     return 'the image has a manifest of schema 1, which registry 3 refuses: apply the new playbook with version 2.8, or pull the image and push it again'
-  if (partsOf({ bytes })?.blobs.some(({ isForeign }) => isForeign) === true)
+  if (listManifestParts({ bytes })?.blobs.some(({ isForeign }) => isForeign) === true)
     return "the image has foreign layers: list their URLs under 'registry.foreignLayers' in the new playbook, and apply it"
   return undefined
 }
 
 /** Lists the unique child manifests and blobs that a manifest refers to. Returns undefined if the manifest is malformed. */
-export function partsOf({ bytes }: Pick<Manifest, 'bytes'>): Parts | undefined {
-  const document = read(bytes)
+export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | undefined {
+  const document = parseJsonObject(bytes)
   if (document === undefined) return undefined
   const { manifests = [], config, layers = [], blobs = [], fsLayers = [] } = document
   // Schema 1 lists its layers under `fsLayers`.
-  const schema1Layers = listed(fsLayers)?.map(layer => ({
+  const schema1Layers = asArray(fsLayers)?.map(layer => ({
     digest: (layer as { readonly blobSum?: unknown }).blobSum,
   }))
-  const lists = [listed(manifests), listed(layers), listed(blobs), schema1Layers]
+  const lists = [asArray(manifests), asArray(layers), asArray(blobs), schema1Layers]
   if (lists.some(list => list === undefined)) return undefined
   const [named = [], ...others] = lists
   const found = {
-    manifests: once(named),
-    blobs: once([...(config === undefined ? [] : [config]), ...others.flatMap(list => list ?? [])]),
+    manifests: parseDescriptors(named),
+    blobs: parseDescriptors([...(config === undefined ? [] : [config]), ...others.flatMap(list => list ?? [])]),
   }
   return found.manifests === undefined || found.blobs === undefined
     ? undefined
     : { manifests: found.manifests, blobs: found.blobs }
 }
 
-function read(bytes: Buffer): { readonly [member: string]: unknown } | undefined {
+function parseJsonObject(bytes: Buffer): { readonly [member: string]: unknown } | undefined {
   try {
     const value: unknown = JSON.parse(bytes.toString('utf8'))
     return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : undefined
@@ -102,12 +102,12 @@ function read(bytes: Buffer): { readonly [member: string]: unknown } | undefined
   }
 }
 
-function listed(value: unknown): readonly unknown[] | undefined {
+function asArray(value: unknown): readonly unknown[] | undefined {
   return Array.isArray(value) ? value : undefined
 }
 
 /** Parses content descriptors and removes duplicates. Returns undefined if any descriptor is invalid. */
-function once(descriptors: readonly unknown[]): readonly Part[] | undefined {
+function parseDescriptors(descriptors: readonly unknown[]): readonly Part[] | undefined {
   const parts = new Map<string, Part>()
   for (const descriptor of descriptors) {
     if (typeof descriptor !== 'object' || descriptor === null) return undefined

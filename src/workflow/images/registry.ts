@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import { type Door, doorOf, OWN_API, wordsOf } from './login.ts'
-import { adviceOnRefusal, digestOf, type Manifest, MANIFEST_TYPES } from './manifest.ts'
-import { type Call, type Reply, type WireOptions, wireTo } from './wire.ts'
+import { type AuthenticatedClient, createAuthenticatedClient, OWN_API, extractErrorMessage } from './login.ts'
+import { getManifestRejectionAdvice, computeManifestDigest, type Manifest, MANIFEST_TYPES } from './manifest.ts'
+import { type RegistryRequest, type RegistryResponse, type RegistryConnectionOptions, connectToRegistry } from './wire.ts'
 
 /**
  * Client for the registry API, covering what image copying needs. Methods return null for "not found" and throw
@@ -37,16 +37,16 @@ export interface Registry {
   readonly close: () => Promise<void>
 }
 
-const PAGE = 500
+const PAGE_SIZE = 500
 /** Timeout for an upload's response. Object stores can take minutes to move a large layer into place. */
-const STORED_MS = 900_000
+const UPLOAD_TIMEOUT_MS = 900_000
 
 /** Connects and logs in to a registry. Throws `RegistryError` if it is unreachable or rejects the login. */
-export async function openRegistry(config: OpenImageRegistry, options: WireOptions): Promise<Registry> {
-  const wire = await wireTo(config, options)
+export async function openRegistry(config: OpenImageRegistry, options: RegistryConnectionOptions): Promise<Registry> {
+  const wire = await connectToRegistry(config, options)
   const { host } = new URL(config.url)
-  const client = doorOf(wire, config, options.clock)
-  const request = asker(client, host)
+  const client = createAuthenticatedClient(wire, config, options.clock)
+  const request = createCheckedRequest(client, host)
   try {
     const { reply } = await request('all', { method: 'GET', at: '/v2/' }, [200])
     await reply.body.dump()
@@ -58,43 +58,43 @@ export async function openRegistry(config: OpenImageRegistry, options: WireOptio
     host,
     repositories: () =>
       config.repositories === undefined
-        ? pages(request, 'all', `/v2/_catalog?n=${String(PAGE)}`, 'repositories')
-        : ownNames(request, config.repositories),
+        ? listPagedNames(request, 'all', `/v2/_catalog?n=${String(PAGE_SIZE)}`, 'repositories')
+        : listDtrRepositories(request, config.repositories),
     async *tags(repository) {
       // DTR denies tag requests for repositories that do not exist, so check for the repository first.
-      if (config.repositories !== undefined && !(await knows(request, config.repositories, repository)))
+      if (config.repositories !== undefined && !(await repositoryExists(request, config.repositories, repository)))
         return
-      yield* pages(request, `${repository} pull`, `/v2/${repository}/tags/list?n=${String(PAGE)}`, 'tags')
+      yield* listPagedNames(request, `${repository} pull`, `/v2/${repository}/tags/list?n=${String(PAGE_SIZE)}`, 'tags')
     },
-    ...manifests(request),
-    ...blobs(request),
+    ...createManifestApi(request),
+    ...createBlobApi(request),
     prepare: repository =>
       config.repositories === undefined
         ? Promise.resolve()
-        : create(request, config.repositories, repository),
-    own: path => documents(client, path),
+        : createRepositoryIfMissing(request, config.repositories, repository),
+    own: path => fetchJsonPages(client, path),
     close: () => wire.close(),
   }
 }
 
 /** Sends a request, and throws the registry's error message unless the status is one of the expected codes. */
-type Ask = (purpose: string, call: Call, good: readonly number[]) => Promise<{ readonly reply: Reply }>
+type CheckedRequest = (purpose: string, call: RegistryRequest, good: readonly number[]) => Promise<{ readonly reply: RegistryResponse }>
 
-function asker(client: Door, host: string): Ask {
+function createCheckedRequest(client: AuthenticatedClient, host: string): CheckedRequest {
   return async (purpose, call, expectedStatuses) => {
     const reply = await client.call(purpose, call)
     if (expectedStatuses.includes(reply.status)) return { reply }
-    const detail = wordsOf(await reply.body.text())
+    const detail = extractErrorMessage(await reply.body.text())
     const { pathname } = new URL(call.at, 'http://registry')
     throw new RegistryError(
       `${host} answers ${String(reply.status)} to ${call.method} ${pathname}${detail === '' ? '' : `: ${detail}`}`,
-      helpFor(reply.status),
+      helpForHttpStatus(reply.status),
       { status: reply.status },
     )
   }
 }
 
-function helpFor(status: number): string {
+function helpForHttpStatus(status: number): string {
   if (status === 401 || status === 403) return 'the user of its playbook needs the right to do that'
   if (status === 405) return 'it is read-only now, and refuses pushes'
   if (status === 429 || status >= 500) return 'its log says why; then give the same command again'
@@ -109,22 +109,22 @@ interface Page {
 }
 
 /** Fetches all pages by following the `Link` header, or DTR's `X-Next-Page-Start`. Stops if a page URL repeats. */
-async function* followed(get: (path: string) => Promise<Reply>, first: string): AsyncIterable<Page> {
+async function* fetchAllPages(get: (path: string) => Promise<RegistryResponse>, first: string): AsyncIterable<Page> {
   const visited = new Set<string>()
   for (let at: string | undefined = first; at !== undefined && !visited.has(at);) {
     visited.add(at)
-    const reply: Reply = await get(at)
+    const reply: RegistryResponse = await get(at)
     yield { at, status: reply.status, text: await reply.body.text() }
-    at = nextOf(reply.headers, at)
+    at = getNextPagePath(reply.headers, at)
   }
 }
 
-async function* pages(request: Ask, purpose: string, first: string, member: string): AsyncIterable<string> {
-  const get = async (at: string): Promise<Reply> =>
+async function* listPagedNames(request: CheckedRequest, purpose: string, first: string, member: string): AsyncIterable<string> {
+  const get = async (at: string): Promise<RegistryResponse> =>
     (await request(purpose, { method: 'GET', at }, [200, 404])).reply
-  for await (const { at, status, text } of followed(get, first)) {
+  for await (const { at, status, text } of fetchAllPages(get, first)) {
     if (status === 404) return
-    const names = listIn(text, member)
+    const names = parseJsonList(text, member)
     if (names === undefined || !names.every(name => typeof name === 'string'))
       throw new RegistryError(`no list of ${member} came from ${at}`, 'look whether this is a registry', {
         isGeneral: true,
@@ -133,7 +133,7 @@ async function* pages(request: Ask, purpose: string, first: string, member: stri
   }
 }
 
-function listIn(text: string, member: string): readonly unknown[] | undefined {
+function parseJsonList(text: string, member: string): readonly unknown[] | undefined {
   try {
     const list = (JSON.parse(text) as { readonly [name: string]: unknown })[member]
     // The registry returns null for a repository without tags.
@@ -143,7 +143,7 @@ function listIn(text: string, member: string): readonly unknown[] | undefined {
   }
 }
 
-function nextOf(headers: Headers, currentPath: string): string | undefined {
+function getNextPagePath(headers: Headers, currentPath: string): string | undefined {
   const [, link] = /<([^>]+)>\s*;[^,]*\brel="?next\b/i.exec(headers.get('link') ?? '') ?? []
   const url = new URL(currentPath, 'http://registry')
   // Use only the path, because a registry behind a TLS proxy reports the wrong scheme and host.
@@ -158,11 +158,11 @@ function nextOf(headers: Headers, currentPath: string): string | undefined {
 }
 
 /** Lists repositories as 'namespace/name' through DTR's own API. */
-async function* ownNames(request: Ask, path: string): AsyncIterable<string> {
-  const get = async (at: string): Promise<Reply> =>
+async function* listDtrRepositories(request: CheckedRequest, path: string): AsyncIterable<string> {
+  const get = async (at: string): Promise<RegistryResponse> =>
     (await request(OWN_API, { method: 'GET', at }, [200])).reply
-  for await (const { at, text } of followed(get, `${path}?pageSize=${String(PAGE)}`)) {
-    const list = listIn(text, 'repositories')
+  for await (const { at, text } of fetchAllPages(get, `${path}?pageSize=${String(PAGE_SIZE)}`)) {
+    const list = parseJsonList(text, 'repositories')
     if (list === undefined)
       throw new RegistryError(
         `no list of repositories came from ${at}`,
@@ -178,10 +178,10 @@ async function* ownNames(request: Ask, path: string): AsyncIterable<string> {
   }
 }
 
-async function documents(client: Door, path: string): ReturnType<Registry['own']> {
+async function fetchJsonPages(client: AuthenticatedClient, path: string): ReturnType<Registry['own']> {
   const results: unknown[] = []
-  const get = (at: string): Promise<Reply> => client.call(OWN_API, { method: 'GET', at })
-  for await (const { status, text } of followed(get, path)) {
+  const get = (at: string): Promise<RegistryResponse> => client.call(OWN_API, { method: 'GET', at })
+  for await (const { status, text } of fetchAllPages(get, path)) {
     if (status !== 200) return { code: status }
     try {
       results.push(JSON.parse(text))
@@ -192,14 +192,14 @@ async function documents(client: Door, path: string): ReturnType<Registry['own']
   return { pages: results }
 }
 
-async function knows(request: Ask, path: string, repository: string): Promise<boolean> {
+async function repositoryExists(request: CheckedRequest, path: string, repository: string): Promise<boolean> {
   const { reply } = await request(OWN_API, { method: 'GET', at: `${path}/${repository}` }, [200, 404])
   await reply.body.dump()
   return reply.status === 200
 }
 
-async function create(request: Ask, path: string, repository: string): Promise<void> {
-  if (await knows(request, path, repository)) return
+async function createRepositoryIfMissing(request: CheckedRequest, path: string, repository: string): Promise<void> {
+  if (await repositoryExists(request, path, repository)) return
   const [namespace = '', ...rest] = repository.split('/')
   const created = await request(
     OWN_API,
@@ -214,10 +214,10 @@ async function create(request: Ask, path: string, repository: string): Promise<v
   await created.reply.body.dump()
 }
 
-function manifests(request: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
+function createManifestApi(request: CheckedRequest): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
   const accept = MANIFEST_TYPES.join(', ')
   const get = async (repository: string, reference: string): Promise<Manifest | null> => {
-    const call: Call = { method: 'GET', at: `/v2/${repository}/manifests/${reference}`, headers: { accept } }
+    const call: RegistryRequest = { method: 'GET', at: `/v2/${repository}/manifests/${reference}`, headers: { accept } }
     const { reply } = await request(`${repository} pull`, call, [200, 404])
     if (reply.status === 404) {
       await reply.body.dump()
@@ -225,11 +225,11 @@ function manifests(request: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'
     }
     const bytes = Buffer.from(await reply.body.arrayBuffer())
     const type = reply.headers.get('content-type')?.split(';')[0]?.trim() ?? ''
-    return { bytes, type, digest: reply.headers.get('docker-content-digest') ?? digestOf(bytes) }
+    return { bytes, type, digest: reply.headers.get('docker-content-digest') ?? computeManifestDigest(bytes) }
   }
   return {
     async digestOf(repository, reference) {
-      const call: Call = {
+      const call: RegistryRequest = {
         method: 'HEAD',
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { accept },
@@ -241,13 +241,13 @@ function manifests(request: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'
     },
     manifest: get,
     async put(repository, reference, { bytes, type, digest }) {
-      const call: Call = {
+      const call: RegistryRequest = {
         method: 'PUT',
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
         // Shorten the retries: registry 2 rejects these manifest types with 500, which would cost a minute per image.
-        ...(adviceOnRefusal({ bytes }) !== undefined && { waitMs: 2000 }),
+        ...(getManifestRejectionAdvice({ bytes }) !== undefined && { waitMs: 2000 }),
       }
       const { reply } = await request(`${repository} push`, call, [201])
       await reply.body.dump()
@@ -261,19 +261,19 @@ function manifests(request: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'
   }
 }
 
-function blobs(request: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'mount' | 'upload'> {
-  const startUpload = async (repository: string, query: string): Promise<Reply> => {
-    const call: Call = { method: 'POST', at: `/v2/${repository}/blobs/uploads/${query}` }
+function createBlobApi(request: CheckedRequest): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'mount' | 'upload'> {
+  const startUpload = async (repository: string, query: string): Promise<RegistryResponse> => {
+    const call: RegistryRequest = { method: 'POST', at: `/v2/${repository}/blobs/uploads/${query}` }
     const { reply } = await request(`${repository} push`, call, [201, 202])
     await reply.body.dump()
     return reply
   }
   /** Returns the upload URL from the `Location` header. Callers use only its path and query. */
-  const getUploadUrl = ({ headers }: Reply): URL => new URL(headers.get('location') ?? '', 'http://registry')
+  const getUploadUrl = ({ headers }: RegistryResponse): URL => new URL(headers.get('location') ?? '', 'http://registry')
   /** Cancels an unneeded upload. Failures are ignored, because the registry purges stale uploads itself. */
-  const cancelUpload = async (repository: string, begun: Reply): Promise<void> => {
+  const cancelUpload = async (repository: string, begun: RegistryResponse): Promise<void> => {
     const { pathname, search } = getUploadUrl(begun)
-    const call: Call = { method: 'DELETE', at: `${pathname}${search}` }
+    const call: RegistryRequest = { method: 'DELETE', at: `${pathname}${search}` }
     await request(`${repository} push`, call, [204]).then(
       ({ reply }) => reply.body.dump(),
       () => undefined,
@@ -290,7 +290,7 @@ function blobs(request: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' 
       }
     },
     async hasBlob(repository, digest) {
-      const call: Call = { method: 'HEAD', at: `/v2/${repository}/blobs/${digest}` }
+      const call: RegistryRequest = { method: 'HEAD', at: `/v2/${repository}/blobs/${digest}` }
       const { reply } = await request(`${repository} pull`, call, [200, 307, 404])
       await reply.body.dump()
       return reply.status !== 404
@@ -327,12 +327,12 @@ function blobs(request: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' 
         'content-type': 'application/octet-stream',
         ...(bytes !== undefined && { 'content-length': String(bytes) }),
       }
-      const call: Call = {
+      const call: RegistryRequest = {
         method: 'PUT',
         at: `${at.pathname}${at.search}`,
         headers,
         body,
-        withinMs: STORED_MS,
+        withinMs: UPLOAD_TIMEOUT_MS,
       }
       const { reply } = await request(`${repository} push`, call, [201])
       await reply.body.dump()

@@ -1,53 +1,53 @@
-import type { Copied, ImageLeft } from '../../run/images.ts'
-import { sizeText } from '../../plan/size.ts'
-import { clean } from '../../views/clean.ts'
-import { count } from '../../views/layout.ts'
+import type { CopyResult, SkippedImage } from '../../run/images.ts'
+import { formatBytes } from '../../plan/size.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { pluralize } from '../../views/layout.ts'
 
 /** Maximum number of names to print per list. The JSON output contains all of them. */
-const SHOWN = 12
+const MAX_NAMES_SHOWN = 12
 
 /** Summarizes the comparison of two registries before anything is copied. */
-export function comparedText(
-  { repositories, images, same, copied, broken, others, failed }: Copied,
+export function formatComparison(
+  { repositories, images, same, copied, broken, others, failed }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
   return [
-    `${names.from} has ${count(images, 'image')} in ${count(repositories, 'repository', 'repositories')}: ${same} are in ${names.into} already, ${copied} are missing there or differ`,
-    ...listed(`could not be compared`, failed.map(lineOf)),
-    ...brokenLines(broken, names.from),
-    ...listed(`only in ${names.into}, and left there`, others),
+    `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${same} are in ${names.into} already, ${copied} are missing there or differ`,
+    ...formatTitledList(`could not be compared`, failed.map(formatImageFailure)),
+    ...formatBrokenImages(broken, names.from),
+    ...formatTitledList(`only in ${names.into}, and left there`, others),
   ]
-    .map(line => `${clean(line)}\n`)
+    .map(line => `${sanitizeOutput(line)}\n`)
     .join('')
 }
 
 /** Summarizes the result of copying the images. */
-export function copiedText(
-  { images, copied, compared, bytes, failed, broken }: Copied,
+export function formatCopyResult(
+  { images, copied, compared, bytes, failed, broken }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
   return [
-    `${count(copied, 'image')} copied (${sizeText(bytes)}), ${compared} of ${images} digests compared and the same`,
-    ...listed('not copied', failed.map(lineOf)),
-    ...brokenLines(broken, names.from),
+    `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests compared and the same`,
+    ...formatTitledList('not copied', failed.map(formatImageFailure)),
+    ...formatBrokenImages(broken, names.from),
   ]
-    .map(line => `${clean(line)}\n`)
+    .map(line => `${sanitizeOutput(line)}\n`)
     .join('')
 }
 
-function brokenLines(broken: readonly ImageLeft[], from: string): readonly string[] {
-  return listed(`nobody can pull these from ${from} either`, broken.map(lineOf))
+function formatBrokenImages(broken: readonly SkippedImage[], from: string): readonly string[] {
+  return formatTitledList(`nobody can pull these from ${from} either`, broken.map(formatImageFailure))
 }
 
-const lineOf = ({ image, why }: ImageLeft): string => `${image}: ${why}`
+const formatImageFailure = ({ image, why }: SkippedImage): string => `${image}: ${why}`
 
 /** Returns a heading followed by indented lines, or nothing if there are no lines. */
-export function listed(heading: string, lines: readonly string[]): readonly string[] {
+export function formatTitledList(heading: string, lines: readonly string[]): readonly string[] {
   if (lines.length === 0) return []
-  const omitted = lines.length - SHOWN
+  const omitted = lines.length - MAX_NAMES_SHOWN
   return [
     `${heading}:`,
-    ...lines.slice(0, SHOWN).map(line => `  ${line}`),
+    ...lines.slice(0, MAX_NAMES_SHOWN).map(line => `  ${line}`),
     ...(omitted > 0 ? [`  and ${omitted} more; --json names all`] : []),
   ]
 }

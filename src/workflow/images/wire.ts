@@ -4,10 +4,10 @@ import { checkServerIdentity, rootCertificates } from 'node:tls'
 import type { buildConnector, Dispatcher } from 'undici'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import { retried } from '../reach/http/retry.ts'
+import { sendWithRetries } from '../reach/http/retry.ts'
 
 /** An HTTP request to a registry. */
-export interface Call {
+export interface RegistryRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
   /** Absolute URL, or a path on the registry. */
   readonly at: string
@@ -21,20 +21,20 @@ export interface Call {
 }
 
 /** An HTTP response. The body must be read or discarded to free the connection. */
-export interface Reply {
+export interface RegistryResponse {
   readonly status: number
   readonly headers: Headers
   readonly body: Dispatcher.ResponseData['body']
 }
 
 /** A connection pool for one registry. */
-export interface Wire {
+export interface RegistryConnection {
   /** Sends a request with retries. Throws `RegistryError` if no replica answers. */
-  readonly call: (call: Call) => Promise<Reply>
+  readonly call: (call: RegistryRequest) => Promise<RegistryResponse>
   readonly close: () => Promise<void>
 }
 
-export interface WireOptions {
+export interface RegistryConnectionOptions {
   readonly clock: Clock
   /** Maximum number of concurrent connections. */
   readonly most: number
@@ -43,23 +43,23 @@ export interface WireOptions {
   readonly waitMs?: number
 }
 
-const ANSWER_MS = 60_000
+const HEADERS_TIMEOUT_MS = 60_000
 /** Timeout for an open connection on which no body data arrives. */
-const SILENCE_MS = 120_000
-const PATIENCE_MS = 60_000
+const BODY_TIMEOUT_MS = 120_000
+const DEFAULT_RETRY_WAIT_MS = 60_000
 
 /**
  * Opens a pool that connects directly to the registry's replicas, bypassing its DNS name and skipping replicas that are
  * down. Redirect targets such as object stores are reached normally.
  */
-export async function wireTo(
+export async function connectToRegistry(
   { url, members, ca }: OpenImageRegistry,
-  { clock, most, signal, waitMs = PATIENCE_MS }: WireOptions,
-): Promise<Wire> {
+  { clock, most, signal, waitMs = DEFAULT_RETRY_WAIT_MS }: RegistryConnectionOptions,
+): Promise<RegistryConnection> {
   const { default: undici } = await import('undici')
   const registryUrl = new URL(url)
-  const common = { headersTimeout: ANSWER_MS, bodyTimeout: SILENCE_MS }
-  const connect = inTurn(members, registryUrl, undici.buildConnector(trusting(registryUrl, ca)))
+  const common = { headersTimeout: HEADERS_TIMEOUT_MS, bodyTimeout: BODY_TIMEOUT_MS }
+  const connect = createRoundRobinConnector(members, registryUrl, undici.buildConnector(buildTlsOptions(registryUrl, ca)))
   const agents = {
     own: new undici.Agent({ ...common, connections: most, connect }),
     others: new undici.EnvHttpProxyAgent({
@@ -67,7 +67,7 @@ export async function wireTo(
       ...(ca !== undefined && { connect: { ca: [...rootCertificates, ca] } }),
     }),
   }
-  const send = async ({ method, at, headers = {}, body, withinMs }: Call): Promise<Reply> => {
+  const send = async ({ method, at, headers = {}, body, withinMs }: RegistryRequest): Promise<RegistryResponse> => {
     const target = new URL(at, registryUrl)
     const answer = await undici.request(target, {
       method,
@@ -77,24 +77,24 @@ export async function wireTo(
       ...(withinMs !== undefined && { headersTimeout: withinMs }),
       ...(signal !== undefined && { signal }),
     })
-    return { status: answer.statusCode, headers: headersOf(answer.headers), body: answer.body }
+    return { status: answer.statusCode, headers: toHeaders(answer.headers), body: answer.body }
   }
   return {
     async call(call) {
-      let last: Reply | undefined
+      let last: RegistryResponse | undefined
       try {
         // Registry requests are safe to retry, unless the body is a stream that has been consumed.
-        const patience = isStream(call)
+        const patience = hasStreamBody(call)
           ? { isRepeatable: false, waitMs: 0 }
           : { isRepeatable: true, waitMs: Math.min(waitMs, call.waitMs ?? waitMs) }
-        return await retried(clock, patience, async () => {
+        return await sendWithRetries(clock, patience, async () => {
           await last?.body.dump()
           last = await send(call)
           return last
         })
       } catch (error) {
         if (signal?.aborted === true) throw error
-        throw unanswered(registryUrl, members, error, !isStream(call))
+        throw noResponseError(registryUrl, members, error, !hasStreamBody(call))
       }
     },
     async close() {
@@ -104,11 +104,11 @@ export async function wireTo(
 }
 
 /** True if the request body is a stream, which can be sent only once. */
-export function isStream({ body }: Call): boolean {
+export function hasStreamBody({ body }: RegistryRequest): boolean {
   return body !== undefined && typeof body !== 'string' && !Buffer.isBuffer(body)
 }
 
-function trusting(registryUrl: URL, ca: string | undefined): buildConnector.BuildOptions {
+function buildTlsOptions(registryUrl: URL, ca: string | undefined): buildConnector.BuildOptions {
   const name = registryUrl.hostname.replace(/^\[|\]$/g, '')
   return {
     timeout: 10_000,
@@ -120,7 +120,7 @@ function trusting(registryUrl: URL, ca: string | undefined): buildConnector.Buil
 }
 
 /** Creates a connector that picks replicas round-robin and tries the next one if a connection fails. */
-function inTurn(
+function createRoundRobinConnector(
   members: readonly string[],
   registryUrl: URL,
   connect: buildConnector.connector,
@@ -143,7 +143,7 @@ function inTurn(
   }
 }
 
-function headersOf(raw: Dispatcher.ResponseData['headers']): Headers {
+function toHeaders(raw: Dispatcher.ResponseData['headers']): Headers {
   const headers = new Headers()
   for (const [name, value] of Object.entries(raw))
     for (const item of Array.isArray(value) ? value : [value ?? '']) headers.append(name, item)
@@ -154,7 +154,7 @@ function headersOf(raw: Dispatcher.ResponseData['headers']): Headers {
  * Creates the error for a request that got no response.
  * @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy
  */
-function unanswered(
+function noResponseError(
   registryUrl: URL,
   members: readonly string[],
   error: unknown,
@@ -168,12 +168,12 @@ function unanswered(
     isCertificate
       ? `its certificate has to be for ${registryUrl.hostname}, and signed by the 'ca' of its playbook`
       : 'this machine has to reach one of its members by these addresses: look at firewalls, and whether they run',
-    { isGeneral, isDown: isDown(error) },
+    { isGeneral, isDown: isConnectionFailure(error) },
   )
 }
 
 /** True if the error means that the connection was refused or the host is unreachable. */
-function isDown(error: unknown): boolean {
+function isConnectionFailure(error: unknown): boolean {
   const { code = '' } = error as NodeJS.ErrnoException
   return /^(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
 }

@@ -1,54 +1,54 @@
-import { certificateFindings } from '../../catalog/ownCertificates.ts'
+import { checkCertificates } from '../../catalog/ownCertificates.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { preview } from '../../plan/preview.ts'
-import { localReader } from '../../playbook/read.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import { createLocalReader } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { secretsIn } from './secrets.ts'
+import { listSecretReferences } from './secrets.ts'
 import type { Survey } from './survey.ts'
 
 /** Playbook sections that can have a custom certificate. */
-const sections = ['ucp', 'dtr', 'registry'] as const
+const CERTIFICATE_SECTIONS = ['ucp', 'dtr', 'registry'] as const
 
 /**
  * Checks the custom certificates of a playbook without contacting hosts. Reads no secrets except key files.
  * @param folder the playbook's folder
  * @param known returns secrets that were already read
  */
-export function ownCertificates(
+export function checkCustomCertificates(
   topology: Topology,
   folder: string,
   known: (reference: string) => string | undefined = () => undefined,
 ): readonly Finding[] {
-  if (sections.every(section => topology[section]?.certificates === undefined)) return []
-  const read = localReader(folder)
+  if (CERTIFICATE_SECTIONS.every(section => topology[section]?.certificates === undefined)) return []
+  const read = createLocalReader(folder)
   const file = (name: string): string | undefined => {
     const content = read(name)
     return typeof content === 'string' ? undefined : toUtf8(content).toString('latin1')
   }
   const secret = (reference: string): string | undefined =>
     known(reference) ?? (reference.startsWith('file:') ? file(reference.slice('file:'.length)) : undefined)
-  return certificateFindings(topology, { file, secret }, Date.now())
+  return checkCertificates(topology, { file, secret }, Date.now())
 }
 
 /**
  * Adds the certificate findings to a survey. Errors become warnings if no step installs the certificate, so that a
  * certificate that is already in use does not block a repair.
  */
-export function withCertificates<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
+export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,
   { topology, folder }: { readonly topology: Topology; readonly folder: string },
   secret?: (reference: string) => string,
 ): S {
-  const availableSecrets = new Set(secret === undefined ? [] : secretsIn(surveyed.plan.steps))
-  const findings = ownCertificates(topology, folder, reference =>
+  const availableSecrets = new Set(secret === undefined ? [] : listSecretReferences(surveyed.plan.steps))
+  const findings = checkCustomCertificates(topology, folder, reference =>
     availableSecrets.has(reference) ? secret?.(reference) : undefined,
   )
   if (findings.length === 0) return surveyed
-  const outlooks = preview(surveyed.plan, surveyed.facts)
+  const outlooks = forecastPlan(surveyed.plan, surveyed.facts)
   const pendingSteps = JSON.stringify(surveyed.plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold'))
   const adjusted = findings.map(finding => {
-    const section = sections.find(name => name === finding.path[0])
+    const section = CERTIFICATE_SECTIONS.find(name => name === finding.path[0])
     const spec = section && topology[section]?.certificates
     const willBeInstalled = spec !== undefined && pendingSteps.includes(spec.cert.sha256)
     return finding.severity === 'error' && !willBeInstalled

@@ -1,19 +1,19 @@
-import { namedHosts } from '../../plan/namedHosts.ts'
-import { nearest } from '../../plan/nearest.ts'
-import { missing } from '../../plan/only.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
+import { listMissingHosts } from '../../plan/only.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import type { Choice, Topology } from '../../playbook/topology.ts'
+import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 
 /** The parsed `--only` selection, and the hosts that the selection does not involve. */
-export interface Chosen {
-  readonly only: Choice
+export interface OnlySelection {
+  readonly only: SelectedScope
   readonly out: readonly HostName[]
 }
 
 /** One term of `--only`, resolved to hosts or to a step. */
-type Meaning = { readonly word: string } & (
+type OnlyTerm = { readonly word: string } & (
   | { readonly hosts: readonly HostName[] }
   | { readonly step: string }
 )
@@ -24,14 +24,14 @@ type Meaning = { readonly word: string } & (
  * from and the quorum peers of a reboot.
  * @throws Quit for an unknown or ambiguous term
  */
-export async function choose(text: string, topology: Topology): Promise<Chosen> {
-  const terms = wordsOf(text, topology).map(word => meaningOf(word, topology))
+export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
+  const terms = splitOnlyTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
     throw new Quit('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
   const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
   const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
   const all = Object.keys(topology.hosts)
-  const stepHosts = new Set(steps.length === 0 ? all : placesOf(steps, topology.steps ?? []))
+  const stepHosts = new Set(steps.length === 0 ? all : listStepHosts(steps, topology.steps ?? []))
   const hosts = all.filter(host => stepHosts.has(host) && (named.size === 0 || named.has(host)))
   if (hosts.length === 0)
     throw new Quit(
@@ -39,19 +39,19 @@ export async function choose(text: string, topology: Topology): Promise<Chosen> 
       `none of the chosen steps runs on ${[...named].join(', ')}`,
       `they run on ${[...stepHosts].join(', ')}`,
     )
-  const only: Choice = {
+  const only: SelectedScope = {
     chosen: [...new Set(terms.map(({ word }) => word))].sort(),
     hosts,
     ...(steps.length > 0 && { steps }),
   }
-  const involved = new Set([...hosts, ...(await besides(only, topology, named.size > 0))])
+  const involved = new Set([...hosts, ...(await findSupportingHosts(only, topology, named.size > 0))])
   return { only, out: all.filter(host => !involved.has(host)) }
 }
 
 /** Lists the other hosts that the selected custom steps need. */
-async function besides(only: Choice, topology: Topology, isDrainOnly: boolean): Promise<readonly HostName[]> {
+async function findSupportingHosts(only: SelectedScope, topology: Topology, isDrainOnly: boolean): Promise<readonly HostName[]> {
   if ((topology.steps ?? []).length === 0) return []
-  const [{ makeSteps }, { products }] = await Promise.all([
+  const [{ expandSteps: makeSteps }, { products }] = await Promise.all([
     import('../../catalog/steps/make.ts'),
     import('../../catalog/index.ts'),
   ])
@@ -68,15 +68,15 @@ async function besides(only: Choice, topology: Topology, isDrainOnly: boolean): 
           .filter(product => product.wanted(topology))
           .flatMap(product => product.quorums(topology, new Map()))
           .filter(quorum =>
-            namedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
+            listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
           )
   // Include the hosts that provide `facts` for steps on other hosts.
-  return [...namedHosts({ hosts, steps, quorums }), ...making.undecided.map(({ asked }) => asked)]
+  return [...listInvolvedHosts({ hosts, steps, quorums }), ...making.undecided.map(({ asked }) => asked)]
 }
 
 /** Returns the `--without` and `--only` values that reproduce the scope of this plan. */
-export function flagsOf(plan: Plan): { readonly without?: string; readonly only?: string } {
-  const without = missing(plan)
+export function scopeFlagsOf(plan: Plan): { readonly without?: string; readonly only?: string } {
+  const without = listMissingHosts(plan)
   return {
     ...(without.length > 0 && { without: without.join(',') }),
     ...(plan.only && { only: plan.only.chosen.join(',') }),
@@ -84,44 +84,44 @@ export function flagsOf(plan: Plan): { readonly without?: string; readonly only?
 }
 
 /** Builds an `--only` value that selects these hosts and the steps that were selected before. */
-export function onlyThese(names: readonly HostName[], topology: Topology): string {
-  const steps = namesOf(topology.steps ?? [])
+export function formatOnlyFlag(names: readonly HostName[], topology: Topology): string {
+  const steps = collectStepNames(topology.steps ?? [])
   return [
     ...names.map(name => (steps.has(name) ? `host:${name}` : name)),
     ...(topology.only?.steps ?? []).map(name =>
-      hostsOf(name, topology) === undefined ? name : `step:${name}`,
+      resolveHostOrRole(name, topology) === undefined ? name : `step:${name}`,
     ),
   ].join(',')
 }
 
 /** Splits `--only` at commas, except for commas inside a known name. */
-function wordsOf(text: string, topology: Topology): readonly string[] {
+function splitOnlyTerms(text: string, topology: Topology): readonly string[] {
   const parts = text.split(',')
   const words: string[] = []
   for (let start = 0; start < parts.length;) {
     const joined = (to: number): string => parts.slice(start, to).join(',').trim()
     let end = parts.length
-    while (end > start + 1 && !isKnown(joined(end), topology)) end -= 1
+    while (end > start + 1 && !isKnownTerm(joined(end), topology)) end -= 1
     words.push(joined(end))
     start = end
   }
   return words.filter(word => word !== '')
 }
 
-function isKnown(word: string, topology: Topology): boolean {
+function isKnownTerm(word: string, topology: Topology): boolean {
   const [, kind, name = word] = /^(host|step):(.*)$/.exec(word) ?? []
   return (
-    (kind !== 'step' && hostsOf(name, topology) !== undefined) ||
-    (kind !== 'host' && namesOf(topology.steps ?? []).has(name))
+    (kind !== 'step' && resolveHostOrRole(name, topology) !== undefined) ||
+    (kind !== 'host' && collectStepNames(topology.steps ?? []).has(name))
   )
 }
 
-function meaningOf(word: string, topology: Topology): Meaning {
+function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   const { hosts, roles, steps = [] } = topology
-  const names = namesOf(steps)
+  const names = collectStepNames(steps)
   const hostNames = [...Object.keys(hosts), ...Object.keys(roles).filter(role => roles[role]?.length)]
-  const resolve = (kind: string | undefined, name: string): Meaning | undefined => {
-    const matchingHosts = kind === 'step' ? undefined : hostsOf(name, topology)
+  const resolve = (kind: string | undefined, name: string): OnlyTerm | undefined => {
+    const matchingHosts = kind === 'step' ? undefined : resolveHostOrRole(name, topology)
     const isStep = kind !== 'host' && names.has(name)
     if (matchingHosts !== undefined && isStep)
       throw new Quit(
@@ -140,7 +140,7 @@ function meaningOf(word: string, topology: Topology): Meaning {
   const what = kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
   const name = kind === undefined ? word : rest.trim()
   // Plans show a step's name followed by its item or host, so also match by prefix.
-  const suggestion = nearest(name, known) ?? known.find(candidate => name.startsWith(`${candidate} `))
+  const suggestion = findClosestMatch(name, known) ?? known.find(candidate => name.startsWith(`${candidate} `))
   throw new Quit(
     'usage',
     `--only: ${what} called '${name}'`,
@@ -148,20 +148,20 @@ function meaningOf(word: string, topology: Topology): Meaning {
   )
 }
 
-function hostsOf(name: string, { hosts, roles }: Topology): readonly HostName[] | undefined {
+function resolveHostOrRole(name: string, { hosts, roles }: Topology): readonly HostName[] | undefined {
   if (Object.hasOwn(hosts, name)) return [name]
   const role = Object.hasOwn(roles, name) ? roles[name] : undefined
   return role !== undefined && role.length > 0 ? role : undefined
 }
 
 /** Collects the names of all custom steps and groups, at any depth. */
-function namesOf(specs: readonly StepSpec[]): ReadonlySet<string> {
-  return new Set(specs.flatMap(({ name, steps = [] }) => [name, ...namesOf(steps)]))
+function collectStepNames(specs: readonly StepSpec[]): ReadonlySet<string> {
+  return new Set(specs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
 }
 
 /** Lists the hosts on which the named steps run. */
-function placesOf(names: readonly string[], specs: readonly StepSpec[]): readonly HostName[] {
+function listStepHosts(names: readonly string[], specs: readonly StepSpec[]): readonly HostName[] {
   return specs.flatMap(({ name, hosts, steps = [] }) =>
-    names.includes(name) ? hosts : placesOf(names, steps),
+    names.includes(name) ? hosts : listStepHosts(names, steps),
   )
 }

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import type { Product } from '../../catalog/product.ts'
-import { localUser } from '../../hosts/login/localUser.ts'
-import { readonly } from '../../hosts/readonly.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
+import { connectReadOnly } from '../../hosts/readonly.ts'
 import { type Connect, Unreachable } from '../../hosts/session.ts'
 import { connectSsh } from '../../hosts/login/ssh.ts'
 import { findPinnedText } from '../../plan/encoding.ts'
@@ -15,8 +15,8 @@ import type { World } from '../../run/world.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { requireTrustedJob } from '../terminal/trusted.ts'
-import { partOf } from './fileParts.ts'
-import { sshOptions } from './sshOptions.ts'
+import { streamFileRange } from './fileParts.ts'
+import { buildSshOptions } from './sshOptions.ts'
 import { openStore } from './store/open.ts'
 
 export interface WorldOptions {
@@ -55,7 +55,7 @@ export function connectWorld({
     return value
   }
   const { detour } = io
-  const direct = connectSsh(sshOptions(hosts, ssh, masked, io))
+  const direct = connectSsh(buildSshOptions(hosts, ssh, masked, io))
   const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
   const connectToHost: Connect = detour === undefined ? direct : host => direct(detour.at(host))
   const connect: Connect = host =>
@@ -71,27 +71,27 @@ export function connectWorld({
       : connectToHost(host)
   return {
     hosts,
-    connect: may === 'look' ? readonly(connect) : connect,
-    facts: factsOf(products),
+    connect: may === 'look' ? connectReadOnly(connect) : connect,
+    facts: indexFactDefinitions(products),
     secret: masked,
-    file: (file, sha256) => pinned(pathOf(file), file, sha256),
-    stream: range => partOf({ ...range, file: pathOf(range.file) }),
-    ask: (question, answer) => ask(question, answer, io),
+    file: (file, sha256) => readPinnedFile(pathOf(file), file, sha256),
+    stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
+    ask: (question, answer) => promptOperator(question, answer, io),
     clock: io.clock,
     redact,
     openStore: (store, sessions) => openStore(store, { folder, secret: masked, sessions, env: io.env }),
     copyImages: async (what, options) => {
-      const { imageCopier } = await import('../images/copyImages.ts')
+      const { createImageCopier: imageCopier } = await import('../images/copyImages.ts')
       return imageCopier(io.clock)(what, options)
     },
   }
 }
 
-export function factsOf(products: readonly Product[]): ReadonlyMap<string, Fact> {
+export function indexFactDefinitions(products: readonly Product[]): ReadonlyMap<string, Fact> {
   return new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact]))
 }
 
-function pinned(path: string, named: string, sha256: Digest): string {
+function readPinnedFile(path: string, named: string, sha256: Digest): string {
   const content = readFileSync(path)
   const text = findPinnedText(content, sha256)
   if (text !== undefined) return text
@@ -107,12 +107,12 @@ function pinned(path: string, named: string, sha256: Digest): string {
  * Prompts the operator. Repeats the prompt until the answer fits an `enum` or boolean schema. Other schemas accept
  * any text.
  */
-async function ask(
+async function promptOperator(
   question: string,
   answer: Json,
   io: Io,
 ): Promise<{ readonly by: string; readonly answer: Json }> {
-  const by = localUser()
+  const by = localUserName()
   const schema =
     typeof answer === 'object' && answer !== null && !Array.isArray(answer)
       ? (answer as { readonly [key: string]: Json })

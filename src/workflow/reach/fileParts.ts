@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { type Bytes, StoreError } from '../../run/store.ts'
-import type { Stretch } from '../../run/world.ts'
+import type { FileRange } from '../../run/world.ts'
 
 /**
  * Chunk size. Each host gets its own stream from the page cache, because shared chunks cost more in garbage
@@ -9,7 +9,7 @@ import type { Stretch } from '../../run/world.ts'
 const PIECE_BYTES = 128 * 1024
 
 /** Streams a byte range of a file. @throws StoreError if the file is unreadable or too short */
-export async function* partOf({ file, from, length }: Pick<Stretch, 'file' | 'from' | 'length'>): Bytes {
+export async function* streamFileRange({ file, from, length }: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {
   if (length === 0) return
   let sent = 0
   const parts = createReadStream(file, { start: from, end: from + length - 1, highWaterMark: PIECE_BYTES })

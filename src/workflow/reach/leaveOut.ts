@@ -1,14 +1,14 @@
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
-import { missing } from '../../plan/only.ts'
-import { goWithout } from '../../plan/without.ts'
-import { nearest } from '../../plan/nearest.ts'
+import { listMissingHosts } from '../../plan/only.ts'
+import { planWithoutHosts } from '../../plan/without.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Survey } from './survey.ts'
 
 /** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws Quit for an unknown name */
-export function leftOut(text: string | undefined, { hosts }: Topology): readonly HostName[] {
+export function parseWithoutFlag(text: string | undefined, { hosts }: Topology): readonly HostName[] {
   if (text === undefined) return []
   const sites = new Set(Object.values(hosts).flatMap(host => host.site ?? []))
   const names = text.split(',').map(name => name.trim())
@@ -16,7 +16,7 @@ export function leftOut(text: string | undefined, { hosts }: Topology): readonly
     if (hosts[name] !== undefined) return [name]
     const siteHosts = Object.values(hosts).filter(host => host.site === name)
     if (siteHosts.length > 0) return siteHosts.map(host => host.name)
-    const suggestion = nearest(name, [...Object.keys(hosts), ...sites])
+    const suggestion = findClosestMatch(name, [...Object.keys(hosts), ...sites])
     throw new Quit(
       'usage',
       `--without: the playbook has no host and no site '${name}'`,
@@ -34,16 +34,16 @@ export function leftOut(text: string | undefined, { hosts }: Topology): readonly
 const UNDECIDED = 'RB0909'
 
 /** Reduces a plan to the steps that do not need the excluded hosts, and adds findings about what was dropped. */
-export function leaveOut<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
+export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
   surveyed: S,
   excluded: readonly HostName[],
 ): S {
   const { only } = surveyed.plan
   if (excluded.length === 0 && only === undefined) return surveyed
-  const { plan, endangered } = goWithout(surveyed.plan, excluded, surveyed.facts)
+  const { plan, endangered } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
   const dropped = plan.without?.left ?? []
   const droppedText = dropped.map(({ step, why }) => `${step} (${why})`).join(', ')
-  const missingHosts = missing(plan)
+  const missingHosts = listMissingHosts(plan)
   const summary: Finding = {
     code: 'RB0860',
     severity: 'warning',
@@ -81,7 +81,7 @@ export function leaveOut<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 
 }
 
 /** Excludes the unreachable hosts, but only if no step has to be dropped for that. */
-export function leaveOutIdle(surveyed: Survey): Survey {
-  const reduced = leaveOut(surveyed, [...surveyed.unreachable.keys()].sort())
+export function excludeUnneededUnreachable(surveyed: Survey): Survey {
+  const reduced = excludeHosts(surveyed, [...surveyed.unreachable.keys()].sort())
   return reduced.plan.without?.left.length === 0 ? reduced : surveyed
 }

@@ -1,23 +1,23 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { playbookRules } from '../../catalog/rules.ts'
+import { checkPlaybookRules } from '../../catalog/rules.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { withFile } from '../../plan/quote.ts'
+import { insertPlaybookPath } from '../../plan/quote.ts'
 import type { Digest, HostName } from '../../plan/step.ts'
 import { hasErrors } from '../../playbook/diagnostic.ts'
 import { renderDiagnostics } from '../../playbook/frame.ts'
-import { type Loaded, loadPlaybook, readPlaybook } from '../../playbook/read.ts'
+import { type LoadedPlaybook, loadPlaybook, readPlaybook } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { PlacedFinding } from '../../views/text.ts'
 import { Quit } from '../terminal/exit.ts'
-import { rememberValues, valuesOf } from '../terminal/givenValues.ts'
+import { rememberSetValues, getSetValues } from '../terminal/givenValues.ts'
 import type { Io } from '../terminal/io.ts'
 import { workingFolder } from '../terminal/thisProcess.ts'
-import { ownCertificates } from './certificates.ts'
-import { choose } from './choose.ts'
-import { leftOut } from './leaveOut.ts'
+import { checkCustomCertificates } from './certificates.ts'
+import { parseOnlyFlag } from './choose.ts'
+import { parseWithoutFlag } from './leaveOut.ts'
 
 export interface ValidPlaybook {
   /** The playbook's path as typed on the command line. */
@@ -51,17 +51,17 @@ export async function loadValidPlaybook(
   only?: string,
 ): Promise<ValidPlaybook> {
   const path = resolve(io.cwd, file)
-  const set = io.set !== undefined && io.set.length > 0 ? io.set : valuesOf(path)
-  rememberValues(path, file, set)
+  const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
+  rememberSetValues(path, file, set)
   // Skip the certificate checks here. They run with the plan, which shows whether a certificate gets installed.
-  const loaded = await readWhole(io.cwd === workingFolder() ? file : path, () => [], set)
+  const loaded = await loadAndCheckFile(io.cwd === workingFolder() ? file : path, () => [], set)
   const { diagnostics, digest } = loaded
   // Show file names relative to the playbook's path as the user typed it.
   const displayName = (name: string): string =>
     name === loaded.file ? file : join(dirname(file), relative(dirname(path), resolve(io.cwd, name)))
   const baseTopology = loaded.topology && {
     ...loaded.topology,
-    ...(loaded.topology.backup && { playbook: { file: basename(path), sha256: sha256Of(path) } }),
+    ...(loaded.topology.backup && { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } }),
   }
   const topology = baseTopology && prune ? { ...baseTopology, prune: true as const } : baseTopology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined) {
@@ -73,7 +73,7 @@ export async function loadValidPlaybook(
     findings.map(original => {
       const finding = {
         ...original,
-        ...(original.help !== undefined && { help: withFile(original.help, file) }),
+        ...(original.help !== undefined && { help: insertPlaybookPath(original.help, file) }),
       }
       const [position] = loaded.place([finding])
       return position === undefined || position.line === 0 || finding.path.length === 0
@@ -81,10 +81,10 @@ export async function loadValidPlaybook(
         : { finding, place: `${displayName(position.file)}:${position.line}:${position.column}` }
     })
   io.admit?.({ path, digest })
-  const excluded = leftOut(without, topology)
+  const excluded = parseWithoutFlag(without, topology)
   const common = { file, path, folder: dirname(path), digest, set, place, findings: loaded.findings ?? [] }
   if (only === undefined) return { ...common, topology, without: excluded }
-  const chosen = await choose(only, topology)
+  const chosen = await parseOnlyFlag(only, topology)
   const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
   if (chosen.only.hosts.every(host => allExcluded.includes(host)))
     throw new Quit(
@@ -96,20 +96,20 @@ export async function loadValidPlaybook(
 }
 
 /** Returns the SHA-256 of a playbook file after conversion to UTF-8, the form that a backup stores. */
-export function sha256Of(path: string): string {
+export function hashPlaybookFile(path: string): string {
   return createHash('sha256')
     .update(toUtf8(readFileSync(path)))
     .digest('hex')
 }
 
 /** Loads a playbook and runs all rules on it and on the files that it names. */
-export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<Loaded> {
-  return readWhole(path, topology => ownCertificates(topology, dirname(path)), setValues)
+export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<LoadedPlaybook> {
+  return loadAndCheckFile(path, topology => checkCustomCertificates(topology, dirname(path)), setValues)
 }
 
 /** Validates playbook text that has no file. Files that the text names count as missing. */
-export function checkText(text: string): Promise<Loaded> {
-  return whole(
+export function checkPlaybookText(text: string): Promise<LoadedPlaybook> {
+  return loadWithAllRules(
     rules => readPlaybook(text, 'text', () => 'missing', rules),
     () => [],
   )
@@ -117,16 +117,16 @@ export function checkText(text: string): Promise<Loaded> {
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-function readWhole(path: string, checkFiles: Rules, setValues: readonly string[]): Promise<Loaded> {
-  return whole(rules => loadPlaybook(path, rules, setValues), checkFiles)
+function loadAndCheckFile(path: string, checkFiles: Rules, setValues: readonly string[]): Promise<LoadedPlaybook> {
+  return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), checkFiles)
 }
 
 /** Loads a playbook with all rules. The template engines and the catalog are imported only if it has custom steps. */
-async function whole(read: (rules: Rules) => Loaded, checkFiles: Rules): Promise<Loaded> {
+async function loadWithAllRules(read: (rules: Rules) => LoadedPlaybook, checkFiles: Rules): Promise<LoadedPlaybook> {
   let loadedTopology: Topology | undefined
   const loaded = read(topology => {
     loadedTopology = topology
-    return playbookRules(topology, checkFiles(topology))
+    return checkPlaybookRules(topology, checkFiles(topology))
   })
   if (loadedTopology?.steps === undefined || loadedTopology.steps.length === 0) return loaded
   const [{ loadToolsFor }, { products }] = await Promise.all([
@@ -136,7 +136,7 @@ async function whole(read: (rules: Rules) => Loaded, checkFiles: Rules): Promise
   await loadToolsFor(loadedTopology)
   const customStepProducts = products.filter(product => product.place)
   return loaded.under(topology =>
-    playbookRules(topology, [
+    checkPlaybookRules(topology, [
       ...checkFiles(topology),
       ...customStepProducts.flatMap(product => product.rules(topology)),
     ]),

@@ -1,13 +1,13 @@
 import type { HostName } from '../../plan/step.ts'
-import { holds } from '../../plan/check.ts'
-import { Failing } from '../../plan/failing.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { FailedHosts } from '../../plan/failing.ts'
 import { Quit } from '../terminal/exit.ts'
-import { leaveOut } from './leaveOut.ts'
+import { excludeHosts } from './leaveOut.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
 /** Applies `--may-fail`, the number of hosts on which custom steps may fail before the run stops. */
-export function tolerating(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
+export function applyMayFail(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
   if (mayFail === undefined) return playbook
   if (!Number.isInteger(mayFail) || mayFail < 0)
     throw new Quit('usage', '--may-fail takes a whole number of hosts, 0 or more')
@@ -18,14 +18,14 @@ export function tolerating(playbook: ValidPlaybook, mayFail: number | undefined)
  * Excludes the unreachable hosts if all their pending steps are allowed to fail (`mayFail`). Otherwise changes
  * nothing.
  */
-export function leaveOutFailing(surveyed: Survey): Survey {
+export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   const unreachable = [...surveyed.unreachable.keys()].sort()
-  const failing = new Failing()
+  const failing = new FailedHosts()
   const pendingSteps = surveyed.plan.steps.filter(
     step =>
       unreachable.includes(step.host) &&
       !step.barrier &&
-      (step.goal.length === 0 || !step.goal.every(check => holds(check, surveyed.facts))),
+      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, surveyed.facts))),
   )
   if (
     unreachable.length === 0 ||
@@ -33,7 +33,7 @@ export function leaveOutFailing(surveyed: Survey): Survey {
     !pendingSteps.every(step => failing.tolerates(step))
   )
     return surveyed
-  const reduced = leaveOut(surveyed, unreachable)
+  const reduced = excludeHosts(surveyed, unreachable)
   return {
     ...reduced,
     // Findings about the excluded hosts must not block the plan.
@@ -48,7 +48,7 @@ export function leaveOutFailing(surveyed: Survey): Survey {
 }
 
 /** Lists the hosts that were excluded because they were unreachable. */
-export function silentHosts({
+export function listSkippedUnreachable({
   plan,
   unreachable,
 }: Pick<Survey, 'plan' | 'unreachable'>): readonly HostName[] {

@@ -1,5 +1,5 @@
 import type { Finding } from '../../plan/finding.ts'
-import { withCertificates } from './certificates.ts'
+import { addCertificateFindings } from './certificates.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
@@ -8,16 +8,16 @@ import type { Survey } from './survey.ts'
  * it misses findings about missing sections, the file's text and certificates.
  * @param secret reads a secret that the plan uses
  */
-export function withPlaybookFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
+export function addPlaybookFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,
   playbook: Pick<ValidPlaybook, 'topology' | 'folder' | 'findings'>,
   secret?: (reference: string) => string,
 ): S {
-  const known = new Set(surveyed.findings.map(keyOf))
-  const missing = (playbook.findings ?? []).filter(finding => !known.has(keyOf(finding)))
-  return withCertificates({ ...surveyed, findings: [...surveyed.findings, ...missing] }, playbook, secret)
+  const known = new Set(surveyed.findings.map(findingKey))
+  const missing = (playbook.findings ?? []).filter(finding => !known.has(findingKey(finding)))
+  return addCertificateFindings({ ...surveyed, findings: [...surveyed.findings, ...missing] }, playbook, secret)
 }
 
-function keyOf({ code, path }: Finding): string {
+function findingKey({ code, path }: Finding): string {
   return JSON.stringify([code, path])
 }

@@ -1,10 +1,10 @@
-import { settle } from '../../catalog/accept.ts'
-import { backupWanted } from '../../catalog/backup/wanted.ts'
+import { applyAcceptances } from '../../catalog/accept.ts'
+import { checkBackupRequired } from '../../catalog/backup/wanted.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { breaking, BREAKS, majorityPages } from '../../plan/majority.ts'
+import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE, majorityPages } from '../../plan/majority.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { leaveOut } from './leaveOut.ts'
+import { excludeHosts } from './leaveOut.ts'
 import type { Survey } from './survey.ts'
 
 /**
@@ -18,19 +18,19 @@ export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings
   topology: Topology,
   needsBackup = true,
 ): S {
-  const reduced = leaveOut(surveyed, excluded)
-  const quorumFindings = breaking(reduced.plan, reduced.facts).flatMap(({ step, groups }) =>
+  const reduced = excludeHosts(surveyed, excluded)
+  const quorumFindings = findQuorumBreakingSteps(reduced.plan, reduced.facts).flatMap(({ step, groups }) =>
     groups.map(({ quorum, up, members }): Finding => ({
-      code: BREAKS,
+      code: MAJORITY_LOSS_CODE,
       severity: 'error',
       path: [],
       message: `${step} would leave ${quorum.name} with ${up} of ${members} up: no majority`,
-      help: `bring a member back first; or override it: accept ${BREAKS} with your reason`,
+      help: `bring a member back first; or override it: accept ${MAJORITY_LOSS_CODE} with your reason`,
     })),
   )
-  const backupFindings = needsBackup ? backupWanted(topology, reduced.plan, reduced.facts) : []
+  const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
   return {
     ...reduced,
-    findings: [...reduced.findings, ...settle(topology, majorityPages, quorumFindings), ...backupFindings],
+    findings: [...reduced.findings, ...applyAcceptances(topology, majorityPages, quorumFindings), ...backupFindings],
   }
 }

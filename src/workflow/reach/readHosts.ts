@@ -1,21 +1,21 @@
 import { products as whole } from '../../catalog/index.ts'
 import type { Product } from '../../catalog/product.ts'
 import type { Unreachable } from '../../hosts/session.ts'
-import type { Pins } from '../../hosts/login/pins.ts'
+import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
-import { ofHost } from '../../views/layout.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { prefixWithHost } from '../../views/layout.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { withPlaybookFindings } from './playbookFindings.ts'
-import { leaveOut } from './leaveOut.ts'
+import { addPlaybookFindings } from './playbookFindings.ts'
+import { excludeHosts } from './leaveOut.ts'
 import { guardQuorums } from './quorumGuard.ts'
 import type { ValidPlaybook } from './load.ts'
-import { withRestorable } from './restorable.ts'
-import { fetchSecrets, secretsIn } from './secrets.ts'
-import { namingSlowHosts } from './slowHosts.ts'
-import { offline, type Survey, survey } from './survey.ts'
-import { connectWorld, factsOf } from './connect.ts'
+import { checkForRestorableData } from './restorable.ts'
+import { fetchSecrets, listSecretReferences } from './secrets.ts'
+import { reportSlowHostsDuring } from './slowHosts.ts'
+import { surveyOffline, type Survey, surveyHosts } from './survey.ts'
+import { connectWorld, indexFactDefinitions } from './connect.ts'
 
 /** The result of reading the hosts, together with the open sessions. */
 export interface HostsRead {
@@ -23,7 +23,7 @@ export interface HostsRead {
   readonly sessions: Sessions
   readonly seen: Survey
   /** The SSH host keys that the hosts presented, if the transport exposes them. */
-  readonly hostKeys: Pins
+  readonly hostKeys: PinnedHostKeys
 }
 
 /**
@@ -39,15 +39,15 @@ export async function readHosts(
   products: readonly Product[],
   access: 'look' | 'change',
   io: Io,
-  pins?: Pins,
+  pins?: PinnedHostKeys,
   alsoNeeded?: unknown,
 ): Promise<HostsRead> {
   const { topology, folder } = playbook
-  const offlineSurvey = leaveOut(offline(topology, playbook.digest, products), playbook.without)
-  const definitions = factsOf(products)
+  const offlineSurvey = excludeHosts(surveyOffline(topology, playbook.digest, products), playbook.without)
+  const definitions = indexFactDefinitions(products)
   const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const secret = await fetchSecrets(
-    secretsIn([
+    listSecretReferences([
       topology.hosts,
       offlineSurvey.refs,
       queries,
@@ -67,10 +67,10 @@ export async function readHosts(
   // Start connecting now, while the plan is still being compiled.
   for (const host of new Set(offlineSurvey.refs.map(ref => ref.host)))
     if (!without.includes(host)) sessions.to(host).catch(() => undefined)
-  const seen = await namingSlowHosts(sessions, io.err, watched =>
-    survey(topology, playbook.digest, products, world, watched, without),
+  const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
+    surveyHosts(topology, playbook.digest, products, world, watched, without),
   )
-  const guarded = withPlaybookFindings(
+  const guarded = addPlaybookFindings(
     guardQuorums(seen, without, topology, products === whole),
     playbook,
     access === 'change' ? secret : undefined,
@@ -78,13 +78,13 @@ export async function readHosts(
   return {
     world,
     sessions,
-    seen: products === whole ? await withRestorable(playbook, guarded, { world, sessions }, io) : guarded,
-    hostKeys: await keysOf(seen, sessions),
+    seen: products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded,
+    hostKeys: await collectHostKeys(seen, sessions),
   }
 }
 
 /** Returns the SSH host keys of all queried hosts, sorted by host name. */
-async function keysOf({ refs, unreachable }: Survey, sessions: Sessions): Promise<Pins> {
+async function collectHostKeys({ refs, unreachable }: Survey, sessions: Sessions): Promise<PinnedHostKeys> {
   const queriedHosts = [...new Set(refs.map(ref => ref.host))].filter(host => !unreachable.has(host)).sort()
   const keys = await Promise.all(
     queriedHosts.map(async host => {
@@ -119,9 +119,9 @@ export function requireReachable(
   }
   const list = [...byMessage.values()]
     .flatMap(({ error, hosts }) => [
-      `  ${ofHost(error.host, clean(error.message))}`,
+      `  ${prefixWithHost(error.host, sanitizeOutput(error.message))}`,
       ...(hosts.length > 1 ? [`    the same applies to ${hosts.join(', ')}`] : []),
-      `    = help: ${clean(error.help)}`,
+      `    = help: ${sanitizeOutput(error.help)}`,
     ])
     .join('\n')
   const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
@@ -141,25 +141,25 @@ export function requireReachable(
 }
 
 /** Maximum number of blocking findings that are repeated after the plan. */
-const MOST_REPEATED = 10
+const MAX_REPEATED_FINDINGS = 10
 
 /**
  * Throws Quit if any finding is an error. Repeats those findings, because the plan may have scrolled off the screen.
  */
-export function requireAllowed(surveyed: Pick<Survey, 'findings'>): void {
+export function requireNoErrorFindings(surveyed: Pick<Survey, 'findings'>): void {
   const errors = surveyed.findings.filter(finding => finding.severity === 'error')
   if (errors.length === 0) return
   const codes = [...new Set(errors.map(finding => finding.code))]
-  const more = errors.length - MOST_REPEATED
+  const more = errors.length - MAX_REPEATED_FINDINGS
   throw new Quit(
     'refused',
     [
       `${errors.length === 1 ? 'a rule says no' : `${errors.length} rules say no`}: ${codes.join(', ')}`,
       ...errors
-        .slice(0, MOST_REPEATED)
+        .slice(0, MAX_REPEATED_FINDINGS)
         .flatMap(({ message, host, help }) => [
-          `  ${clean(message)}${host === undefined ? '' : ` (${host})`}`,
-          ...(help === undefined ? [] : [`    = help: ${clean(help)}`]),
+          `  ${sanitizeOutput(message)}${host === undefined ? '' : ` (${host})`}`,
+          ...(help === undefined ? [] : [`    = help: ${sanitizeOutput(help)}`]),
         ]),
       ...(more > 0 ? [`  and ${more} more, among the findings of the plan`] : []),
     ].join('\n'),

@@ -1,4 +1,4 @@
-import { settle } from '../../catalog/accept.ts'
+import { applyAcceptances } from '../../catalog/accept.ts'
 import { findLosses, type Loss, lossQuestions } from '../../catalog/backup/loss.ts'
 import {
   lossPages,
@@ -6,21 +6,21 @@ import {
   refuseUnreadStore,
   warnOfRefill,
 } from '../../catalog/backup/lossFindings.ts'
-import { pages as dtrPages } from '../../catalog/dtr/pages.ts'
+import { dtrFindingPages } from '../../catalog/dtr/pages.ts'
 import type { RecipeName } from '../../catalog/recover/recipe.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import type { StoreAddress } from '../../plan/step.ts'
-import { observe } from '../../run/observe.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import type { ValidPlaybook } from './load.ts'
-import { fetchSecrets, secretsIn } from './secrets.ts'
+import { fetchSecrets, listSecretReferences } from './secrets.ts'
 import { openStore } from './store/open.ts'
-import { completeSetsOf, type SeenSet, seenSets } from './store/sets.ts'
+import { filterCompleteSets, type SetSummary, listSetSummaries } from './store/sets.ts'
 import type { Survey } from './survey.ts'
 
 /** Result of checking the backup store for a part of the cluster that is missing on the hosts. */
@@ -52,7 +52,7 @@ async function findRestorable(
   const questions = lossQuestions(topology, surveyed).filter(
     ({ host }) => !surveyed.unreachable.has(host) && !without.includes(host),
   )
-  const facts = new Map([...surveyed.facts, ...(await observe(questions, world, sessions)).facts])
+  const facts = new Map([...surveyed.facts, ...(await readFactsFromHosts(questions, world, sessions)).facts])
   const losses = findLosses(topology, { plan: surveyed.plan, facts }, without)
   if (losses.length === 0) return undefined
 
@@ -62,7 +62,7 @@ async function findRestorable(
 }
 
 /** Adds the store's finding. It replaces a finding with the same code that is based only on the managers' records. */
-export function addRestorable<F extends Pick<Finding, 'code'>>(
+export function addRestorableFinding<F extends Pick<Finding, 'code'>>(
   findings: readonly F[],
   finding: F,
 ): readonly F[] {
@@ -70,7 +70,7 @@ export function addRestorable<F extends Pick<Finding, 'code'>>(
 }
 
 /** Adds the result of the backup store check to a survey. */
-export async function withRestorable(
+export async function checkForRestorableData(
   playbook: ValidPlaybook,
   surveyed: Survey,
   connection: Connection,
@@ -80,10 +80,10 @@ export async function withRestorable(
   if (restorable === undefined) return surveyed
   // Drop RB0869, which asks for a new backup: lost data cannot be backed up.
   const others = surveyed.findings.filter(({ code }) => restorable.recipe === undefined || code !== 'RB0869')
-  return { ...surveyed, restorable, findings: addRestorable(others, restorable.finding) }
+  return { ...surveyed, restorable, findings: addRestorableFinding(others, restorable.finding) }
 }
 
-type Listing = readonly SeenSet[] | { readonly unreadable: string }
+type Listing = readonly SetSummary[] | { readonly unreadable: string }
 
 async function listSets(
   address: StoreAddress,
@@ -93,12 +93,12 @@ async function listSets(
 ): Promise<Listing> {
   try {
     // Listing decrypts nothing, so the age identity is not read.
-    const secret = await fetchSecrets(secretsIn('s3' in address ? address.s3 : []), { env, folder })
+    const secret = await fetchSecrets(listSecretReferences('s3' in address ? address.s3 : []), { env, folder })
     const masked = (reference: string): string => {
       world.redact.add(secret(reference))
       return secret(reference)
     }
-    return await seenSets(openStore(address, { folder, secret: masked, sessions, env }))
+    return await listSetSummaries(openStore(address, { folder, secret: masked, sessions, env }))
   } catch (error) {
     if (error instanceof Quit && error.exit !== 'unanswered') throw error
     if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof Quit)) throw error
@@ -108,7 +108,7 @@ async function listSets(
 
 function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook): Restorable | undefined {
   const unlessAccepted = (found: Required<Pick<Restorable, 'finding' | 'next'>> & Restorable): Restorable => {
-    const [finding = found.finding] = settle(topology, [...lossPages, ...dtrPages], [found.finding])
+    const [finding = found.finding] = applyAcceptances(topology, [...lossPages, ...dtrFindingPages], [found.finding])
     return finding.severity === 'error' ? found : { finding }
   }
   if ('unreadable' in sets) {
@@ -118,7 +118,7 @@ function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook)
     const next = `runbook backup list ${quote(file)}`
     return unlessAccepted({ finding: refuseUnreadStore(loss, sets.unreadable, next), next })
   }
-  const newest = completeSetsOf(topology, sets).find(({ set }) => set && loss.isIn(set))
+  const newest = filterCompleteSets(topology, sets).find(({ set }) => set && loss.isIn(set))
   if (newest === undefined) return undefined
   if (loss.code === 'RB1122') return { finding: warnOfRefill(loss, newest.name) }
   const next = `runbook restore ${quote(file)} --set ${quote(newest.name)}`

@@ -2,23 +2,23 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { userFolder } from '../../hosts/login/home.ts'
 import { decodeText, toUtf8 } from '../../plan/encoding.ts'
-import { openToOthers } from './openToOthers.ts'
-import type { Read, Sources } from './secrets.ts'
+import { checkSecretFileMode } from './openToOthers.ts'
+import type { SecretResult, SecretSources } from './secrets.ts'
 
 /** Variable with the paths of age identity files, separated by ':'. A playbook cannot set it. */
-const VARIABLE = 'RUNBOOK_AGE_IDENTITIES'
+const IDENTITIES_VARIABLE = 'RUNBOOK_AGE_IDENTITIES'
 const ARMOR = '-----BEGIN AGE ENCRYPTED FILE-----'
-const MOST_BYTES = 1024 * 1024
+const MAX_SECRET_BYTES = 1024 * 1024
 
 /**
  * Decrypts an `age:PATH` secret. The encrypted file can be committed, and no external program is needed to read it.
  * @see https://age-encryption.org/v1
  */
-export async function readSecretAge(path: string, { env, folder }: Sources): Promise<Read> {
+export async function readSecretAge(path: string, { env, folder }: SecretSources): Promise<SecretResult> {
   const file = isAbsolute(path) ? path : join(folder, path)
   let bytes: Buffer
   try {
-    if (statSync(file).size > MOST_BYTES) return { wrong: `${file} is too big for a secret` }
+    if (statSync(file).size > MAX_SECRET_BYTES) return { wrong: `${file} is too big for a secret` }
     bytes = toUtf8(readFileSync(file))
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error)
@@ -36,14 +36,14 @@ export async function readSecretAge(path: string, { env, folder }: Sources): Pro
     const value = decodeText(plain).replace(/\r?\n$/, '')
     return value === '' ? { wrong: `${file} holds nothing` } : { value }
   } catch (error) {
-    return { wrong: `${file} cannot be decrypted: ${why(error)}` }
+    return { wrong: `${file} cannot be decrypted: ${describeDecryptError(error)}` }
   }
 }
 
-function why(error: unknown): string {
+function describeDecryptError(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)
   if (/no identity matched/i.test(message))
-    return `none of the identities is one of its recipients; name others in ${VARIABLE}, or encrypt it to yours with \`age -r\``
+    return `none of the identities is one of its recipients; name others in ${IDENTITIES_VARIABLE}, or encrypt it to yours with \`age -r\``
   return message.slice(0, 200)
 }
 
@@ -51,21 +51,21 @@ function readIdentities(
   env: NodeJS.ProcessEnv,
 ): { readonly found: readonly string[] } | { readonly wrong: string } {
   const config = userFolder('config', env)
-  const configuredPaths = env[VARIABLE] ?? ''
+  const configuredPaths = env[IDENTITIES_VARIABLE] ?? ''
   if (configuredPaths === '' && config === undefined)
-    return { wrong: `there is no home folder to look for identities in; name their file in ${VARIABLE}` }
+    return { wrong: `there is no home folder to look for identities in; name their file in ${IDENTITIES_VARIABLE}` }
   const paths =
     configuredPaths === '' ? [join(config ?? '', 'runbook', 'identities.txt')] : configuredPaths.split(':')
   const found: string[] = []
   for (const path of paths) {
     try {
-      const modeError = openToOthers(path)
+      const modeError = checkSecretFileMode(path)
       if (modeError !== undefined) return { wrong: modeError }
       const lines = decodeText(readFileSync(path)).split('\n')
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? String(error)
-      return { wrong: `the identities in ${path} cannot be read (${code}); name another file in ${VARIABLE}` }
+      return { wrong: `the identities in ${path} cannot be read (${code}); name another file in ${IDENTITIES_VARIABLE}` }
     }
   }
   if (found.length === 0)

@@ -1,30 +1,30 @@
 import { spawnSync } from 'node:child_process'
-import { isMute, isSomebodyThere } from '../terminal/mute.ts'
-import type { Read, Sources } from './secrets.ts'
+import { isInputDisabled, canPrompt } from '../terminal/mute.ts'
+import type { SecretResult, SecretSources } from './secrets.ts'
 
 /** Password managers that a playbook may call. Other programs are refused, since the playbook may be untrusted. */
-const KNOWN = ['age', 'bw', 'gopass', 'op', 'pass', 'secret-tool', 'security', 'sops', 'vault']
+const PASSWORD_MANAGERS = ['age', 'bw', 'gopass', 'op', 'pass', 'secret-tool', 'security', 'sops', 'vault']
 /** Variable that allows more programs, separated by commas. A playbook cannot set it. */
-const MORE = 'RUNBOOK_SECRET_COMMANDS'
-const LIMIT_MS = 60_000
-const MOST_BYTES = 1024 * 1024
+const EXTRA_COMMANDS_VARIABLE = 'RUNBOOK_SECRET_COMMANDS'
+const TIMEOUT_MS = 60_000
+const MAX_SECRET_BYTES = 1024 * 1024
 
 /** Runs a password manager without a shell, and returns its output without the final newline. */
-export function readSecretCommand(text: string, { env, folder }: Sources): Read {
+export function readSecretCommand(text: string, { env, folder }: SecretSources): SecretResult {
   const words = splitWords(text)
   if (words === undefined) return { wrong: 'a quote is not closed' }
   const [program = '', ...args] = words
-  const allowed = [...KNOWN, ...(env[MORE] ?? '').split(',').map(name => name.trim())].filter(
+  const allowed = [...PASSWORD_MANAGERS, ...(env[EXTRA_COMMANDS_VARIABLE] ?? '').split(',').map(name => name.trim())].filter(
     name => name !== '',
   )
   if (!allowed.includes(program))
-    return { wrong: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${MORE}=${program}` }
+    return { wrong: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}` }
   const { status, stdout, stderr, error } = spawnSync(program, args, {
     cwd: folder,
     env,
-    stdio: [isMute(env) ? 'ignore' : 'inherit', 'pipe', 'pipe'],
-    timeout: LIMIT_MS,
-    maxBuffer: MOST_BYTES,
+    stdio: [isInputDisabled(env) ? 'ignore' : 'inherit', 'pipe', 'pipe'],
+    timeout: TIMEOUT_MS,
+    maxBuffer: MAX_SECRET_BYTES,
     encoding: 'utf8',
   })
   if (error) {
@@ -45,9 +45,9 @@ export function readSecretCommand(text: string, { env, folder }: Sources): Read 
 }
 
 /** Prompts for a secret without echoing the input. Fails if the session is not interactive. */
-export function readSecretPrompt(question: string, env: NodeJS.ProcessEnv): Read {
-  if (isMute(env)) return { wrong: 'cannot prompt for it: --no-input was given' }
-  if (!isSomebodyThere(env))
+export function readSecretPrompt(question: string, env: NodeJS.ProcessEnv): SecretResult {
+  if (isInputDisabled(env)) return { wrong: 'cannot prompt for it: --no-input was given' }
+  if (!canPrompt(env))
     return { wrong: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }
   const script = `printf '%s: ' "$1" >&2; stty -echo; trap 'stty echo' EXIT; IFS= read -r answer; echo >&2; printf %s "$answer"`
   const { status, stdout } = spawnSync('sh', ['-c', script, 'sh', question], {

@@ -3,12 +3,12 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
-import { openToOthers } from './openToOthers.ts'
+import { checkSecretFileMode } from './openToOthers.ts'
 import { readSecretAge } from './secretAge.ts'
 import { readSecretCommand, readSecretPrompt } from './secretCommand.ts'
 
 /** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
-export function secretsIn(value: unknown): readonly string[] {
+export function listSecretReferences(value: unknown): readonly string[] {
   const found = new Set<string>()
   const visit = (node: unknown): void => {
     if (Array.isArray(node)) node.forEach(visit)
@@ -22,7 +22,7 @@ export function secretsIn(value: unknown): readonly string[] {
 }
 
 /** Context for resolving secret references. */
-export interface Sources {
+export interface SecretSources {
   readonly env: NodeJS.ProcessEnv
   /** The playbook's folder. `file:` paths are relative to it, and `cmd:` commands run in it. */
   readonly folder: string
@@ -34,9 +34,9 @@ export interface Sources {
  */
 export async function fetchSecrets(
   references: readonly string[],
-  sources: Sources,
+  sources: SecretSources,
 ): Promise<(reference: string) => string> {
-  const decrypted = new Map<string, Read>()
+  const decrypted = new Map<string, SecretResult>()
   for (const reference of references) {
     const [, path] = /^age:(.+)$/s.exec(reference) ?? []
     if (path !== undefined) decrypted.set(reference, await readSecretAge(path, sources))
@@ -44,7 +44,7 @@ export async function fetchSecrets(
   return readSecrets(references, sources, decrypted)
 }
 
-export type Read = { readonly value: string } | { readonly wrong: string }
+export type SecretResult = { readonly value: string } | { readonly wrong: string }
 
 /**
  * Reads all secrets up front and returns a lookup function.
@@ -53,8 +53,8 @@ export type Read = { readonly value: string } | { readonly wrong: string }
  */
 export function readSecrets(
   references: readonly string[],
-  sources: Sources,
-  decrypted: ReadonlyMap<string, Read> = new Map(),
+  sources: SecretSources,
+  decrypted: ReadonlyMap<string, SecretResult> = new Map(),
 ): (reference: string) => string {
   const values = new Map<string, string>()
   const problems: string[] = []
@@ -81,7 +81,7 @@ export function readSecrets(
   }
 }
 
-function readSecret(reference: string, { env, folder }: Sources): Read {
+function readSecret(reference: string, { env, folder }: SecretSources): SecretResult {
   const [, kind, rest = ''] = /^(env|file|cmd|prompt):(.+)$/s.exec(reference) ?? []
   if (kind === 'env') {
     const value = env[rest]
@@ -97,11 +97,11 @@ function readSecret(reference: string, { env, folder }: Sources): Read {
 }
 
 /** Reads a secret file without its final newline. Refuses a file that other users can access. */
-function readSecretFile(path: string): Read {
+function readSecretFile(path: string): SecretResult {
   try {
     const stat = statSync(path)
     if (!stat.isFile()) return { wrong: `${path} is no file` }
-    const modeError = openToOthers(path)
+    const modeError = checkSecretFileMode(path)
     if (modeError !== undefined) return { wrong: modeError }
     const bytes = toUtf8(readFileSync(path))
     const value = bytes.toString('utf8').replace(/\r?\n$/, '')

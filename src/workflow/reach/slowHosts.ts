@@ -3,19 +3,19 @@ import type { HostName } from '../../plan/step.ts'
 import type { Sessions } from '../../run/world.ts'
 
 /** Delay before slow hosts are reported. A dead host times out only after 20 s. */
-const PATIENCE_MS = 3_000
+const REPORT_AFTER_MS = 3_000
 /** Above this number, only the count of slow hosts is shown. */
-const MOST_NAMED = 5
+const MAX_LISTED_HOSTS = 5
 
 /**
  * Runs `work` and periodically prints which hosts have not responded yet.
  * @param work receives the monitored sessions to use
  */
-export async function namingSlowHosts<T>(
+export async function reportSlowHostsDuring<T>(
   sessions: Sessions,
   print: (text: string) => void,
   work: (watched: Sessions) => Promise<T>,
-  patienceMs = PATIENCE_MS,
+  patienceMs = REPORT_AFTER_MS,
 ): Promise<T> {
   const pendingCalls = new Map<HostName, number>()
   const count = (host: HostName, by: number): void =>
@@ -39,7 +39,7 @@ export async function namingSlowHosts<T>(
   let lastReported = ''
   const timer = setInterval(() => {
     const slowHosts = [...pendingCalls].flatMap(([host, calls]) => (calls > 0 ? [host] : [])).sort()
-    const names = slowHosts.length > MOST_NAMED ? `${slowHosts.length} hosts` : slowHosts.join(', ')
+    const names = slowHosts.length > MAX_LISTED_HOSTS ? `${slowHosts.length} hosts` : slowHosts.join(', ')
     if (names !== '' && names !== lastReported) print(`waiting for an answer from ${names}\n`)
     lastReported = names
   }, patienceMs)

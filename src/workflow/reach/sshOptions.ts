@@ -1,6 +1,6 @@
-import { OWN_ENGINE } from '../../catalog/docker/ownEngine.ts'
+import { LOCAL_ENGINE_ENV } from '../../catalog/docker/ownEngine.ts'
 import type { SshOptions } from '../../hosts/login/options.ts'
-import { sshConfigReader } from '../../hosts/login/sshConfig.ts'
+import { createSshConfigReader } from '../../hosts/login/sshConfig.ts'
 import type { Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import type { Io } from '../terminal/io.ts'
@@ -10,21 +10,21 @@ import { readSecretPrompt } from './secretCommand.ts'
  * Builds the SSH options from the playbook, with this machine's OpenSSH configuration as the fallback. Simulated
  * hosts bring their own options and keys.
  */
-export function sshOptions(
+export function buildSshOptions(
   hosts: Plan['hosts'],
   ssh: SshSpec,
   secret: (reference: string) => string,
   io: Pick<Io, 'detour' | 'interactive' | 'env'> & Partial<Pick<Io, 'err'>>,
 ): SshOptions {
   const { passphrase: reference, transport = 'ssh2', pins, ...spec } = ssh
-  const common = { ...spec, env: OWN_ENGINE, host: (name: string) => hosts[name], secret }
+  const common = { ...spec, env: LOCAL_ENGINE_ENV, host: (name: string) => hosts[name], secret }
   if (io.detour !== undefined) return { ...common, knownHostsFiles: [], ...io.detour.options }
   return {
     ...common,
     ...(pins !== undefined && { pins }),
     transport,
-    config: sshConfigReader({ warn: text => io.err?.(`${text}\n`) }),
-    passphrase: file => Promise.resolve(passphraseOf(file, reference?.secret, secret, io)),
+    config: createSshConfigReader({ warn: text => io.err?.(`${text}\n`) }),
+    passphrase: file => Promise.resolve(readKeyPassphrase(file, reference?.secret, secret, io)),
   }
 }
 
@@ -32,7 +32,7 @@ export function sshOptions(
  * Returns a key's passphrase from the playbook's secret, or by prompting. Returns undefined if prompting is
  * impossible.
  */
-function passphraseOf(
+function readKeyPassphrase(
   file: string,
   reference: string | undefined,
   secret: (reference: string) => string,

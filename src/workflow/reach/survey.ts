@@ -1,13 +1,13 @@
-import { compile, findings, questions } from '../../catalog/compile.ts'
+import { compilePlan, collectFindings, listRequiredFacts } from '../../catalog/compile.ts'
 import type { Product } from '../../catalog/product.ts'
-import type { LeaseSeen } from '../../hosts/agent/lease.ts'
+import type { LeaseStatus } from '../../hosts/agent/lease.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Digest, FactRef, HostName, Json, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { LeasesBefore } from '../../run/lease.ts'
-import { observe } from '../../run/observe.ts'
+import type { LeaseSnapshot } from '../../run/lease.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import type { Restorable } from './restorable.ts'
 
@@ -20,19 +20,19 @@ export interface Survey {
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
   readonly findings: readonly Finding[]
   /** Snapshot of the leases from the first query. */
-  readonly before?: LeasesBefore
+  readonly before?: LeaseSnapshot
   /** Set if part of the cluster is missing and the backup store either has it or is unreadable. */
   readonly restorable?: Restorable
 }
 
 /** Facts can lead to further queries (a balancer's members, once its type is known). More rounds mean a catalog bug. */
-const MOST_ROUNDS = 4
+const MAX_ROUNDS = 4
 
 /**
  * Reads facts and compiles the plan, repeating until the plan needs no further facts. Each round is one round trip.
  * @param without hosts that are not queried
  */
-export async function survey(
+export async function surveyHosts(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
@@ -43,23 +43,23 @@ export async function survey(
   const facts = new Map<string, Json>()
   const asked = new Map<string, FactRef>()
   const unreachable = new Map<HostName, Unreachable>()
-  const leases = new Map<HostName, LeaseSeen>()
-  const before: LeasesBefore = { atMs: world.clock.now(), leases }
-  for (let round = 0; round < MOST_ROUNDS; round++) {
-    const plan = compile(topology, playbook, products, facts)
-    const unread = questions(topology, products, plan).filter(ref => !asked.has(factKey(ref)))
+  const leases = new Map<HostName, LeaseStatus>()
+  const before: LeaseSnapshot = { atMs: world.clock.now(), leases }
+  for (let round = 0; round < MAX_ROUNDS; round++) {
+    const plan = compilePlan(topology, playbook, products, facts)
+    const unread = listRequiredFacts(topology, products, plan).filter(ref => !asked.has(factKey(ref)))
     if (unread.length === 0) {
       return {
         plan,
         facts,
         refs: [...asked.values()],
         unreachable,
-        findings: findings(topology, products, facts),
+        findings: collectFindings(topology, products, facts),
         before,
       }
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
-    const observed = await observe(
+    const observed = await readFactsFromHosts(
       unread.filter(ref => !unreachable.has(ref.host) && !without.includes(ref.host)),
       world,
       sessions,
@@ -70,24 +70,24 @@ export async function survey(
     for (const [key, value] of observed.facts) facts.set(key, value)
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
   }
-  throw new Error(`after ${MOST_ROUNDS} rounds of questions the plan still asks new ones`)
+  throw new Error(`after ${MAX_ROUNDS} rounds of questions the plan still asks new ones`)
 }
 
 /** Compiles the plan for empty hosts, or from earlier facts, without contacting hosts or reading secrets. */
-export function offline(
+export function surveyOffline(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
   known: Facts = new Map(),
 ): Survey {
   const facts = new Map<string, Json>(known)
-  for (let round = 0; round < MOST_ROUNDS; round++) {
-    const plan = compile(topology, playbook, products, facts)
-    const refs = questions(topology, products, plan)
+  for (let round = 0; round < MAX_ROUNDS; round++) {
+    const plan = compilePlan(topology, playbook, products, facts)
+    const refs = listRequiredFacts(topology, products, plan)
     const unread = refs.filter(ref => !facts.has(factKey(ref)))
     if (unread.length === 0)
-      return { plan, facts, refs, unreachable: new Map(), findings: findings(topology, products) }
+      return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products) }
     for (const ref of unread) facts.set(factKey(ref), null)
   }
-  throw new Error(`after ${MOST_ROUNDS} rounds of questions the plan still asks new ones`)
+  throw new Error(`after ${MAX_ROUNDS} rounds of questions the plan still asks new ones`)
 }

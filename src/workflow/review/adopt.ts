@@ -1,34 +1,34 @@
 import { balancerQuestions } from '../../catalog/adopt/balancer.ts'
-import { draftOf } from '../../catalog/adopt/draft.ts'
+import { draftClusterPlaybook } from '../../catalog/adopt/draft.ts'
 import {
   type Admin,
   firstQuestions,
   nodeQuestions,
-  nodesOf,
+  listSwarmNodes,
   productQuestions,
 } from '../../catalog/adopt/questions.ts'
-import { plainQuestions } from '../../catalog/adopt/plainSwarm.ts'
-import { folderQuestions, isMember, registryDraft, registryQuestions } from '../../catalog/adopt/registry.ts'
-import { waysBack } from '../../catalog/docker/preflight.ts'
+import { plainSwarmQueries } from '../../catalog/adopt/plainSwarm.ts'
+import { folderQuestions, hasOpenRegistry, draftRegistryPlaybook, registryQuestions } from '../../catalog/adopt/registry.ts'
+import { describeSwarmRecovery } from '../../catalog/docker/preflight.ts'
 import { products } from '../../catalog/index.ts'
 import { loadSettingsReader } from '../../catalog/registry/settings.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { Draft } from '../../playbook/draft.ts'
-import { publicRepository } from '../../playbook/images.ts'
-import { resolve as resolvePlaybook, withNothing } from '../../playbook/resolve.ts'
+import { getPublicRepository } from '../../playbook/images.ts'
+import { resolvePlaybook, EMPTY_RESOLVE_CONTEXT } from '../../playbook/resolve.ts'
 import type { HostSpec, SshDefaults } from '../../playbook/schema.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { observe } from '../../run/observe.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { fetchSecrets } from '../reach/secrets.ts'
 import { connectWorld } from '../reach/connect.ts'
 
 /** The address and credentials from which an existing cluster is discovered. */
-export interface Seed {
+export interface AdoptOptions {
   readonly address: string
   readonly ssh: SshDefaults
   readonly admin: Admin
@@ -42,13 +42,13 @@ export interface Seed {
 }
 
 /** Creates the connections to a set of real or simulated hosts. */
-export type MakeWorld = (
+export type WorldFactory = (
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   secret: (reference: string) => string,
 ) => World
 
 /** Returns a factory for read-only connections to real hosts. */
-export function lookingAt(folder: string, io: Io): MakeWorld {
+export function createReadOnlyWorldFactory(folder: string, io: Io): WorldFactory {
   return ({ hosts, ssh }, secret) => connectWorld({ hosts, ssh, folder, products, secret, may: 'look', io })
 }
 
@@ -56,19 +56,19 @@ export function lookingAt(folder: string, io: Io): MakeWorld {
  * Discovers a running cluster from one manager and drafts a playbook for it. Only reads from the hosts.
  * @throws Quit if the host is unreachable or is not a manager
  */
-export async function adopt(options: Seed, createWorld: MakeWorld, io: Io): Promise<Draft> {
-  const login = await loginOf(options, io)
+export async function adoptCluster(options: AdoptOptions, createWorld: WorldFactory, io: Io): Promise<Draft> {
+  const login = await readAdminSecret(options, io)
   await loadSettingsReader()
-  const only = hostsOf({ [options.address]: { address: options.address } }, options.ssh)
+  const only = resolveHosts({ [options.address]: { address: options.address } }, options.ssh)
   const questions = [...firstQuestions(options.address), ...registryQuestions(options.address)]
-  const first = await ask(only, questions, createWorld, login.secret, async sessions =>
-    rememberedName(await (await sessions.to(options.address)).audit?.(LINES)),
+  const first = await gatherFacts(only, questions, createWorld, login.secret, async sessions =>
+    findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
   )
   const [unreachable] = Object.values(first.unreachable)
   if (unreachable !== undefined) throw new Quit('unreachable', unreachable.message, unreachable.help)
-  const nodes = nodesOf(options.address, first.facts)
+  const nodes = listSwarmNodes(options.address, first.facts)
   if (nodes === undefined) {
-    const hasRegistry = isMember(options.address, first.facts)
+    const hasRegistry = hasOpenRegistry(options.address, first.facts)
     if (hasRegistry === true) return adoptRegistry(options, first, createWorld, login.secret)
     if (hasRegistry === undefined)
       throw new Quit(
@@ -76,9 +76,9 @@ export async function adopt(options: Seed, createWorld: MakeWorld, io: Io): Prom
         `${options.address} has a registry, and how it is set up could not be read`,
         'the SSH user must be able to read /etc/docker/registry/config.yml (try --sudo nopasswd), and the file must be valid YAML',
       )
-    throw noManager(options.address, first.facts)
+    throw createNotManagerError(options.address, first.facts)
   }
-  const ownNodeId = memberOf(
+  const ownNodeId = getProperty(
     first.facts.get(factKey({ fact: 'docker.swarm', host: options.address })),
     'nodeId',
   )
@@ -91,35 +91,35 @@ export async function adopt(options: Seed, createWorld: MakeWorld, io: Io): Prom
     ])
   const balancers = Object.entries(options.balancers ?? {})
   const balancerHosts = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
-  const all = hostsOf(Object.fromEntries([...reached, ...balancerHosts]), options.ssh)
+  const all = resolveHosts(Object.fromEntries([...reached, ...balancerHosts]), options.ssh)
   const names = reached.map(([name]) => name)
   const world = createWorld(all, login.secret)
   const sessions = openSessions(all.hosts, world.connect)
   try {
-    const seen = await observe(
+    const seen = await readFactsFromHosts(
       [...nodeQuestions(names), ...balancerQuestions(balancers.map(([name]) => name))],
       world,
       sessions,
     )
     const asked = names.filter(name => !seen.unreachable.has(name))
     const admin = login.why === undefined ? options.admin : undefined
-    const more = await observe(
-      [...productQuestions(asked, seen.facts, admin), ...plainQuestions(asked, seen.facts)],
+    const more = await readFactsFromHosts(
+      [...productQuestions(asked, seen.facts, admin), ...plainSwarmQueries(asked, seen.facts)],
       world,
       sessions,
     )
-    return draftOf({
-      ...nameOf(options, first.extra),
+    return draftClusterPlaybook({
+      ...choosePlaybookName(options, first.extra),
       ssh: options.ssh,
       nodes,
       balancers: options.balancers ?? {},
       unreachable: Object.fromEntries(
-        [...seen.unreachable].map(([host, error]) => [host, clean(error.message)]),
+        [...seen.unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
       ),
       admin: options.admin,
       ...(login.why !== undefined && { noLogin: login.why }),
       facts: new Map([...first.facts, ...seen.facts, ...more.facts]),
-      publicRepository,
+      publicRepository: getPublicRepository,
       head: options.head,
     })
   } finally {
@@ -129,9 +129,9 @@ export async function adopt(options: Seed, createWorld: MakeWorld, io: Io): Prom
 
 /** Drafts the playbook of an open registry from one member and its load balancers. */
 async function adoptRegistry(
-  options: Seed,
-  first: First<string | undefined>,
-  createWorld: MakeWorld,
+  options: AdoptOptions,
+  first: GatheredFacts<string | undefined>,
+  createWorld: WorldFactory,
   secret: (reference: string) => string,
 ): Promise<Draft> {
   const { address, balancers = {} } = options
@@ -139,15 +139,15 @@ async function adoptRegistry(
     name,
     { address: at },
   ])
-  const asked = await ask(
-    hostsOf({ [address]: { address }, ...Object.fromEntries(balancerHosts) }, options.ssh),
+  const asked = await gatherFacts(
+    resolveHosts({ [address]: { address }, ...Object.fromEntries(balancerHosts) }, options.ssh),
     [...folderQuestions(address, first.facts), ...balancerQuestions(Object.keys(balancers))],
     createWorld,
     secret,
     () => Promise.resolve(undefined),
   )
-  return registryDraft({
-    ...nameOf(options, first.extra),
+  return draftRegistryPlaybook({
+    ...choosePlaybookName(options, first.extra),
     ssh: options.ssh,
     address,
     balancers,
@@ -157,8 +157,8 @@ async function adoptRegistry(
 }
 
 /** @param remembered the playbook name in the host's audit log */
-function nameOf(
-  { name, address }: Seed,
+function choosePlaybookName(
+  { name, address }: AdoptOptions,
   remembered: string | undefined,
 ): { readonly name: string; readonly nameFrom: string } {
   if (name !== undefined) return { name, nameFrom: 'the name that was given' }
@@ -170,11 +170,11 @@ function nameOf(
   }
 }
 
-const LINES = 50
+const AUDIT_LOG_LINES = 50
 
 /** Reads the administrator's password if available. Otherwise `why` explains why no login is possible. */
-async function loginOf(
-  { admin, folder }: Seed,
+async function readAdminSecret(
+  { admin, folder }: AdoptOptions,
   io: Io,
 ): Promise<{ readonly secret: (reference: string) => string; readonly why?: string }> {
   try {
@@ -187,34 +187,34 @@ async function loginOf(
 }
 
 /** Completes the hosts and SSH settings with the playbook defaults. */
-function hostsOf(
+function resolveHosts(
   hosts: { readonly [name: HostName]: HostSpec },
   ssh: SshDefaults,
 ): Pick<Topology, 'hosts' | 'ssh'> {
-  return resolvePlaybook({ runbook: 1, name: 'found', ssh, hosts, docker: { version: '19.03' } }, withNothing)
+  return resolvePlaybook({ runbook: 1, name: 'found', ssh, hosts, docker: { version: '19.03' } }, EMPTY_RESOLVE_CONTEXT)
     .topology
 }
 
-interface First<T> {
+interface GatheredFacts<T> {
   readonly facts: Facts
   readonly unreachable: { readonly [host: HostName]: { readonly message: string; readonly help: string } }
   readonly extra: T | undefined
 }
 
-async function ask<T>(
+async function gatherFacts<T>(
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   refs: readonly FactRef[],
-  createWorld: MakeWorld,
+  createWorld: WorldFactory,
   secret: (reference: string) => string,
   extra: (sessions: Sessions) => Promise<T>,
-): Promise<First<T>> {
+): Promise<GatheredFacts<T>> {
   const world = createWorld(topology, secret)
   const sessions = openSessions(topology.hosts, world.connect)
   try {
-    const { facts, unreachable } = await observe(refs, world, sessions)
+    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
     const failures = [...unreachable].map(([host, error]): [string, { message: string; help: string }] => [
       host,
-      { message: clean(error.message), help: clean(error.help) },
+      { message: sanitizeOutput(error.message), help: sanitizeOutput(error.help) },
     ])
     return {
       facts,
@@ -227,7 +227,7 @@ async function ask<T>(
 }
 
 /** Returns the most recent cluster name in a host's audit log. */
-function rememberedName(log: string | undefined): string | undefined {
+function findNameInAuditLog(log: string | undefined): string | undefined {
   const lines = (log ?? '').split('\n').reverse()
   for (const line of lines) {
     const found = /"name":"([A-Za-z0-9][A-Za-z0-9._-]*)"/.exec(line)?.[1]
@@ -236,16 +236,16 @@ function rememberedName(log: string | undefined): string | undefined {
   return undefined
 }
 
-function noManager(address: string, facts: Facts): Quit {
+function createNotManagerError(address: string, facts: Facts): Quit {
   const swarm = facts.get(factKey({ fact: 'docker.swarm', host: address }))
-  if (memberOf(swarm, 'manager') === true)
+  if (getProperty(swarm, 'manager') === true)
     return new Quit(
       'refused',
       `${address} is a manager, and its swarm has no leader: the list of nodes cannot be read`,
       'bring managers back first',
     )
-  const state = memberOf(swarm, 'state')
-  const [advice] = waysBack(facts, [address])
+  const state = getProperty(swarm, 'state')
+  const [advice] = describeSwarmRecovery(facts, [address])
   if (advice !== undefined)
     return new Quit(
       'refused',
@@ -259,7 +259,7 @@ function noManager(address: string, facts: Facts): Quit {
   )
 }
 
-function memberOf(value: Json | undefined, name: string): Json | undefined {
+function getProperty(value: Json | undefined, name: string): Json | undefined {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
     ? (value as { readonly [key: string]: Json })[name]
     : undefined

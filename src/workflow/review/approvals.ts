@@ -5,21 +5,21 @@ import { dirname, join, resolve } from 'node:path'
 import { decodeText } from '../../plan/encoding.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Digest } from '../../plan/step.ts'
-import { movingSteps } from '../../views/overview.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { reportOfSaved, savedText } from './planFile.ts'
-import { sshKeygen } from './sshKeygen.ts'
-import { parseForeign } from '../../playbook/yaml.ts'
+import { getPlanReport, readIfSavedPlan } from './planFile.ts'
+import { runSshKeygen } from './sshKeygen.ts'
+import { parseForeignYaml } from '../../playbook/yaml.ts'
 
 /** The approvals that a plan needs before CI may apply it. Read from the base branch to prevent self-approval. */
 export interface ApprovalRules {
   /** Public SSH keys by person, in the form 'ssh-ed25519 AAAA...'. */
   readonly people: { readonly [name: string]: string | readonly string[] }
   /** Required approvals by risk level. The `changes` rule applies to every plan that changes anything. */
-  readonly approvals: { readonly [when in RuleName]?: Rule }
+  readonly approvals: { readonly [when in RuleName]?: ApprovalRule }
 }
-interface Rule {
+interface ApprovalRule {
   readonly count: number
   readonly of: readonly string[]
 }
@@ -34,11 +34,11 @@ interface Approvals {
 }
 
 /** SSH signature namespace, which prevents the reuse of a plan signature for another purpose. */
-const NAMESPACE = 'runbook-plan'
+const SIGNATURE_NAMESPACE = 'runbook-plan'
 
 export const RULES_FILE = 'approvals.yml'
 
-export function signedText(digest: Digest): string {
+export function textToSign(digest: Digest): string {
   return `runbook plan ${digest}\n`
 }
 
@@ -62,20 +62,20 @@ export function approvePlan(plan: string, saved: SavedPlan, signer: string, key:
 
 /** Returns the signature of a plan without storing it. @throws Quit */
 export function signPlan(digest: Digest, key: string, io: Pick<Io, 'cwd'>): string {
-  return signText(signedText(digest), key, NAMESPACE, io)
+  return signText(textToSign(digest), key, SIGNATURE_NAMESPACE, io)
 }
 
 /** Signs a text with an SSH key in the given namespace. @throws Quit if ssh-keygen fails */
 export function signText(text: string, key: string, namespace: string, io: Pick<Io, 'cwd'>): string {
   // ssh-keygen prompts for the passphrase on the terminal.
-  const signed = sshKeygen(['-Y', 'sign', '-f', key, '-n', namespace], text, io.cwd)
+  const signed = runSshKeygen(['-Y', 'sign', '-f', key, '-n', namespace], text, io.cwd)
   if (signed.ok) return signed.stdout
   const reason = signed.stderr.trim()
   throw new Quit('unanswered', `not signed: ${reason}`, 'pass your SSH key with --key; nothing was written')
 }
 
 /** Reads the approval rules from the base branch; undefined if it has none. @throws Quit on a read error */
-export function rulesOf(base: string, playbook: string, io: Io): ApprovalRules | undefined {
+export function readApprovalRules(base: string, playbook: string, io: Io): ApprovalRules | undefined {
   if (base.startsWith('-')) throw new Quit('usage', `'${base}' is no branch`)
   const folder = resolve(io.cwd, dirname(playbook))
   const git = (argv: readonly string[]): string | undefined => {
@@ -95,9 +95,9 @@ export function rulesOf(base: string, playbook: string, io: Io): ApprovalRules |
     )
   const text = git(['show', `${base}:./${RULES_FILE}`])
   if (text === undefined) return undefined
-  const rules = parseForeign(text)
+  const rules = parseForeignYaml(text)
   if ('message' in rules) throw new Quit('invalid', `${base}:${RULES_FILE}:${rules.line}: ${rules.message}`)
-  return checkRules(rules.root?.value ?? null, `${base}:${RULES_FILE}`)
+  return validateApprovalRules(rules.root?.value ?? null, `${base}:${RULES_FILE}`)
 }
 
 /** @throws Quit if fewer people have signed this plan than the rules require */
@@ -107,7 +107,7 @@ export function requireSignatures(
   saved: SavedPlan,
   io: Io,
 ): void {
-  const changingSteps = movingSteps(reportOfSaved(saved))
+  const changingSteps = listPendingSteps(getPlanReport(saved))
   if (changingSteps.length === 0) return
   const when: RuleName[] = [
     'changes',
@@ -118,7 +118,7 @@ export function requireSignatures(
   const given = path !== undefined && existsSync(path) ? readApprovals(path, saved.digest) : []
   const validSigners = new Set(
     given
-      .filter(approval => verify(rules, approval.by, approval.signature, saved.digest))
+      .filter(approval => verifySignature(rules, approval.by, approval.signature, saved.digest))
       .map(approval => approval.by),
   )
   const missing = when.flatMap(name => {
@@ -128,7 +128,7 @@ export function requireSignatures(
     const people = new Map(
       rule.of
         .filter(person => validSigners.has(person))
-        .map(person => [keysOf(rules, person).join('\n'), person]),
+        .map(person => [publicKeysOf(rules, person).join('\n'), person]),
     )
     return people.size >= rule.count
       ? []
@@ -142,22 +142,22 @@ export function requireSignatures(
   )
 }
 
-function verify(rules: ApprovalRules, signer: string, signature: string, digest: Digest): boolean {
-  const keys = keysOf(rules, signer)
+function verifySignature(rules: ApprovalRules, signer: string, signature: string, digest: Digest): boolean {
+  const keys = publicKeysOf(rules, signer)
   if (keys.length === 0) return false
   const folder = mkdtempSync(join(tmpdir(), 'runbook-approval-'))
   try {
     const [allowed, signed] = [join(folder, 'allowed'), join(folder, 'signature')]
-    writeFileSync(allowed, keys.map(key => `${signer} namespaces="${NAMESPACE}" ${key}\n`).join(''))
+    writeFileSync(allowed, keys.map(key => `${signer} namespaces="${SIGNATURE_NAMESPACE}" ${key}\n`).join(''))
     writeFileSync(signed, signature)
-    const argv = ['-Y', 'verify', '-f', allowed, '-I', signer, '-n', NAMESPACE, '-s', signed]
-    return sshKeygen(argv, signedText(digest)).ok
+    const argv = ['-Y', 'verify', '-f', allowed, '-I', signer, '-n', SIGNATURE_NAMESPACE, '-s', signed]
+    return runSshKeygen(argv, textToSign(digest)).ok
   } finally {
     rmSync(folder, { recursive: true })
   }
 }
 
-function keysOf(rules: ApprovalRules, name: string): readonly string[] {
+function publicKeysOf(rules: ApprovalRules, name: string): readonly string[] {
   const keys = Object.hasOwn(rules.people, name) ? rules.people[name] : undefined
   return keys === undefined ? [] : typeof keys === 'string' ? [keys] : keys
 }
@@ -181,7 +181,7 @@ function readApprovals(path: string, digest: Digest): Approvals['approvals'] {
 }
 
 /** Validates strictly, so that a typo cannot silently disable a rule. */
-function checkRules(given: unknown, where: string): ApprovalRules {
+function validateApprovalRules(given: unknown, where: string): ApprovalRules {
   const invalid = (what: string): Quit =>
     new Quit('invalid', `${where}: ${what}`, 'docs/plans.md has an example of approvals.yml')
   if (!isObject(given)) throw invalid("expected a mapping with the keys 'people' and 'approvals'")
@@ -215,7 +215,7 @@ function isObject(value: unknown): value is { readonly [key: string]: unknown } 
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-interface Asked {
+interface ApprovalArgs {
   readonly file: string
   readonly plan?: string
   readonly approvalsFrom?: string
@@ -225,7 +225,7 @@ interface Asked {
  * Checks a plan's approvals if a base branch is given, or in CI if a rules file exists.
  * @throws Quit 'unanswered' if signatures are missing or no base branch was given
  */
-export function requireApprovals(args: Asked, playbook: string, currentPlan: SavedPlan, io: Io): void {
+export function requireApprovals(args: ApprovalArgs, playbook: string, currentPlan: SavedPlan, io: Io): void {
   const base = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || undefined)
   if (base === undefined) {
     const isCi = (io.env['CI'] ?? '') !== '' && io.env['CI'] !== 'false'
@@ -236,9 +236,9 @@ export function requireApprovals(args: Asked, playbook: string, currentPlan: Sav
       '--approvals-from origin/main, or RUNBOOK_APPROVALS_FROM; nothing was changed',
     )
   }
-  const rules = rulesOf(base, playbook, io)
+  const rules = readApprovalRules(base, playbook, io)
   if (rules === undefined)
     throw new Quit('unanswered', `${base} has no ${RULES_FILE} beside ${playbook}`, 'nothing was changed')
-  const plan = savedText(resolve(io.cwd, args.file)) === undefined ? args.plan : args.file
+  const plan = readIfSavedPlan(resolve(io.cwd, args.file)) === undefined ? args.plan : args.file
   requireSignatures(rules, plan, currentPlan, io)
 }

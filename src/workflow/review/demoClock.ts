@@ -1,7 +1,7 @@
 import type { VirtualClock } from '../../twin/clock.ts'
 
 /** A demo clock that runs `factor` times faster than real time and stands still unless a sleep is pending. */
-export function demoClock(startMs: number, factor: number): VirtualClock {
+export function createDemoClock(startMs: number, factor: number): VirtualClock {
   interface Sleeper {
     readonly atMs: number
     readonly wake: () => void

@@ -1,42 +1,42 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Paces, pacesOf, type Sample } from '../../plan/pace.ts'
-import { durations } from '../../run/durations.ts'
-import { keptRun, runIds } from '../runs/runFolder.ts'
+import { type Paces, computePaces, type DurationSample } from '../../plan/pace.ts'
+import { measureStepDurations } from '../../run/durations.ts'
+import { loadRun, listRunIds } from '../runs/runFolder.ts'
 
 /** Number of recent runs from which step durations are estimated. */
-const RUNS = 10
+const MAX_RUNS = 10
 
 /** Larger journals are skipped, because reading them would take longer than planning. */
-const MOST_BYTES = 8 * 1024 * 1024
+const MAX_JOURNAL_BYTES = 8 * 1024 * 1024
 
 /** Older runs are ignored once this many journal bytes have been read. */
 const ENOUGH_BYTES = 512 * 1024
 
 /** Returns the step durations of the most recent stored runs. Unreadable runs are skipped. */
-export function keptDurations(runsDir: string): Paces {
-  const samples: Sample[] = []
+export function readRecentDurations(runsDir: string): Paces {
+  const samples: DurationSample[] = []
   let bytes = 0
-  for (const id of idsIn(runsDir).slice(-RUNS).reverse()) {
+  for (const id of listRunIdsOrEmpty(runsDir).slice(-MAX_RUNS).reverse()) {
     if (bytes > ENOUGH_BYTES) break
     try {
       const journal = join(runsDir, id, 'journal.jsonl')
       const { size } = statSync(journal)
       // Skip runs that changed nothing: they have no useful durations and are slow to parse.
-      if (size > MOST_BYTES || !readFileSync(journal).includes('"how":"changed"')) continue
-      const { plan, past } = keptRun(runsDir, id)
-      samples.push(...durations(plan, past.events))
+      if (size > MAX_JOURNAL_BYTES || !readFileSync(journal).includes('"how":"changed"')) continue
+      const { plan, past } = loadRun(runsDir, id)
+      samples.push(...measureStepDurations(plan, past.events))
       bytes += size
     } catch {
       continue
     }
   }
-  return pacesOf(samples)
+  return computePaces(samples)
 }
 
-function idsIn(runsDir: string): readonly string[] {
+function listRunIdsOrEmpty(runsDir: string): readonly string[] {
   try {
-    return runIds(runsDir)
+    return listRunIds(runsDir)
   } catch {
     return []
   }

@@ -1,8 +1,8 @@
-import { recipeNamed } from '../../catalog/recover/index.ts'
-import { overall, type StatusReport } from '../../views/status.ts'
+import { findRecipeByName } from '../../catalog/recover/index.ts'
+import { getOverallState, type StatusReport } from '../../views/status.ts'
 
 /** Suggests commands for a status report, most urgent first. Returns none if the cluster matches the playbook. */
-export function nextCommands(report: Omit<StatusReport, 'next'>, file: string): readonly string[] {
+export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: string): readonly string[] {
   const unreachableHosts = Object.keys(report.unreachable).sort()
   const withoutFlag = unreachableHosts.length === 0 ? '' : ` --without ${unreachableHosts.join(',')}`
   const commandOf = (name: string): string => `runbook recover ${name} ${file}${withoutFlag} --dry-run`
@@ -12,12 +12,12 @@ export function nextCommands(report: Omit<StatusReport, 'next'>, file: string): 
   const recoveries = recipes.map(commandOf)
   const states = report.health.map(({ state }) => state)
   // `apply` is refused without a majority, so the recovery commands come first.
-  if (states.includes('lost')) return [...recoveries, ...others(report, file + withoutFlag)]
+  if (states.includes('lost')) return [...recoveries, ...suggestPlanCommands(report, file + withoutFlag)]
   const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
-  const first = recipes.filter(name => recipeNamed(name)?.beyondApply === true).map(commandOf)
+  const first = recipes.filter(name => findRecipeByName(name)?.beyondApply === true).map(commandOf)
   const commands = [
     ...first,
-    ...others(report, file + withoutFlag),
+    ...suggestPlanCommands(report, file + withoutFlag),
     ...(states.includes('degraded')
       ? recoveries.filter(command => !first.includes(command))
       : isBackedUp
@@ -26,12 +26,12 @@ export function nextCommands(report: Omit<StatusReport, 'next'>, file: string): 
   ]
   const [overdueDrill] = report.overdue ?? []
   // Suggest an overdue drill only for a healthy cluster, and only its harmless preview command.
-  return commands.length === 0 && overdueDrill !== undefined && overall(report) === 'ok'
+  return commands.length === 0 && overdueDrill !== undefined && getOverallState(report) === 'ok'
     ? [`runbook drill plan ${overdueDrill.file} --mode live`]
     : commands
 }
 
-function others(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
+function suggestPlanCommands(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
   const errorCodes = report.findings
     .filter(finding => finding.severity === 'error')
     .map(finding => finding.code)

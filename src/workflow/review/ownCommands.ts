@@ -1,22 +1,22 @@
-import { commandsOf } from '../../plan/effects.ts'
+import { listStepCommands } from '../../plan/effects.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
-import type { Estate, Model } from '../../twin/estate.ts'
-import type { Line } from '../../hosts/session.ts'
+import type { Estate, CommandModel } from '../../twin/estate.ts'
+import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
 
 /** The simulation of the playbook's custom commands that no product model covers. */
-export interface OwnCommands {
+export interface CustomCommandSimulation {
   /** Ids of the steps whose commands are assumed to succeed. */
   readonly taken: readonly string[]
   /** This model must be consulted before the product models. */
-  readonly model: Model
+  readonly model: CommandModel
 }
 
-const done: Exit = { code: 0, stdout: '', stderr: '' }
-const notYet: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
+const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
+const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
 
 /** Simulates custom commands: unknown commands succeed, and unknown goals are met once their command succeeds. */
-export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate): OwnCommands {
+export function simulateCustomCommands(plan: Plan, models: readonly CommandModel[], estate: Estate): CustomCommandSimulation {
   const taken: string[] = []
   const runs = new Map<string, { readonly step: Step; readonly isModelled: boolean }>()
   const goalChecks = new Map<
@@ -25,27 +25,27 @@ export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate
   >()
   const copy = structuredClone(estate)
   const isKnown = (host: string, argv: readonly string[]): boolean =>
-    answerOf(models, { argv, env: {} }, host, copy) !== undefined
+    runFirstMatchingModel(models, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
     if (step.kind !== 'step.command') continue
-    const isModelled = argumentsOf(step).every(argv => isKnown(step.host, argv))
+    const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
     const unmodelledGoals = step.goal.flatMap(({ host, args, is }) => {
-      const [words, exit, output] = [member(args, 'argv'), member(is, 'exit'), member(is, 'output')]
-      if (!isWords(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
-      return [{ key: keyOf(host, words), exit, output: typeof output === 'string' ? output : '' }]
+      const [words, exit, output] = [getProperty(args, 'argv'), getProperty(is, 'exit'), getProperty(is, 'output')]
+      if (!isStringArray(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
+      return [{ key: commandKey(host, words), exit, output: typeof output === 'string' ? output : '' }]
     })
     if (isModelled && unmodelledGoals.length === 0) continue
     taken.push(step.id)
-    for (const argv of argumentsOf(step)) runs.set(keyOf(step.host, argv), { step, isModelled })
+    for (const argv of listCommandLines(step)) runs.set(commandKey(step.host, argv), { step, isModelled })
     for (const { key, exit, output } of unmodelledGoals) goalChecks.set(key, { step, exit, output })
   }
   return {
     taken,
     model(line, host, now) {
-      const key = keyOf(host, line.argv)
+      const key = commandKey(host, line.argv)
       const run = runs.get(key)
       if (run?.isModelled) {
-        const answer = answerOf(models, line, host, now)
+        const answer = runFirstMatchingModel(models, line, host, now)
         const markDone = (exit: Exit, then: Estate): Exit => {
           if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
           return exit
@@ -57,22 +57,22 @@ export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate
       if (run !== undefined) {
         now.shared[`own ${run.step.id}`] = true
         for (const { host: at, args } of run.step.goal) {
-          const path = member(args, 'path')
+          const path = getProperty(args, 'path')
           const on = now.hosts[at]
           if (typeof path === 'string' && on) on.files[path] ??= { content: '', mode: '0644' }
         }
-        return done
+        return SUCCESS
       }
       const goalCheck = goalChecks.get(key)
       if (goalCheck === undefined) return undefined
       return now.shared[`own ${goalCheck.step.id}`] === true
-        ? { ...done, code: goalCheck.exit, stdout: goalCheck.output }
-        : notYet
+        ? { ...SUCCESS, code: goalCheck.exit, stdout: goalCheck.output }
+        : GOAL_NOT_MET
     },
   }
 }
 
-function answerOf(models: readonly Model[], line: Line, host: string, estate: Estate): ReturnType<Model> {
+function runFirstMatchingModel(models: readonly CommandModel[], line: CommandLine, host: string, estate: Estate): ReturnType<CommandModel> {
   for (const model of models) {
     const answer = model(line, host, estate)
     if (answer !== undefined) return answer
@@ -80,20 +80,20 @@ function answerOf(models: readonly Model[], line: Line, host: string, estate: Es
   return undefined
 }
 
-function argumentsOf(step: Step): readonly (readonly string[])[] {
-  return commandsOf(step).flatMap(({ argv }) => (isWords(argv) ? [argv] : []))
+function listCommandLines(step: Step): readonly (readonly string[])[] {
+  return listStepCommands(step).flatMap(({ argv }) => (isStringArray(argv) ? [argv] : []))
 }
 
-function isWords(words: unknown): words is readonly string[] {
+function isStringArray(words: unknown): words is readonly string[] {
   return Array.isArray(words) && (words as readonly Value[]).every(word => typeof word === 'string')
 }
 
-function member(value: unknown, name: string): unknown {
+function getProperty(value: unknown, name: string): unknown {
   return typeof value === 'object' && value !== null
     ? (value as { readonly [name: string]: unknown })[name]
     : undefined
 }
 
-function keyOf(host: string, argv: readonly string[]): string {
+function commandKey(host: string, argv: readonly string[]): string {
   return `${host} ${JSON.stringify(argv)}`
 }

@@ -1,14 +1,14 @@
-import { compile } from '../../catalog/compile.ts'
+import { compilePlan } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import { factKey } from '../../plan/fact.ts'
-import { projectInto } from '../../plan/project.ts'
+import { assumeChecksInPlace } from '../../plan/project.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { openSessions } from '../../run/world.ts'
-import { leaveOut } from '../reach/leaveOut.ts'
+import { excludeHosts } from '../reach/leaveOut.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
-import { type Survey, survey } from '../reach/survey.ts'
-import { presentFiles } from './presentFiles.ts'
-import { simulatedHosts, simulatedWorld } from './rehearsal.ts'
+import { type Survey, surveyHosts } from '../reach/survey.ts'
+import { readCurrentFiles } from './presentFiles.ts'
+import { createSimulatedHosts, createSimulatedWorld } from './rehearsal.ts'
 
 /**
  * Plans a playbook for simulated hosts in the state that an earlier playbook leaves, and reads the files that will change.
@@ -19,15 +19,15 @@ export async function planAfter(
   earlier: ValidPlaybook,
 ): Promise<{ readonly seen: Survey; readonly present: SavedPlan['present'] }> {
   const { topology, digest, without } = playbook
-  const { estate, assumed = [] } = await simulatedHosts(playbook, earlier)
-  const world = simulatedWorld(playbook, estate)
+  const { estate, assumed = [] } = await createSimulatedHosts(playbook, earlier)
+  const world = createSimulatedWorld(playbook, estate)
   const sessions = openSessions(topology.hosts, world.connect)
-  const observed = await survey(topology, digest, products, world, sessions, without)
+  const observed = await surveyHosts(topology, digest, products, world, sessions, without)
   const asked = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => asked.has(factKey(check)))
   const facts = new Map(observed.facts)
-  projectInto(facts, corrections)
-  const plan = corrections.length === 0 ? observed.plan : compile(topology, digest, products, facts)
-  const seen = leaveOut({ ...observed, facts, plan }, without)
-  return { seen, present: await presentFiles(seen, world, sessions) }
+  assumeChecksInPlace(facts, corrections)
+  const plan = corrections.length === 0 ? observed.plan : compilePlan(topology, digest, products, facts)
+  const seen = excludeHosts({ ...observed, facts, plan }, without)
+  return { seen, present: await readCurrentFiles(seen, world, sessions) }
 }

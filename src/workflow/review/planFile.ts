@@ -4,21 +4,21 @@ import { stableFacts } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import type { Paces } from '../../plan/pace.ts'
-import { preview } from '../../plan/preview.ts'
-import type { Rehearsed } from '../../plan/rehearsed.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { RehearsalResult } from '../../plan/rehearsed.ts'
 import {
   isSavedPlan,
-  type Level,
-  NotSaved,
+  type FactSource,
+  InvalidSavedPlanError,
   readSavedPlan,
   type SavedPlan,
-  savedPlan,
+  createSavedPlan,
 } from '../../plan/saved.ts'
-import { planDocument } from '../../views/json.ts'
+import { renderPlanJson } from '../../views/json.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { type PlanReport, planText } from '../../views/text.ts'
-import { factsOf } from '../reach/connect.ts'
+import { type PlanReport, renderPlanText } from '../../views/text.ts'
+import { indexFactDefinitions } from '../reach/connect.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import type { Survey } from '../reach/survey.ts'
 import { Quit } from '../terminal/exit.ts'
@@ -26,24 +26,24 @@ import type { Io } from '../terminal/io.ts'
 import { packageVersion } from '../terminal/package.ts'
 
 /** Builds the saved form of a plan, from which every output format is rendered. */
-export function toSave(
+export function buildSavedPlan(
   playbook: ValidPlaybook,
   survey: Survey,
-  level: Level,
+  level: FactSource,
   extras: {
     readonly present?: SavedPlan['present']
     readonly at?: string
     readonly hostKeys?: { readonly [host: string]: string }
     readonly after?: string
     readonly paces?: Paces
-    readonly rehearsed?: Rehearsed
+    readonly rehearsed?: RehearsalResult
   } = {},
 ): SavedPlan {
   const places = Object.keys(playbook.topology.hosts).flatMap((host): [string, string][] => {
     const [placed] = playbook.place([{ code: '', severity: 'note', message: '', path: ['hosts', host] }])
     return placed?.place === undefined ? [] : [[host, placed.place]]
   })
-  return savedPlan({
+  return createSavedPlan({
     tool: packageVersion(),
     plan: survey.plan,
     playbook: playbook.file,
@@ -63,11 +63,11 @@ export function toSave(
   })
 }
 
-const reports = new WeakMap<SavedPlan, PlanReport>()
+const reportCache = new WeakMap<SavedPlan, PlanReport>()
 
-export function reportOfSaved(saved: SavedPlan): PlanReport {
-  const report = reports.get(saved) ?? makeReport(saved)
-  reports.set(saved, report)
+export function getPlanReport(saved: SavedPlan): PlanReport {
+  const report = reportCache.get(saved) ?? makeReport(saved)
+  reportCache.set(saved, report)
   return report
 }
 
@@ -83,48 +83,48 @@ function makeReport(saved: SavedPlan): PlanReport {
     ...(saved.rehearsed !== undefined && { rehearsed: saved.rehearsed }),
     ...(saved.paces !== undefined && { paces: saved.paces }),
     present: new Map(Object.entries(saved.present)),
-    outlooks: preview(saved.plan, facts),
+    outlooks: forecastPlan(saved.plan, facts),
     findings: saved.findings,
   }
 }
 
-export async function render(
+export async function renderPlan(
   saved: SavedPlan,
   format: PlanFormat,
   paint: Paint,
   /** Name of the saved plan file, if any. */
   savedFileName?: string,
 ): Promise<string> {
-  const report = reportOfSaved(saved)
+  const report = getPlanReport(saved)
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
   switch (format) {
     case 'text':
-      return planText(report, paint)
+      return renderPlanText(report, paint)
     case 'json':
-      return planDocument(report)
+      return renderPlanJson(report)
     case 'md':
-      return (await import('../../views/markdown.ts')).planMarkdown(report, {
+      return (await import('../../views/markdown.ts')).renderPlanMarkdown(report, {
         degree: 0,
         playbook: saved.playbook,
         ...(savedFileName !== undefined && { saved: savedFileName }),
       })
     case 'html':
-      return (await import('../../views/html.ts')).planHtml(report, saved.playbook)
+      return (await import('../../views/html.ts')).renderPlanHtml(report, saved.playbook)
     case 'sarif':
-      return (await import('../../views/sarif.ts')).planSarif(report, origin)
+      return (await import('../../views/sarif.ts')).renderPlanSarif(report, origin)
     case 'junit':
-      return (await import('../../views/junit.ts')).planJunit(report, origin)
+      return (await import('../../views/junit.ts')).renderPlanJunit(report, origin)
     case 'gitlab':
-      return (await import('../../views/gitlab.ts')).planGitlab(report)
+      return (await import('../../views/gitlab.ts')).renderPlanGitlab(report)
     case 'bash':
-      return (await import('../../views/bash.ts')).planBash(report, factsOf(products))
+      return (await import('../../views/bash.ts')).renderPlanBash(report, indexFactDefinitions(products))
     case 'runbook.md':
-      return (await import('../../views/paper.ts')).planPaper(report, factsOf(products))
+      return (await import('../../views/paper.ts')).renderPrintableRunbook(report, indexFactDefinitions(products))
   }
 }
 
 /** Returns the file's text if the file is a saved plan, otherwise undefined. */
-export function savedText(path: string): string | undefined {
+export function readIfSavedPlan(path: string): string | undefined {
   let text: string
   try {
     text = decodeText(readFileSync(path))
@@ -140,7 +140,7 @@ export function savedText(path: string): string | undefined {
 }
 
 /** Reads a saved plan. @throws Quit when it cannot be read, or was tampered with */
-export function readSaved(file: string, io: Io): SavedPlan {
+export function loadSavedPlan(file: string, io: Io): SavedPlan {
   let text: string
   try {
     text = decodeText(readFileSync(resolve(io.cwd, file)))
@@ -154,13 +154,13 @@ export function readSaved(file: string, io: Io): SavedPlan {
   try {
     return readSavedPlan(text)
   } catch (error) {
-    if (!(error instanceof NotSaved)) throw error
+    if (!(error instanceof InvalidSavedPlanError)) throw error
     throw new Quit('refused', `${file} is refused: ${error.message}`, 'nothing was changed; make a new plan')
   }
 }
 
 /** Writes a result file. @throws Quit when it cannot be written */
-export function save(file: string, text: string, io: Io): void {
+export function writeOutputFile(file: string, text: string, io: Io): void {
   try {
     writeFileSync(resolve(io.cwd, file), text)
   } catch (error) {
@@ -175,16 +175,16 @@ export function save(file: string, text: string, io: Io): void {
 /** Writes a plan or snapshot. @throws Quit instead of overwriting a non-JSON file, such as the playbook */
 export function saveDocument(file: string, text: string, io: Io): void {
   const path = resolve(io.cwd, file)
-  if (!/^(\{|$)/.test(startOf(path)))
+  if (!/^(\{|$)/.test(readFirstCharacter(path)))
     throw new Quit(
       'usage',
       `${file} is there already, and is neither a saved plan nor a snapshot`,
       'name another file',
     )
-  save(file, text, io)
+  writeOutputFile(file, text, io)
 }
 
-function startOf(path: string): string {
+function readFirstCharacter(path: string): string {
   try {
     return statSync(path).isFile() ? decodeText(readFileSync(path)).slice(0, 1) : ''
   } catch {

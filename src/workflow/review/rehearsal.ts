@@ -2,32 +2,32 @@ import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import { findPinnedText } from '../../plan/encoding.ts'
-import { preview } from '../../plan/preview.ts'
-import type { Rehearsed } from '../../plan/rehearsed.ts'
-import type { Level } from '../../plan/saved.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { RehearsalResult } from '../../plan/rehearsed.ts'
+import type { FactSource } from '../../plan/saved.ts'
 import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
 import { createRedact } from '../../run/redact.ts'
 import { openSessions, type World } from '../../run/world.ts'
-import { pairCases, playAll } from '../../twin/cases.ts'
-import { virtualClock } from '../../twin/clock.ts'
+import { drawFaultPairs, playFaultCases } from '../../twin/cases.ts'
+import { createVirtualClock } from '../../twin/clock.ts'
 import { connectTwin } from '../../twin/connect.ts'
 import type { Estate } from '../../twin/estate.ts'
 import { type Fault, faultKinds } from '../../twin/faults.ts'
-import { play, type Stage } from '../../twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../twin/play.ts'
 import { rehearse } from '../../twin/rehearse.ts'
-import { failureLine, lastLines } from '../../views/failure.ts'
+import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { leaveOut } from '../reach/leaveOut.ts'
+import { excludeHosts } from '../reach/leaveOut.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
-import { ownCommands } from './ownCommands.ts'
-import { bareEstate } from '../../catalog/os/bareHost.ts'
-import { type Survey, survey } from '../reach/survey.ts'
-import { factsOf } from '../reach/connect.ts'
+import { simulateCustomCommands } from './ownCommands.ts'
+import { createBareEstate } from '../../catalog/os/bareHost.ts'
+import { type Survey, surveyHosts } from '../reach/survey.ts'
+import { indexFactDefinitions } from '../reach/connect.ts'
 
 /** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
-const DAY_MS = Date.UTC(2026, 0, 1)
-const WIDTH = 10
+const SIMULATED_DATE_MS = Date.UTC(2026, 0, 1)
+const MAX_PARALLEL_STEPS = 10
 
 /** The state of simulated hosts, with a description of its origin. */
 export interface SimulatedHosts {
@@ -37,7 +37,7 @@ export interface SimulatedHosts {
   readonly assumed?: readonly Check[]
 }
 
-export interface Draw {
+export interface FaultSampling {
   /** Maximum number of failures to inject; 0 means all. */
   readonly most: number
   /** Number of failure pairs to inject in addition; the second failure hits the resumed run. */
@@ -47,13 +47,13 @@ export interface Draw {
   readonly tell?: (finished: number, total: number) => void
 }
 
-const TELL_EVERY_MS = 10_000
+const PROGRESS_INTERVAL_MS = 10_000
 
 /** Returns a callback that prints the rehearsal's progress every ten seconds. */
-export function teller(io: Pick<Io, 'err'>): NonNullable<Draw['tell']> {
+export function createProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSampling['tell']> {
   let lastPrintMs = performance.now()
   return (finished, total) => {
-    if (performance.now() - lastPrintMs < TELL_EVERY_MS) return
+    if (performance.now() - lastPrintMs < PROGRESS_INTERVAL_MS) return
     lastPrintMs = performance.now()
     io.err(`rehearsing: ${finished} of ${total} failures\n`)
   }
@@ -63,23 +63,23 @@ export function teller(io: Pick<Io, 'err'>): NonNullable<Draw['tell']> {
  * Creates simulated hosts, either freshly installed or with the playbook `after` applied.
  * @throws Quit if `after` cannot be applied to them
  */
-export async function simulatedHosts(
+export async function createSimulatedHosts(
   playbook: ValidPlaybook,
   after?: ValidPlaybook,
 ): Promise<SimulatedHosts> {
-  const fresh = { ...bareEstate(playbook.topology), clockMs: DAY_MS }
+  const fresh = { ...createBareEstate(playbook.topology), clockMs: SIMULATED_DATE_MS }
   if (after === undefined) return { from: 'bare hosts', estate: fresh }
-  const old = { ...bareEstate(after.topology), clockMs: DAY_MS }
+  const old = { ...createBareEstate(after.topology), clockMs: SIMULATED_DATE_MS }
   const estate = { ...old, hosts: { ...fresh.hosts, ...old.hosts } }
   const { plan } = await surveySimulated(after, estate)
-  return { from: `what ${after.file} leaves`, ...(await applyEarlier(after, plan, estate)) }
+  return { from: `what ${after.file} leaves`, ...(await applyEarlierPlaybook(after, plan, estate)) }
 }
 
 /**
  * Applies an earlier playbook to simulated hosts. That playbook works on real hosts, so a custom step that fails here
  * needs something that is not simulated. Such a step is skipped and its goal is assumed to be met.
  */
-async function applyEarlier(
+async function applyEarlierPlaybook(
   playbook: ValidPlaybook,
   plan: Plan,
   bare: Estate,
@@ -87,12 +87,12 @@ async function applyEarlier(
   const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
   const skipped = new Set<string>()
   const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
-  const taken = new Set(ownCommands(plan, stageFor(playbook, bare).models, bare).taken)
+  const taken = new Set(simulateCustomCommands(plan, createSimulationStage(playbook, bare).models, bare).taken)
   for (let estate = bare; ;) {
     const steps = plan.steps.map(step =>
       isSkipped(step) ? { ...step, requires: [], goal: [], run: [] } : step,
     )
-    const ended = await play({ ...plan, steps }, withOwn(plan, stageFor(playbook, estate)).stage, {})
+    const ended = await simulateRun({ ...plan, steps }, addCustomCommandModel(plan, createSimulationStage(playbook, estate)).stage, {})
     estate = ended.estate
     // Clear finished jobs, because the next run uses different job names.
     for (const host of Object.values(estate.hosts)) host.jobs = {}
@@ -111,7 +111,7 @@ async function applyEarlier(
         `${playbook.file} could not be applied to pretended hosts: ${
           failure === undefined
             ? `the run ${ended.run.outcome ?? 'did not end'}`
-            : [`step "${fatal?.title ?? ''}" failed: ${failureLine(failure)}`, ...lastLines(failure)].join(
+            : [`step "${fatal?.title ?? ''}" failed: ${describeFailure(failure)}`, ...getFailureOutputTail(failure)].join(
                 '\n',
               )
         }`,
@@ -122,9 +122,9 @@ async function applyEarlier(
 }
 
 /** Returns an environment that lets planning read a copy of the simulated hosts. */
-export function simulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
-  const stage = stageFor(playbook, estate)
-  const clock = virtualClock(estate.clockMs)
+export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
+  const stage = createSimulationStage(playbook, estate)
+  const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(structuredClone(estate), stage.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
@@ -133,9 +133,9 @@ export function simulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
 /** Gathers facts and plans against simulated hosts, without changing them. */
 export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): Promise<Survey> {
   const { topology, without } = playbook
-  const world = simulatedWorld(playbook, estate)
+  const world = createSimulatedWorld(playbook, estate)
   const sessions = openSessions(topology.hosts, world.connect)
-  return leaveOut(await survey(topology, playbook.digest, products, world, sessions, without), without)
+  return excludeHosts(await surveyHosts(topology, playbook.digest, products, world, sessions, without), without)
 }
 
 /**
@@ -144,25 +144,25 @@ export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): 
  */
 export async function rehearsePlan(
   playbook: ValidPlaybook,
-  planned: Survey & { readonly level: Level },
+  planned: Survey & { readonly level: FactSource },
   { from, estate }: SimulatedHosts,
-  sampling: Draw,
-): Promise<Rehearsed> {
+  sampling: FaultSampling,
+): Promise<RehearsalResult> {
   const { plan, facts } = await surveySimulated(playbook, estate)
-  const { more, less } = unlike(plan, facts, planned)
+  const { more, less } = diffChangingSteps(plan, facts, planned)
   // An offline plan assumes that nothing is installed, so it may have steps that the simulation can skip.
   const held = planned.level === 'offline' && more.length === 0 ? less.length : 0
-  const other = held > 0 || more.length + less.length === 0 ? undefined : differenceWords(more, less)
+  const other = held > 0 || more.length + less.length === 0 ? undefined : describeStepDifference(more, less)
   if (other !== undefined)
     throw new Quit(
       'refused',
       `this plan cannot be rehearsed from ${from}: there, ${other}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
-  const { stage, taken } = withOwn(plan, stageFor(playbook, estate))
+  const { stage, taken } = addCustomCommandModel(plan, createSimulationStage(playbook, estate))
   try {
     const pairs = sampling.pairs ?? 0
-    const isDrawn = drawFaults(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
+    const isDrawn = createFaultSampler(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
     let total = 0
     let finished = 0
     const wanted = (fault: Fault, calls: number): boolean => {
@@ -176,7 +176,7 @@ export async function rehearsePlan(
     const twice =
       pairs === 0
         ? undefined
-        : await playAll(plan, stage, all => pairCases(all, pairs, mulberry32(sampling.seed)), tell)
+        : await playFaultCases(plan, stage, all => drawFaultPairs(all, pairs, mulberry32(sampling.seed)), tell)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,
@@ -209,9 +209,9 @@ export async function rehearsePlan(
 }
 
 /** Compares the steps that would run on the simulated hosts with the steps of the real plan. */
-function unlike(plan: Plan, facts: Survey['facts'], planned: Survey) {
+function diffChangingSteps(plan: Plan, facts: Survey['facts'], planned: Survey) {
   const changingStepIds = (candidate: Plan, hostFacts: Survey['facts']): readonly string[] =>
-    preview(candidate, hostFacts)
+    forecastPlan(candidate, hostFacts)
       .filter(outlook => outlook.will !== 'hold')
       .map(outlook => outlook.step)
   const [simulated, real] = [changingStepIds(plan, facts), changingStepIds(planned.plan, planned.facts)]
@@ -221,7 +221,7 @@ function unlike(plan: Plan, facts: Survey['facts'], planned: Survey) {
   }
 }
 
-function differenceWords(extraSteps: readonly string[], missingSteps: readonly string[]): string {
+function describeStepDifference(extraSteps: readonly string[], missingSteps: readonly string[]): string {
   const summarize = (ids: readonly string[]): string =>
     `${ids.slice(0, 3).join(', ')}${ids.length > 3 ? ` and ${ids.length - 3} more` : ''}`
   return [
@@ -231,32 +231,32 @@ function differenceWords(extraSteps: readonly string[], missingSteps: readonly s
 }
 
 /** Returns the simulation environment of a run: hosts, models, fake secrets and files. */
-export function stageFor({ folder }: ValidPlaybook, estate: Estate): Stage {
+export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate): SimulationSetup {
   return {
     estate,
     models: products.map(product => product.model),
-    facts: factsOf(products),
+    facts: indexFactDefinitions(products),
     // A long fake secret with characters that need escaping, so that leaks are detected.
     secret: reference => `pretended "&<'$/+ secret of ${reference}`,
-    file: (file, sha256) => pinnedText(isAbsolute(file) ? file : join(folder, file), sha256),
-    width: WIDTH,
-    ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: yes(answer) }),
+    file: (file, sha256) => readPinnedFile(isAbsolute(file) ? file : join(folder, file), sha256),
+    width: MAX_PARALLEL_STEPS,
+    ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: affirmativeAnswer(answer) }),
   }
 }
 
 /** Adds the simulation of custom commands, and counts the steps that rely on it. */
-function withOwn(plan: Plan, stage: Stage): { readonly stage: Stage; readonly taken: number } {
-  const { taken, model } = ownCommands(plan, stage.models, stage.estate)
+function addCustomCommandModel(plan: Plan, stage: SimulationSetup): { readonly stage: SimulationSetup; readonly taken: number } {
+  const { taken, model } = simulateCustomCommands(plan, stage.models, stage.estate)
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
 }
 
-function pinnedText(path: string, sha256: Digest): string {
+function readPinnedFile(path: string, sha256: Digest): string {
   const text = findPinnedText(readFileSync(path), sha256)
   if (text !== undefined) return text
   throw new Quit('stale', `${path} was changed while the plan was rehearsed`, 'run the same command again')
 }
 
-function yes(schema: Json): Json {
+function affirmativeAnswer(schema: Json): Json {
   if (typeof schema !== 'object' || schema === null || Array.isArray(schema)) return 'yes'
   const { enum: choices, type } = schema as { readonly [key: string]: Json }
   if (Array.isArray(choices)) return (choices as readonly Json[])[0] ?? 'yes'
@@ -264,20 +264,20 @@ function yes(schema: Json): Json {
 }
 
 /** Returns a filter that selects up to `most` faults (all if undefined). The same seed selects the same faults. */
-export function drawFaults(
+export function createFaultSampler(
   maxCount: number | undefined,
   seed: number,
 ): (fault: Fault, calls: number) => boolean {
   let drawn: ReadonlySet<number> | undefined
   return ({ at, kind }, calls) => {
     if (maxCount === undefined) return true
-    drawn ??= drawNumbers(calls * faultKinds.length, maxCount, seed)
+    drawn ??= sampleIntegers(calls * faultKinds.length, maxCount, seed)
     return drawn.has(at * faultKinds.length + faultKinds.indexOf(kind))
   }
 }
 
 /** Returns up to `most` distinct random integers less than `below`, determined by the seed. */
-export function drawNumbers(limit: number, maxCount: number, seed: number): ReadonlySet<number> {
+export function sampleIntegers(limit: number, maxCount: number, seed: number): ReadonlySet<number> {
   const all = Array.from({ length: limit }, (_, i) => i)
   const random = mulberry32(seed)
   for (let i = all.length - 1; i > 0; i--) {

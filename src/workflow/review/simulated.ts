@@ -5,9 +5,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import { connectTwin } from '../../twin/connect.ts'
 import type { Estate } from '../../twin/estate.ts'
 import { serveTwin } from '../../twin/server.ts'
-import { demoClock } from './demoClock.ts'
+import { createDemoClock } from './demoClock.ts'
 import type { Io } from '../terminal/io.ts'
-import { bareEstate } from '../../catalog/os/bareHost.ts'
+import { createBareEstate } from '../../catalog/os/bareHost.ts'
 
 /** A simulated cluster that is served over real SSH on this machine. */
 export interface SimulatedCluster {
@@ -30,8 +30,8 @@ export async function simulateCluster(
   io: Io,
   options: SimulationOptions,
 ): Promise<SimulatedCluster> {
-  const clock = demoClock(Date.now(), options.faster)
-  const estate = { ...bareEstate(topology), clockMs: clock.now() }
+  const clock = createDemoClock(Date.now(), options.faster)
+  const estate = { ...createBareEstate(topology), clockMs: clock.now() }
   const twin = connectTwin(
     estate,
     products.map(product => product.model),
@@ -41,12 +41,12 @@ export async function simulateCluster(
   const detour = {
     // A caller that does not know the host names yet connects by address.
     at: (host: Host) =>
-      served.at(topology.hosts[host.name] ? host : { ...host, name: byAddress(topology, host) }),
+      served.at(topology.hosts[host.name] ? host : { ...host, name: findHostNameByAddress(topology, host) }),
     options: { knownHosts: served.knownHosts, privateKeys: [served.clientKey], agent: false as const },
   }
   return { io: { ...io, clock, detour }, estate, close: () => served.close() }
 }
 
-function byAddress(topology: Topology, { name, address }: Host): string {
+function findHostNameByAddress(topology: Topology, { name, address }: Host): string {
   return Object.values(topology.hosts).find(member => member.address === address)?.name ?? name
 }

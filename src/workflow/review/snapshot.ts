@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { compile, findings, questions, stableFacts } from '../../catalog/compile.ts'
+import { compilePlan, collectFindings, listRequiredFacts, stableFacts } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
-import { canonical, digest } from '../../plan/canonical.ts'
+import { canonicalJson, digest } from '../../plan/canonical.ts'
 import { decodeText } from '../../plan/encoding.ts'
-import { perHost } from '../../plan/saved.ts'
+import { digestFactsPerHost } from '../../plan/saved.ts'
 import type { Digest, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
@@ -25,7 +25,7 @@ export interface Snapshot {
   readonly seen: { readonly at: string }
 }
 
-export function snapshotBytes(survey: Survey, at: string): string {
+export function serializeSnapshot(survey: Survey, at: string): string {
   const facts = stableFacts(products, survey.facts)
   const plain = Object.fromEntries(facts)
   const snapshot: Snapshot = {
@@ -33,11 +33,11 @@ export function snapshotBytes(survey: Survey, at: string): string {
     digest: digest(plain),
     name: survey.plan.name,
     facts: plain,
-    perHost: perHost(facts),
+    perHost: digestFactsPerHost(facts),
     unreachable: [...survey.unreachable.keys()].sort(),
     seen: { at },
   }
-  return `${canonical(snapshot)}\n`
+  return `${canonicalJson(snapshot)}\n`
 }
 
 /** @throws Quit if the file cannot be read or was modified */
@@ -58,20 +58,20 @@ export function readSnapshot(file: string, io: Io): Snapshot {
 }
 
 /** Plans from a snapshot. Facts that the snapshot lacks stay unknown. */
-export function surveyOf(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
+export function surveyFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
   const facts = new Map(Object.entries(snapshot.facts))
-  const plan = compile(topology, playbook, products, facts)
+  const plan = compilePlan(topology, playbook, products, facts)
   return {
     plan,
     facts,
-    refs: questions(topology, products, plan),
+    refs: listRequiredFacts(topology, products, plan),
     unreachable: new Map(),
-    findings: findings(topology, products, facts),
+    findings: collectFindings(topology, products, facts),
   }
 }
 
 /** Formats the time since `at`, such as '4 min', '3 h' or '2 days'. */
-export function age(at: string, nowMs: number): string {
+export function formatAge(at: string, nowMs: number): string {
   const minutes = Math.max(0, Math.round((nowMs - Date.parse(at)) / 60_000))
   if (minutes < 120) return `${minutes} min`
   const hours = Math.round(minutes / 60)

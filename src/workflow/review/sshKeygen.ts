@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { Quit } from '../terminal/exit.ts'
 
-export interface KeygenEnd {
+export interface KeygenResult {
   /** True if ssh-keygen exited with status 0. */
   readonly ok: boolean
   readonly stdout: string
@@ -9,10 +9,10 @@ export interface KeygenEnd {
 }
 
 /** Errors that mean ssh-keygen cannot work at all: a user id without an account, or a version before 8.1. */
-const CANNOT = /no user exists|you don't exist|(unknown|illegal|invalid) option|^usage:/im
+const UNUSABLE_PATTERN = /no user exists|you don't exist|(unknown|illegal|invalid) option|^usage:/im
 
 /** Runs the local `ssh-keygen`. @throws Quit if it cannot run, which must not look like an invalid signature */
-export function sshKeygen(args: readonly string[], input: string, cwd?: string): KeygenEnd {
+export function runSshKeygen(args: readonly string[], input: string, cwd?: string): KeygenResult {
   const { error, status, stdout, stderr } = spawnSync('ssh-keygen', args, {
     input,
     encoding: 'utf8',
@@ -20,7 +20,7 @@ export function sshKeygen(args: readonly string[], input: string, cwd?: string):
   })
   // EPIPE means that ssh-keygen exited before reading its input; its stderr has the reason.
   const hasRun = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
-  const failure = hasRun ? (status !== 0 && CANNOT.test(stderr) ? stderr.trim() : undefined) : error.message
+  const failure = hasRun ? (status !== 0 && UNUSABLE_PATTERN.test(stderr) ? stderr.trim() : undefined) : error.message
   if (failure === undefined) return { ok: status === 0, stdout, stderr }
   throw new Quit(
     'unanswered',

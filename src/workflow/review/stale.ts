@@ -1,25 +1,25 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { difference, isSame } from '../../plan/difference.ts'
+import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
-import { clean } from '../../views/clean.ts'
-import { differenceText } from '../../views/difference.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { renderPlanDiffText } from '../../views/difference.ts'
 import { noPaint, type Paint } from '../../views/layout.ts'
-import { movedLines } from '../runs/movedLines.ts'
+import { formatChangedFacts } from '../runs/movedLines.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { readSaved, savedText } from './planFile.ts'
+import { loadSavedPlan, readIfSavedPlan } from './planFile.ts'
 
 /** The playbook to apply, and the saved plan that the new plan must match. */
-export interface Choice {
+export interface ApplyInput {
   readonly playbook: string
   readonly saved?: SavedPlan
 }
 
 /** Resolves the playbook and saved plan from `apply`'s arguments. @throws Quit if a file is missing or modified */
-export function choose(args: { readonly file: string; readonly plan?: string }, io: Io): Choice {
-  if (savedText(resolve(io.cwd, args.file)) !== undefined) {
-    const saved = readSaved(args.file, io)
+export function resolveApplyInput(args: { readonly file: string; readonly plan?: string }, io: Io): ApplyInput {
+  if (readIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
+    const saved = loadSavedPlan(args.file, io)
     if (args.plan !== undefined)
       throw new Quit(
         'usage',
@@ -36,7 +36,7 @@ export function choose(args: { readonly file: string; readonly plan?: string }, 
       `runbook apply PLAYBOOK --plan ${args.file} says where it is`,
     )
   }
-  return { playbook: args.file, ...(args.plan !== undefined && { saved: readSaved(args.plan, io) }) }
+  return { playbook: args.file, ...(args.plan !== undefined && { saved: loadSavedPlan(args.plan, io) }) }
 }
 
 /**
@@ -48,35 +48,35 @@ export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.level === 'offline') {
     throw new Quit(
       'stale',
-      `the saved plan was made offline, for bare hosts, and these hosts are not what it took them for\n${whatMoved(saved, current, noPaint).trimEnd()}`,
+      `the saved plan was made offline, for bare hosts, and these hosts are not what it took them for\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
       'nothing was changed; create a plan without --offline, or review the changes with --replan',
     )
   }
   throw new Quit(
     'stale',
-    `the saved plan is stale\n${whatMoved(saved, current, noPaint).trimEnd()}`,
+    `the saved plan is stale\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
     'nothing was changed; make a new plan and have it looked at, or look at it with --replan',
   )
 }
 
-function chosenIn({ plan: { only } }: SavedPlan): string {
-  return only === undefined ? 'everything' : clean(only.chosen.join(', '))
+function formatSelection({ plan: { only } }: SavedPlan): string {
+  return only === undefined ? 'everything' : sanitizeOutput(only.chosen.join(', '))
 }
 
 /** Describes how the hosts, the playbook and the steps have changed since the plan was saved. */
-export function whatMoved(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
+export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
   const hosts = Object.keys({ ...saved.perHost, ...current.perHost })
     .filter(host => saved.perHost[host] !== current.perHost[host])
     .sort()
-  const stepChanges = difference(saved.plan, current.plan)
+  const stepChanges = comparePlans(saved.plan, current.plan)
   return [
     ...(saved.plan.from.playbook === current.plan.from.playbook ? [] : ['the playbook was changed since']),
-    ...(chosenIn(saved) === chosenIn(current)
+    ...(formatSelection(saved) === formatSelection(current)
       ? []
-      : [`chosen with --only: ${chosenIn(saved)} then, ${chosenIn(current)} now`]),
+      : [`chosen with --only: ${formatSelection(saved)} then, ${formatSelection(current)} now`]),
     ...(hosts.length === 0 ? [] : [`moved since: ${hosts.join(', ')}`]),
-    ...movedLines(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
-    ...(isSame(stepChanges) ? [] : [differenceText(stepChanges, paint).trimEnd()]),
+    ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
+    ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, paint).trimEnd()]),
     ...(saved.tool === current.tool ? [] : [`it was made by runbook ${saved.tool}, this is ${current.tool}`]),
     '',
   ].join('\n')

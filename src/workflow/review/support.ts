@@ -1,22 +1,22 @@
-import { settle } from '../../catalog/accept.ts'
+import { applyAcceptances } from '../../catalog/accept.ts'
 import type { ProductHealth, StatusRow } from '../../catalog/product.ts'
-import { endOfSupport, supportedAfter, type SupportEnd, supportPages } from '../../catalog/support.ts'
+import { findEndOfSupport, listLinesSupportedAfter, type SupportEnd, supportPages } from '../../catalog/support.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { Supported, Topology } from '../../playbook/topology.ts'
-import { DAY_MS, daysUntil, endWords } from '../../views/endsSoon.ts'
+import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
+import { DAY_MS, daysUntil, describeExpiry } from '../../views/endsSoon.ts'
 
 /** Days before the end of support from which `status` shows a note; enough to plan a cluster upgrade. */
 const NOTE_DAYS = 180
 const WARNING_DAYS = 30
 
-const sections: { readonly [product: string]: Supported } = {
+const sectionByProduct: { readonly [product: string]: SupportedProduct } = {
   'Docker Engine': 'docker',
   UCP: 'ucp',
   DTR: 'dtr',
 }
 
 /** Reports end-of-support dates. They are never errors, so that monitoring does not start failing on that date. */
-export function supportOf(
+export function reportSupportDates(
   topology: Topology,
   health: readonly ProductHealth[],
   nowMs: number,
@@ -24,34 +24,34 @@ export function supportOf(
   const rows: StatusRow[] = []
   const findings: Finding[] = []
   for (const { product, versions } of health) {
-    const section = sections[product]
+    const section = sectionByProduct[product]
     if (section === undefined) continue
-    const ends = versions.map(version => endOfSupport(section, version, topology.support))
+    const ends = versions.map(version => findEndOfSupport(section, version, topology.support))
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
       // Without UCP this may be the community engine, to which only the playbook's dates apply.
       const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
-      rows.push(rowOf(product, end, nowMs))
-      findings.push(...findingOf(product, section, end, topology.support, nowMs))
+      rows.push(buildSupportRow(product, end, nowMs))
+      findings.push(...checkSupportEnd(product, section, end, topology.support, nowMs))
     }
   }
-  return { rows, findings: settle(topology, supportPages, findings) }
+  return { rows, findings: applyAcceptances(topology, supportPages, findings) }
 }
 
-function rowOf(product: string, { line, ends, source, later }: SupportEnd, nowMs: number): StatusRow {
+function buildSupportRow(product: string, { line, ends, source, later }: SupportEnd, nowMs: number): StatusRow {
   const row = { item: `${product} support`, state: 'ok' } as const
   if (ends === undefined || source === undefined) {
     const limit = later === undefined ? '' : `; that of ${later.line} is ${later.ends}`
     return { ...row, detail: `${line}: no date published${limit}` }
   }
   const days = daysUntil(ends, nowMs)
-  const detail = `${line} ends ${ends}${days >= NOTE_DAYS ? '' : `: ${endWords(days)}`}`
+  const detail = `${line} ends ${ends}${days >= NOTE_DAYS ? '' : `: ${describeExpiry(days)}`}`
   return { ...row, detail, endsAt: `${ends}T00:00:00Z`, source }
 }
 
-function findingOf(
+function checkSupportEnd(
   product: string,
-  section: Supported,
+  section: SupportedProduct,
   { line, later, ...own }: SupportEnd,
   dates: Topology['support'],
   nowMs: number,
@@ -64,7 +64,7 @@ function findingOf(
   const limit = own.ends === undefined && later ? ` at the latest, with that of ${later.line}` : ''
   // Do not suggest a release line whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
-  const next = supportedAfter(section, line, day, dates)
+  const next = listLinesSupportedAfter(section, line, day, dates)
   const fitting = section === 'docker' ? ', as far as your UCP goes with it (RB0401)' : ''
   const advice =
     next.length === 0

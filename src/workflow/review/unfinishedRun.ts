@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { leaseState } from '../../run/leaseState.ts'
-import { clean } from '../../views/clean.ts'
+import { interpretLease } from '../../run/leaseState.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import type { StatusReport } from '../../views/status.ts'
 import type { Survey } from '../reach/survey.ts'
-import { isCommand, isGone } from '../runs/lock.ts'
+import { isExecId, hasHolderExited } from '../runs/lock.ts'
 
 /**
  * Adds the run that locks the hosts to the report. If that run was interrupted, resuming it is the only advice.
@@ -18,13 +18,13 @@ export function addUnfinishedRun(
   runsDir: string,
 ): StatusReport {
   const lease = [...(before?.leases ?? [])]
-    .map(([host, seen]) => leaseState(host, seen))
+    .map(([host, seen]) => interpretLease(host, seen))
     .find(({ state }) => state === 'held' || state === 'interrupted')
-  if (!lease?.holder || isCommand(lease.holder.run)) return report
+  if (!lease?.holder || isExecId(lease.holder.run)) return report
   const { host, state, holder } = lease
-  const id = clean(holder.run)
-  const interrupted = state === 'interrupted' || isGone(holder)
-  const run = { id, interrupted, by: clean(`${holder.who}@${holder.from}`), since: clean(holder.since) }
+  const id = sanitizeOutput(holder.run)
+  const interrupted = state === 'interrupted' || hasHolderExited(holder)
+  const run = { id, interrupted, by: sanitizeOutput(`${holder.who}@${holder.from}`), since: sanitizeOutput(holder.since) }
   if (!interrupted) return { ...report, run, next: [] }
   const next = holder.drill
     ? `runbook drill resume ${quote(id)}`

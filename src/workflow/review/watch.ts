@@ -1,4 +1,4 @@
-import { overall, statusLine, type StatusReport, statusText } from '../../views/status.ts'
+import { getOverallState, renderStatusLine, type StatusReport, renderStatusText } from '../../views/status.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
@@ -12,21 +12,21 @@ interface WatchOptions {
 
 const ESC = '\u001B['
 /** Switches to the alternate screen, hides the cursor and disables line wrapping, which would cause scrolling. */
-const enter = `${ESC}?1049h${ESC}?25l${ESC}?7l`
-const leave = `${ESC}?7h${ESC}?1049l${ESC}?25h`
+const ENTER_SCREEN = `${ESC}?1049h${ESC}?25l${ESC}?7l`
+const LEAVE_SCREEN = `${ESC}?7h${ESC}?1049l${ESC}?25h`
 
 /** Polls the status until Ctrl-C and returns the last report. Redraws a terminal, or prints one line per poll. */
-export async function watch(
+export async function watchStatus(
   poll: () => Promise<StatusReport>,
   { everySeconds, json, signal }: WatchOptions,
   io: Io,
 ): Promise<StatusReport> {
   const screen = json ? undefined : io.terminal?.stream
-  screen?.write(enter)
+  screen?.write(ENTER_SCREEN)
   let last: StatusReport | undefined
   try {
     for (;;) {
-      const report = await orEnd(poll(), signal)
+      const report = await raceWithAbort(poll(), signal)
       // Ctrl-C was pressed during a poll; do not wait for the hosts.
       if (report === undefined) {
         if (last !== undefined) return last
@@ -34,23 +34,23 @@ export async function watch(
       }
       last = report
       if (json)
-        io.out(`${JSON.stringify({ format: 'runbook.status/1', state: overall(report), ...report })}\n`)
-      else if (screen === undefined) io.out(`${statusLine(report)}\n`)
-      else screen.write(picture(report, everySeconds, screen.rows, io))
-      await pause(everySeconds, signal)
+        io.out(`${JSON.stringify({ format: 'runbook.status/1', state: getOverallState(report), ...report })}\n`)
+      else if (screen === undefined) io.out(`${renderStatusLine(report)}\n`)
+      else screen.write(renderFrame(report, everySeconds, screen.rows, io))
+      await sleepUnlessAborted(everySeconds, signal)
       if (signal.aborted) return report
     }
   } finally {
-    screen?.write(leave)
-    if (screen !== undefined && last !== undefined) io.out(statusText(last, io.outPaint))
+    screen?.write(LEAVE_SCREEN)
+    if (screen !== undefined && last !== undefined) io.out(renderStatusText(last, io.outPaint))
   }
 }
 
 /** Renders the report to fit the screen, erasing the previous frame. */
-function picture(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
+function renderFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
   const paint = io.terminal?.paint ?? io.errPaint
   const head = paint.dim(`${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
-  const lines = [head, ...statusText(report, paint).trimEnd().split('\n')]
+  const lines = [head, ...renderStatusText(report, paint).trimEnd().split('\n')]
   const maxLines = Math.max(2, rows - 1)
   const shown =
     lines.length <= maxLines
@@ -60,7 +60,7 @@ function picture(report: StatusReport, everySeconds: number, rows: number, io: I
 }
 
 /** Returns the promise's result, or undefined if the signal is aborted first. */
-async function orEnd<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+async function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   promise.catch(() => undefined)
   let finish = (): void => undefined
   const aborted = new Promise<undefined>(resolve => {
@@ -77,7 +77,7 @@ async function orEnd<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | u
   }
 }
 
-async function pause(seconds: number, signal: AbortSignal): Promise<void> {
+async function sleepUnlessAborted(seconds: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return
   await new Promise<void>(resolve => {
     const finish = (): void => {

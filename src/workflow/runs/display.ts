@@ -1,11 +1,11 @@
 import type { Event } from '../../run/event.ts'
-import { cleanEvent } from '../../views/clean.ts'
-import { jsonLines } from '../../views/jsonlines.ts'
-import { lines } from '../../views/lines.ts'
+import { sanitizeEvent } from '../../views/clean.ts'
+import { createJsonLinesView } from '../../views/jsonlines.ts'
+import { createLogView } from '../../views/lines.ts'
 import type { View } from '../../views/view.ts'
 import { withHangHints } from './hangHints.ts'
-import { openCommands } from './openCommands.ts'
-import { typedRun } from './runFolder.ts'
+import { listOpenCommands } from './openCommands.ts'
+import { formatRunArgument } from './runFolder.ts'
 import type { JournaledRun } from './runJournaled.ts'
 
 /** Progress display of a run. Errors while showing progress are caught, so that a broken view cannot affect the run. */
@@ -32,12 +32,12 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
       firstError ??= String(error)
     }
   }
-  const reattached = past ? openCommands({ at, plan, past }).map(({ step }) => step.id) : []
-  const view = withHangHints(await chooseView(job, safely), plan, typedRun(at, io.cwd), reattached)
+  const reattached = past ? listOpenCommands({ at, plan, past }).map(({ step }) => step.id) : []
+  const view = withHangHints(await chooseView(job, safely), plan, formatRunArgument(at, io.cwd), reattached)
   const timer = setInterval(() => safely(() => view.tick(world.clock.now())), TICK_MS)
   return {
     // Mask again after cleaning, because removing escape sequences can join the parts of a secret.
-    show: event => safely(() => view.show(world.redact.event(cleanEvent(event)))),
+    show: event => safely(() => view.show(world.redact.event(sanitizeEvent(event)))),
     say: text => safely(() => view.say(text)),
     suspend: () => view.drop(),
     resume: () => view.take(),
@@ -55,17 +55,17 @@ async function chooseView(
   safely: (action: () => void) => void,
 ): Promise<View> {
   if (output === 'json')
-    return jsonLines(
+    return createJsonLinesView(
       coalesceWrites(text => safely(() => io.out(text))),
       io.err,
     )
   if (output === 'plain' || io.terminal === undefined)
-    return lines(
+    return createLogView(
       plan,
       coalesceWrites(text => safely(() => io.err(text))),
       world.facts,
     )
-  const { progress } = await import('../../views/progress.ts')
+  const { createProgressView: progress } = await import('../../views/progress.ts')
   return progress(plan, io.terminal, past?.events, world.facts)
 }
 

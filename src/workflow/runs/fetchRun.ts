@@ -2,25 +2,25 @@ import { products } from '../../catalog/index.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Plan } from '../../plan/step.ts'
 import { fetchReplica, listReplicas } from '../../run/replicate.ts'
-import { leaseStates } from '../../run/leaseState.ts'
+import { readLeases } from '../../run/leaseState.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
-import { adoptRun, type Origin } from './runFolder.ts'
-import { fetchSecrets, secretsIn } from '../reach/secrets.ts'
+import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
+import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
 import { connectWorld } from '../reach/connect.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
-export async function reach(
+export async function connectToPlaybookHosts(
   file: string,
   io: Io,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly sessions: Sessions }> {
   const playbook = await loadValidPlaybook(file, io)
   const { topology, folder } = playbook
   const { hosts, ssh } = topology
-  const secret = await fetchSecrets(secretsIn([hosts]), { env: io.env, folder })
+  const secret = await fetchSecrets(listSecretReferences([hosts]), { env: io.env, folder })
   const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'change', io })
   return { playbook, sessions: openSessions(hosts, world.connect) }
 }
@@ -31,13 +31,13 @@ export async function reach(
  * @throws Quit if the host has no such run
  */
 export async function fetchRun(host: string, file: string, runsDir: string, io: Io): Promise<string> {
-  const { playbook, sessions } = await reach(file, io)
+  const { playbook, sessions } = await connectToPlaybookHosts(file, io)
   const { hosts, name } = playbook.topology
   if (hosts[host] === undefined)
     throw new Quit('usage', `${file} has no host '${host}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
   const otherNames = new Set<string>()
   try {
-    const { seen: leases } = await leaseStates([host], sessions)
+    const { seen: leases } = await readLeases([host], sessions)
     // Prefer the host's last holder, because run ids are timestamps from different machines' clocks.
     const lastHolder = leases[0]?.holder?.run
     const ids = [...(await listReplicas(host, sessions))].reverse()
@@ -64,26 +64,26 @@ export async function fetchRun(host: string, file: string, runsDir: string, io: 
         otherNames.add(fetchedPlan.name)
         continue
       }
-      const origin: Origin = {
-        ...(JSON.parse(run.toString()) as Origin),
+      const origin: RunOrigin = {
+        ...(JSON.parse(run.toString()) as RunOrigin),
         playbook: playbook.path,
         named: file,
         ssh: playbook.topology.ssh,
       }
-      adoptRun(runsDir, id, { plan: fetchedPlan, origin, journal })
+      storeFetchedRun(runsDir, id, { plan: fetchedPlan, origin, journal })
       io.err(`fetched run ${id} from ${host}\n`)
       return id
     }
   } catch (error) {
     if (!(error instanceof Unreachable)) throw error
-    throw new Quit('unreachable', clean(error.message), clean(error.help))
+    throw new Quit('unreachable', sanitizeOutput(error.message), sanitizeOutput(error.help))
   } finally {
     await sessions.closeAll()
   }
   if (otherNames.size > 0)
     throw new Quit(
       'usage',
-      clean(`${host} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
+      sanitizeOutput(`${host} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
       'if you changed `name:` in the playbook, restore the old name and try again; otherwise this playbook belongs to another cluster',
     )
   throw new Quit(

@@ -1,14 +1,14 @@
 import { quote } from '../../plan/quote.ts'
 import type { Plan, Step, StepId } from '../../plan/step.ts'
-import { clean } from '../../views/clean.ts'
-import { duration } from '../../views/layout.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { formatDuration } from '../../views/layout.ts'
 import type { View } from '../../views/view.ts'
 
 /** A command that is silent for this long may hang, once its step has taken longer than usual. */
 const SILENT_MS = 120_000
 const REPEAT_MS = 300_000
 
-interface Watched {
+interface WatchedStep {
   readonly step: Step
   readonly startedMs: number
   lastOutputMs: number
@@ -24,7 +24,7 @@ interface Watched {
  */
 export function withHangHints(view: View, plan: Plan, run: string, reattached: readonly StepId[]): View {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
-  const watched = new Map<StepId, Watched>()
+  const watched = new Map<StepId, WatchedStep>()
   const watch = (id: StepId, nowMs: number, isInCommand: boolean): void => {
     const step = steps.get(id)
     if (step) watched.set(id, { step, startedMs: nowMs, lastOutputMs: nowMs, isInCommand })
@@ -50,19 +50,19 @@ export function withHangHints(view: View, plan: Plan, run: string, reattached: r
         if (!seemsToHang(entry, nowMs) || nowMs - (entry.hintedMs ?? -Infinity) < REPEAT_MS) continue
         entry.hintedMs = nowMs
         const { id, takes } = entry.step
-        const took = duration((nowMs - entry.startedMs) / 1000)
+        const took = formatDuration((nowMs - entry.startedMs) / 1000)
         view.say(
-          clean(
-            `${id} has run for ${took}; ${duration(takes.p50Seconds)} is usual. If it hangs, type in another terminal:`,
+          sanitizeOutput(
+            `${id} has run for ${took}; ${formatDuration(takes.p50Seconds)} is usual. If it hangs, type in another terminal:`,
           ),
         )
-        view.say(clean(`  runbook abort ${run} ${quote(id)}`))
+        view.say(sanitizeOutput(`  runbook abort ${run} ${quote(id)}`))
       }
     },
   }
 }
 
-function seemsToHang({ step, startedMs, lastOutputMs, isInCommand }: Watched, nowMs: number): boolean {
+function seemsToHang({ step, startedMs, lastOutputMs, isInCommand }: WatchedStep, nowMs: number): boolean {
   const tookMs = nowMs - startedMs
   const isSilent = nowMs - lastOutputMs >= SILENT_MS && tookMs > step.takes.p50Seconds * 1000
   // A command may also hang in a loop that prints.

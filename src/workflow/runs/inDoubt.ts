@@ -1,7 +1,7 @@
 import type { Run } from '../../run/fold.ts'
 
 /** Lists the commands to choose from after a run ended in doubt. */
-export function inDoubtCommands({ steps }: Pick<Run, 'steps'>, id: string): string {
+export function formatInDoubtAdvice({ steps }: Pick<Run, 'steps'>, id: string): string {
   const [step, stepRun] = [...steps].find(([, { state, failure }]) => state === 'in-doubt' && failure) ?? []
   // The cause is known and no command is open, so the summary's advice to resume is enough.
   if (stepRun?.failure?.why === 'interrupted') return ''

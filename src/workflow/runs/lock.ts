@@ -1,45 +1,45 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { localUser } from '../../hosts/login/localUser.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { planDigest } from '../../plan/canonical.ts'
-import { lockableOf } from '../../plan/namedHosts.ts'
+import { listLockableHosts } from '../../plan/namedHosts.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
-import { type LeasesBefore, type Ended, type Lease, takeLease, type TakeOptions } from '../../run/lease.ts'
+import { type LeaseSnapshot, type LeaseEndResult, type Lease, takeLease, type TakeLeaseOptions } from '../../run/lease.ts'
 import {
-  auditFields,
-  type Ending,
+  pickAuditFields,
+  type LeaseEnding,
   type Holder,
   type HostLease,
-  leaseState,
-  leaseStates,
+  interpretLease,
+  readLeases,
   STALE_SECONDS,
 } from '../../run/leaseState.ts'
 import { type Sessions } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
-import { duration } from '../../views/layout.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { formatDuration } from '../../views/layout.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { steadyClock } from '../terminal/steadyClock.ts'
-import { hasEnded, thisProcess } from '../terminal/thisProcess.ts'
+import { createSteadyClock } from '../terminal/steadyClock.ts'
+import { hasProcessExited, currentProcessId } from '../terminal/thisProcess.ts'
 import { connectToRunHosts } from './reconnect.ts'
-import type { Kept } from './runFolder.ts'
+import type { StoredRun } from './runFolder.ts'
 
 /** Identity of this controller: user, machine, CI job and process. */
-export type Self = Pick<Holder, 'who' | 'from' | 'ci' | 'process'>
+export type ControllerIdentity = Pick<Holder, 'who' | 'from' | 'ci' | 'process'>
 
-export function self(env: NodeJS.ProcessEnv): Self {
-  const ci = ciUrl(env)
+export function identifyController(env: NodeJS.ProcessEnv): ControllerIdentity {
+  const ci = findCiJobUrl(env)
   return {
-    who: localUser(),
+    who: localUserName(),
     from: hostname(),
     ...(ci !== undefined && { ci }),
-    process: thisProcess(),
+    process: currentProcessId(),
   }
 }
 
 /** Returns the URL of the current CI job (GitHub, GitLab, Jenkins, or RUNBOOK_CI_URL). */
-function ciUrl(env: NodeJS.ProcessEnv): string | undefined {
+function findCiJobUrl(env: NodeJS.ProcessEnv): string | undefined {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id } = env
   if (server !== undefined && repository !== undefined && id !== undefined)
     return `${server}/${repository}/actions/runs/${id}`
@@ -47,8 +47,8 @@ function ciUrl(env: NodeJS.ProcessEnv): string | undefined {
 }
 
 /** True only if the holder's process ran on this machine and has exited. */
-export function isGone({ process: processId }: Holder): boolean {
-  return hasEnded(processId)
+export function hasHolderExited({ process: processId }: Holder): boolean {
+  return hasProcessExited(processId)
 }
 
 export interface LockedHosts {
@@ -64,13 +64,13 @@ export interface LockOptions {
   readonly continues?: readonly string[]
   readonly lockTimeoutSeconds: number
   /** Snapshot of the leases from when the hosts were first read. */
-  readonly before?: LeasesBefore
+  readonly before?: LeaseSnapshot
   /** Set if `run` is the id of a drill. */
   readonly drill?: true
   readonly backup?: boolean
   /** The operator's reason for running although the hosts are frozen. */
   readonly despiteFreeze?: string
-  readonly onUnsure?: TakeOptions['onUnsure']
+  readonly onUnsure?: TakeLeaseOptions['onUnsure']
   readonly io: Io
 }
 
@@ -89,7 +89,7 @@ export async function lockHosts(
     ...(options.backup === true && { backup: true }),
     plan: planDigest(plan),
     name: plan.name,
-    ...self(io.env),
+    ...identifyController(io.env),
     since: new Date(Date.now()).toISOString(),
     ...(options.despiteFreeze !== undefined && { reason: options.despiteFreeze }),
   }
@@ -97,26 +97,26 @@ export async function lockHosts(
   const taken = await takeLease(hosts, sessions, holder, {
     nonce: newNonce(),
     continues: [run, ...(options.continues ?? [])],
-    isGone,
-    mayPass: passOf(options),
+    isGone: hasHolderExited,
+    mayPass: createFreezePass(options),
     waitSeconds: options.lockTimeoutSeconds,
     onWait(blocked) {
-      if (!hasAnnouncedWait) io.err(`waiting for ${leaseLine(blocked)}\n`)
+      if (!hasAnnouncedWait) io.err(`waiting for ${formatLease(blocked)}\n`)
       hasAnnouncedWait = true
     },
-    clock: steadyClock(),
+    clock: createSteadyClock(),
     ...(options.before && { before: options.before }),
     ...(options.onUnsure && { onUnsure: options.onUnsure }),
   })
   if ('lease' in taken) return { ...taken, holder }
-  throw locked(taken.blocked)
+  throw createLockedError(taken.blocked)
 }
 
 /** Returns the test for passing a freeze: runs with `--despite-freeze` pass, and backups if the freeze allows them. */
-export function passOf({
+export function createFreezePass({
   despiteFreeze,
   backup,
-}: Pick<LockOptions, 'despiteFreeze' | 'backup'>): NonNullable<TakeOptions['mayPass']> {
+}: Pick<LockOptions, 'despiteFreeze' | 'backup'>): NonNullable<TakeLeaseOptions['mayPass']> {
   return ({ allows }) =>
     despiteFreeze !== undefined || (backup === true && allows?.includes('backup') === true)
 }
@@ -126,29 +126,29 @@ export async function requireUnlocked(
   hosts: readonly HostName[],
   sessions: Sessions,
   continues: readonly string[] = [],
-  mayPass?: TakeOptions['mayPass'],
+  mayPass?: TakeLeaseOptions['mayPass'],
 ): Promise<void> {
-  requireFree((await leaseStates(hosts, sessions)).seen, continues, mayPass)
+  requireNoBlockingLease((await readLeases(hosts, sessions)).seen, continues, mayPass)
 }
 
 /** Like `requireUnlocked`, but checks an earlier snapshot instead of querying the hosts. */
-export function requireUnlockedBefore(
+export function requireUnlockedInSnapshot(
   hosts: readonly HostName[],
-  { leases }: LeasesBefore,
+  { leases }: LeaseSnapshot,
   continues: readonly string[] = [],
-  mayPass?: TakeOptions['mayPass'],
+  mayPass?: TakeLeaseOptions['mayPass'],
 ): void {
   const states = hosts.flatMap(host => {
     const lease = leases.get(host)
-    return lease === undefined ? [] : [leaseState(host, lease)]
+    return lease === undefined ? [] : [interpretLease(host, lease)]
   })
-  requireFree(states, continues, mayPass)
+  requireNoBlockingLease(states, continues, mayPass)
 }
 
-function requireFree(
+function requireNoBlockingLease(
   states: readonly HostLease[],
   continues: readonly string[],
-  mayPass: TakeOptions['mayPass'],
+  mayPass: TakeLeaseOptions['mayPass'],
 ): void {
   const blocked = states.find(
     ({ state, holder }) =>
@@ -156,7 +156,7 @@ function requireFree(
       !continues.includes(holder?.run ?? '') &&
       !(state === 'frozen' && holder !== undefined && mayPass?.(holder) === true),
   )
-  if (blocked) throw locked(blocked)
+  if (blocked) throw createLockedError(blocked)
 }
 
 export function newNonce(): string {
@@ -166,14 +166,14 @@ export function newNonce(): string {
 /** Releases the hosts and writes a line to each host's audit log. Warns about hosts that did not confirm. */
 export async function unlockHosts(
   { lease, holder }: Pick<LockedHosts, 'lease' | 'holder'>,
-  how: Ending['how'],
+  how: LeaseEnding['how'],
   result: string,
   io: Pick<Io, 'err'>,
-): Promise<Ended> {
+): Promise<LeaseEndResult> {
   const at = new Date(Date.now()).toISOString()
   const ended = await lease.end(
     { how, at, who: holder.who },
-    { at, ...auditFields(holder), did: 'ended', result },
+    { at, ...pickAuditFields(holder), did: 'ended', result },
   )
   const { untold } = ended
   if (untold.length > 0)
@@ -184,12 +184,12 @@ export async function unlockHosts(
 }
 
 /** True if the id belongs to a single `runbook exec` command, which has no run folder. */
-export function isCommand(run: string): boolean {
+export function isExecId(run: string): boolean {
   return run.startsWith('exec-')
 }
 
-function locked(blocked: HostLease): Quit {
-  return new Quit('locked', `${leaseLine(blocked)}\nnothing was changed`, suggestUnlock(blocked))
+function createLockedError(blocked: HostLease): Quit {
+  return new Quit('locked', `${formatLease(blocked)}\nnothing was changed`, suggestUnlock(blocked))
 }
 
 function suggestUnlock({ host, state, holder }: HostLease): string {
@@ -197,10 +197,10 @@ function suggestUnlock({ host, state, holder }: HostLease): string {
   if (state === 'frozen')
     return "ask who froze it; then runbook lock release FILE ends it, and --despite-freeze 'WHY' lets one run through"
   // Waiting is pointless if the holder was a process on this machine that has just been killed.
-  const isAbandoned = state === 'interrupted' || (state === 'held' && holder !== undefined && isGone(holder))
+  const isAbandoned = state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
   if (!isAbandoned)
     return `wait with --lock-timeout 10m; a holder that is silent for ${STALE_SECONDS} s counts as gone; runbook lock status FILE`
-  if (isCommand(run))
+  if (isExecId(run))
     return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
     return `that drill is not over. One of: runbook drill resume ${run} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
@@ -208,19 +208,19 @@ function suggestUnlock({ host, state, holder }: HostLease): string {
 }
 
 /** Describes a host's lease in one line. The fields come from the host, so control characters are removed. */
-export function leaseLine({ host, state, holder, ageSeconds, leftSeconds }: HostLease): string {
+export function formatLease({ host, state, holder, ageSeconds, leftSeconds }: HostLease): string {
   if (state === 'free' || holder === undefined) return `${host}: free`
   const timing =
     state === 'frozen'
-      ? `${leftSeconds === undefined ? '' : `, for another ${duration(leftSeconds)}`}${holder.allows === undefined ? '' : `, but for: ${holder.allows.join(', ')}`}`
+      ? `${leftSeconds === undefined ? '' : `, for another ${formatDuration(leftSeconds)}`}${holder.allows === undefined ? '' : `, but for: ${holder.allows.join(', ')}`}`
       : ageSeconds === undefined
         ? ', the host has rebooted since'
-        : `, last sign ${duration(ageSeconds)} ago`
+        : `, last sign ${formatDuration(ageSeconds)} ago`
   const status =
     state === 'frozen' ? 'frozen' : `${state} by run ${holder.run} of plan ${holder.plan.slice(0, 12)}`
   const ci = holder.ci === undefined ? '' : `, ${holder.ci}`
   const reason = holder.reason === undefined ? '' : `: ${holder.reason}`
-  return clean(
+  return sanitizeOutput(
     `${host}: ${status} by ${holder.who}@${holder.from} since ${holder.since}${ci}${timing}${reason}`,
   )
 }
@@ -232,20 +232,20 @@ export function leaseLine({ host, state, holder, ageSeconds, leftSeconds }: Host
  * @throws Quit 'locked' if the run is still active
  */
 export async function releaseRun(
-  { at, plan, origin }: Pick<Kept, 'at' | 'plan' | 'origin'>,
+  { at, plan, origin }: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
   result: string,
   io: Io,
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
   const { sessions } = await connectToRunHosts(origin, plan, io)
   try {
-    const { seen: leases, unreachable } = await leaseStates(lockableOf(plan), sessions)
+    const { seen: leases, unreachable } = await readLeases(listLockableHosts(plan), sessions)
     const runLeases = leases.filter(lease => lease.holder?.run === at.id && lease.state !== 'free')
     const alive = runLeases.find(
-      lease => lease.state === 'held' && lease.holder !== undefined && !isGone(lease.holder),
+      lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),
     )
     if (alive) {
       const help = 'stop that run first, or wait until its lock expires'
-      throw new Quit('locked', `${leaseLine(alive)}\nthat run is still active`, help)
+      throw new Quit('locked', `${formatLease(alive)}\nthat run is still active`, help)
     }
     // A lease marked 'left' cannot be ended a second time, so take a new lease and release that.
     const held = await lockHosts(

@@ -1,25 +1,25 @@
 import { accessSync, constants, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { HostName, StepId } from '../../plan/step.ts'
-import { fetchReplica, replicaHosts } from '../../run/replicate.ts'
-import { leaseStates } from '../../run/leaseState.ts'
+import { fetchReplica, chooseReplicaHosts } from '../../run/replicate.ts'
+import { readLeases } from '../../run/leaseState.ts'
 import type { Sessions } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
-import { isCommand } from './lock.ts'
-import { type AtWork, runOf, unheardCommands } from './openCommands.ts'
-import { type Kept, type Origin, parsed, type RunFolder, runIds, typedRun } from './runFolder.ts'
-import { scopeOf, WOUND } from './runLocked.ts'
+import { isExecId } from './lock.ts'
+import { type OpenCommand, replayJournal, listPossiblyStartedCommands } from './openCommands.ts'
+import { type StoredRun, type RunOrigin, readJsonObject, type RunFolder, listRunIds, formatRunArgument } from './runFolder.ts'
+import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
 /**
  * Throws Quit if a later local run rolled this run back or replaced it. The journal no longer describes the hosts
  * then.
  */
-export function requireNotReplaced({ at: { id, folder }, origin }: Pick<Kept, 'at' | 'origin'>): void {
+export function requireNotReplaced({ at: { id, folder }, origin }: Pick<StoredRun, 'at' | 'origin'>): void {
   const runsDir = dirname(folder)
-  const successor = runIds(runsDir).find(other => {
+  const successor = listRunIds(runsDir).find(other => {
     try {
-      const { winds } = parsed(join(runsDir, other, 'run.json')) as Partial<Origin>
+      const { winds } = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
       return other !== id && winds?.includes(id) === true
     } catch {
       // Ignore damage in the folder of an unrelated run.
@@ -34,7 +34,7 @@ export function requireNotReplaced({ at: { id, folder }, origin }: Pick<Kept, 'a
   )
 }
 
-export function requireWritable({ id, folder, journal }: RunFolder): void {
+export function requireWritableJournal({ id, folder, journal }: RunFolder): void {
   try {
     accessSync(journal, constants.W_OK)
   } catch (error) {
@@ -49,7 +49,7 @@ export function requireWritable({ id, folder, journal }: RunFolder): void {
 /**
  * Throws Quit unless the run was started by the same minor version. Steps may mean something else in other versions.
  */
-export function requireSameVersion({ at, origin }: Kept, currentVersion: string): void {
+export function requireSameVersion({ at, origin }: StoredRun, currentVersion: string): void {
   const minor = (version: string): string => version.split('.').slice(0, 2).join('.')
   if (origin.tool === undefined || minor(origin.tool) === minor(currentVersion)) return
   throw new Quit(
@@ -60,23 +60,23 @@ export function requireSameVersion({ at, origin }: Kept, currentVersion: string)
 }
 
 /** Number of audit log lines that are searched for later runs. */
-const MOST_LINES = 200
+const AUDIT_LINES = 200
 
 /**
  * Throws Quit 'stale' if another run has held one of the hosts since this run, because a resume does not show the
  * plan again. `runbook exec` commands and completed backups do not count.
  */
-export async function requireNoLaterRun({ at, plan }: Kept, sessions: Sessions, cwd: string): Promise<void> {
-  const { seen: leases } = await leaseStates(scopeOf(plan), sessions)
+export async function requireNoLaterRun({ at, plan }: StoredRun, sessions: Sessions, cwd: string): Promise<void> {
+  const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
       // Active and unfinished holders are reported later, when the hosts are locked.
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
-      const text = await (await sessions.to(host)).audit?.(MOST_LINES)
-      const lines = (text ?? '').split('\n').flatMap(audited)
+      const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
+      const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
       const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
-      return laterEntries.filter(line => isOther(line, laterEntries)).map(line => ({ ...line, host }))
+      return laterEntries.filter(line => startsConflictingRun(line, laterEntries)).map(line => ({ ...line, host }))
     }),
   )
   const [other] = others.flat()
@@ -84,13 +84,13 @@ export async function requireNoLaterRun({ at, plan }: Kept, sessions: Sessions, 
   const { run = '', who = '', from = '', host } = other
   throw new Quit(
     'stale',
-    clean(`run ${run} of ${who}@${from} locked ${host} after run ${at.id} stopped`),
-    `nothing was changed; runbook resume ${typedRun(at, cwd)} --replan makes a new plan for the remaining work, and asks before it runs`,
+    sanitizeOutput(`run ${run} of ${who}@${from} locked ${host} after run ${at.id} stopped`),
+    `nothing was changed; runbook resume ${formatRunArgument(at, cwd)} --replan makes a new plan for the remaining work, and asks before it runs`,
   )
 }
 
 /** The fields of an audit log line that are needed to detect later runs. */
-interface Audited {
+interface AuditEntry {
   readonly did?: string
   readonly run?: string
   readonly who?: string
@@ -99,17 +99,17 @@ interface Audited {
   readonly result?: string
 }
 
-function audited(line: string): readonly Audited[] {
+function parseAuditLine(line: string): readonly AuditEntry[] {
   try {
-    return [JSON.parse(line) as Audited]
+    return [JSON.parse(line) as AuditEntry]
   } catch {
     return []
   }
 }
 
 /** True if the entry starts a run that may have changed the hosts. */
-function isOther({ did, run = '', backup }: Audited, laterEntries: readonly Audited[]): boolean {
-  if (did !== 'began' || isCommand(run)) return false
+function startsConflictingRun({ did, run = '', backup }: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
+  if (did !== 'began' || isExecId(run)) return false
   const last = laterEntries.findLast(entry => entry.run === run && entry.did !== 'began')
   return last?.did !== 'stepped back' && !(backup === true && last?.result === 'ok')
 }
@@ -118,18 +118,18 @@ function isOther({ did, run = '', backup }: Audited, laterEntries: readonly Audi
  * Checks the hosts' copies of the run for progress made on another machine. Unreachable hosts are ignored.
  * @throws Quit 'stale' if the run was resumed, replaced or rolled back elsewhere
  */
-export async function requireNewestCopy({ at, plan, past, origin }: Kept, sessions: Sessions): Promise<void> {
-  const hosts = scopeOf(plan).flatMap(name => plan.hosts[name] ?? [])
+export async function requireNewestCopy({ at, plan, past, origin }: StoredRun, sessions: Sessions): Promise<void> {
+  const hosts = listHostsToLock(plan).flatMap(name => plan.hosts[name] ?? [])
   const localJournal = readFileSync(at.journal).subarray(0, past.bytes)
   await Promise.all(
-    replicaHosts(hosts).map(async host => {
+    chooseReplicaHosts(hosts).map(async host => {
       const download = (file: string): Promise<Buffer | undefined> =>
         fetchReplica(host, `${at.id}/${file}`, sessions).catch(() => undefined)
-      const [successor, remoteJournal] = await Promise.all([download(WOUND), download('journal.kept')])
+      const [successor, remoteJournal] = await Promise.all([download(REPLACED_MARKER), download('journal.kept')])
       if (successor !== undefined)
         throw new Quit(
           'stale',
-          clean(
+          sanitizeOutput(
             `run ${at.id} was replaced or rolled back by run ${successor.toString().trim()}, according to ${host}`,
           ),
           `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
@@ -149,8 +149,8 @@ export async function requireNewestCopy({ at, plan, past, origin }: Kept, sessio
 }
 
 /** Throws Quit unless the step's result is unknown, which `--assume` requires. */
-export function requireInDoubt(kept: Pick<Kept, 'at' | 'plan' | 'past'>, step: StepId): void {
-  const { state, sent } = runOf(kept).steps.get(step) ?? {}
+export function requireInDoubt(kept: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
+  const { state, sent } = replayJournal(kept).steps.get(step) ?? {}
   if (state === 'in-doubt' || state === 'running' || sent === true) return
   throw new Quit(
     'usage',
@@ -160,10 +160,10 @@ export function requireInDoubt(kept: Pick<Kept, 'at' | 'plan' | 'past'>, step: S
 }
 
 /** A host reports a finished job immediately. A job that gives no result for this long counts as running. */
-const SAYS_WITHIN_MS = 10_000
+const JOB_REPLY_MS = 10_000
 
 /** Jobs queried concurrently per host. Kept low, so that a host that allows few sessions still answers in time. */
-const AT_ONCE = 8
+const PARALLEL_JOB_QUERIES = 8
 
 /**
  * Checks that none of a run's commands is still running, before the run is replanned, rolled back or given a verdict.
@@ -171,23 +171,23 @@ const AT_ONCE = 8
  * @param step check only this step
  * @throws Quit 'locked' that names the running command
  */
-export async function requireEnded(
-  kept: Pick<Kept, 'at' | 'plan' | 'past'>,
+export async function requireNoRunningCommands(
+  kept: Pick<StoredRun, 'at' | 'plan' | 'past'>,
   sessions: Sessions,
   step?: StepId,
 ): Promise<void> {
   const { at, plan } = kept
-  const commands = unheardCommands(kept).filter(command => step === undefined || command.step.id === step)
-  const isBusy = async ({ host, job }: AtWork): Promise<boolean> => {
+  const commands = listPossiblyStartedCommands(kept).filter(command => step === undefined || command.step.id === step)
+  const isBusy = async ({ host, job }: OpenCommand): Promise<boolean> => {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<true>(resolve => {
       timer = setTimeout(() => {
         resolve(true)
-      }, SAYS_WITHIN_MS)
+      }, JOB_REPLY_MS)
     })
     const attach = async (): Promise<false> => {
       const session = await sessions.to(host)
-      const options = { job, timeoutMs: SAYS_WITHIN_MS, onLine: () => undefined }
+      const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
       await session.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
       return false
     }
@@ -197,10 +197,10 @@ export async function requireEnded(
       clearTimeout(timer)
     }
   }
-  const findRunningOn = async (host: HostName): Promise<AtWork | undefined> => {
+  const findRunningOn = async (host: HostName): Promise<OpenCommand | undefined> => {
     const hostCommands = commands.filter(command => command.host === host)
-    for (let from = 0; from < hostCommands.length; from += AT_ONCE) {
-      const group = hostCommands.slice(from, from + AT_ONCE)
+    for (let from = 0; from < hostCommands.length; from += PARALLEL_JOB_QUERIES) {
+      const group = hostCommands.slice(from, from + PARALLEL_JOB_QUERIES)
       const busy = await Promise.all(group.map(isBusy))
       const found = group.find((_, i) => busy[i])
       if (found !== undefined) return found
@@ -212,7 +212,7 @@ export async function requireEnded(
   if (first === undefined) return
   throw new Quit(
     'locked',
-    clean(`${first.host} is still running a command of run ${at.id}: ${first.shown}`),
+    sanitizeOutput(`${first.host} is still running a command of run ${at.id}: ${first.shown}`),
     `wait until the command ends, or kill it: runbook abort ${at.id} ${first.step.id}; nothing was changed`,
   )
 }

@@ -1,13 +1,13 @@
 import type { Facts } from '../../plan/fact.ts'
-import { moved, movedLine } from '../../plan/moved.ts'
+import { diffFacts, formatFactChange } from '../../plan/moved.ts'
 
 /** Formats one line for each fact that changed, with the host, the old value and the new value. */
-export function movedLines(before: Facts, after: Facts): readonly string[] {
-  const changes = moved(before, after)
+export function formatChangedFacts(before: Facts, after: Facts): readonly string[] {
+  const changes = diffFacts(before, after)
   return [
-    ...changes.slice(0, MOST_SHOWN).map(change => `  ${movedLine(change)}`),
-    ...(changes.length > MOST_SHOWN ? [`  ... and ${changes.length - MOST_SHOWN} more`] : []),
+    ...changes.slice(0, MAX_SHOWN).map(change => `  ${formatFactChange(change)}`),
+    ...(changes.length > MAX_SHOWN ? [`  ... and ${changes.length - MAX_SHOWN} more`] : []),
   ]
 }
 
-const MOST_SHOWN = 20
+const MAX_SHOWN = 20

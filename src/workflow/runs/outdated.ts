@@ -3,34 +3,34 @@ import { factKey, type Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
-import { observe } from '../../run/observe.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
 import type { Sessions, World } from '../../run/world.ts'
-import { clean } from '../../views/clean.ts'
-import { flagsOf } from '../reach/choose.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { scopeFlagsOf } from '../reach/choose.ts'
 import { loadValidPlaybook } from '../reach/load.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { packageVersion } from '../terminal/package.ts'
-import { isUnsettled } from './openCommands.ts'
-import { type Kept, type Origin, type PlanInputs, typedRun } from './runFolder.ts'
+import { hasUnresolvedSteps } from './openCommands.ts'
+import { type StoredRun, type RunOrigin, type PlanInputs, formatRunArgument } from './runFolder.ts'
 
 /** Returns the git branches that a plan has resolved to commits. */
-export function pinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
+export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
   return refs
     .filter(ref => ref.fact === 'step.branch')
     .flatMap(ref => {
-      const commit = commitOf(ref, facts)
+      const commit = getBranchCommit(ref, facts)
       return commit === undefined ? [] : [{ ref, commit }]
     })
 }
 
-function commitOf(ref: FactRef, facts: Facts): string | undefined {
+function getBranchCommit(ref: FactRef, facts: Facts): string | undefined {
   return (facts.get(factKey(ref)) as { readonly commit: string } | null | undefined)?.commit
 }
 
 /** True if the playbook or a file that it names has changed since planning. Warns if the playbook cannot be loaded. */
-export async function hasPlaybookChanged({ origin }: Kept, io: Io): Promise<boolean> {
+export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise<boolean> {
   // Another version of runbook may compute a different digest for the same playbook.
   if (origin.inputs === undefined || origin.tool !== packageVersion()) return false
   try {
@@ -45,21 +45,21 @@ export async function hasPlaybookChanged({ origin }: Kept, io: Io): Promise<bool
 
 /** Returns one sentence for each pinned git branch that now points to a different commit. */
 export async function findMovedBranches(
-  { origin }: Kept,
+  { origin }: StoredRun,
   world: World,
   sessions: Sessions,
 ): Promise<readonly string[]> {
   const pinned = origin.inputs?.branches ?? []
-  const { facts } = await observe(
+  const { facts } = await readFactsFromHosts(
     pinned.map(({ ref }) => ref),
     world,
     sessions,
   )
   const sentences = pinned.flatMap(({ ref, commit }) => {
-    const now = commitOf(ref, facts)
+    const now = getBranchCommit(ref, facts)
     const { branch, url } = ref.args as { readonly branch: string; readonly url: string }
     return now && now !== commit
-      ? [clean(`branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${now.slice(0, 12)}`)]
+      ? [sanitizeOutput(`branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${now.slice(0, 12)}`)]
       : []
   })
   return [...new Set(sentences)]
@@ -74,28 +74,28 @@ export function isBeyondResume({ steps }: Pick<Run, 'steps'>): boolean {
   )
 }
 
-type Begun = Pick<Kept, 'at' | 'plan' | 'origin'>
+type StartedRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
 
-function typedFile({ named, playbook }: Origin, cwd: string): string {
+function formatPlaybookArgument({ named, playbook }: RunOrigin, cwd: string): string {
   return quote(resolve(cwd, named) === playbook ? named : playbook)
 }
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
-function replanCommand(started: Begun, cwd: string): string {
+function formatReplanCommand(started: StartedRun, cwd: string): string {
   const { by } = started.origin
   // A run that still holds its hosts can only be replaced through `resume --replan`.
-  if (isUnsettled(started) || (by !== undefined && by.verb !== 'backup'))
-    return `runbook resume ${typedRun(started.at, cwd)} --replan`
+  if (hasUnresolvedSteps(started) || (by !== undefined && by.verb !== 'backup'))
+    return `runbook resume ${formatRunArgument(started.at, cwd)} --replan`
   return by === undefined
-    ? applyCommand(started, cwd)
-    : `runbook backup create ${typedFile(started.origin, cwd)}`
+    ? formatApplyCommand(started, cwd)
+    : `runbook backup create ${formatPlaybookArgument(started.origin, cwd)}`
 }
 
 /** Rebuilds the `apply` command that started a run, with its flags. */
-export function applyCommand({ plan, origin }: Begun, cwd: string): string {
-  const { without, only } = flagsOf(plan)
+export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): string {
+  const { without, only } = scopeFlagsOf(plan)
   return [
-    `runbook apply ${typedFile(origin, cwd)}`,
+    `runbook apply ${formatPlaybookArgument(origin, cwd)}`,
     ...(origin.prune ? ['--prune'] : []),
     ...(without === undefined ? [] : [`--without ${quote(without)}`]),
     ...(only === undefined ? [] : [`--only ${quote(only)}`]),
@@ -107,10 +107,10 @@ export function applyCommand({ plan, origin }: Begun, cwd: string): string {
  * Returns a function that suggests replanning after a failure that a resume would only repeat.
  * @param isOutdated true if the plan's inputs have changed since planning
  */
-export function nextAfterFailure(
-  started: Begun,
+export function createFailureAdvisor(
+  started: StartedRun,
   cwd: string,
   isOutdated = false,
 ): (run: Run) => string | undefined {
-  return run => (isOutdated || isBeyondResume(run) ? replanCommand(started, cwd) : undefined)
+  return run => (isOutdated || isBeyondResume(run) ? formatReplanCommand(started, cwd) : undefined)
 }

@@ -1,12 +1,12 @@
 import { dirname } from 'node:path'
 import { products } from '../../catalog/index.ts'
-import { asked } from '../../plan/refs.ts'
+import { listPlanQueries } from '../../plan/refs.ts'
 import type { FactRef, HostName, Plan } from '../../plan/step.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
-import { connectWorld, factsOf } from '../reach/connect.ts'
-import { fetchSecrets, secretsIn } from '../reach/secrets.ts'
+import { connectWorld, indexFactDefinitions } from '../reach/connect.ts'
+import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
 import type { Io } from '../terminal/io.ts'
-import type { Origin } from './runFolder.ts'
+import type { RunOrigin } from './runFolder.ts'
 
 interface RunConnection {
   readonly world: World
@@ -15,7 +15,7 @@ interface RunConnection {
 
 /** Opens sessions to the hosts of a stored run. Reads only the login secrets, plus the secrets in `alsoNeeded`. */
 export async function connectToRunHosts(
-  { playbook, ssh }: Origin,
+  { playbook, ssh }: RunOrigin,
   { hosts }: Plan,
   io: Io,
   {
@@ -24,20 +24,20 @@ export async function connectToRunHosts(
   }: { readonly without?: readonly HostName[]; readonly alsoNeeded?: unknown } = {},
 ): Promise<RunConnection> {
   const folder = dirname(playbook)
-  const secret = await fetchSecrets(secretsIn([hosts, alsoNeeded]), { env: io.env, folder })
+  const secret = await fetchSecrets(listSecretReferences([hosts, alsoNeeded]), { env: io.env, folder })
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: 'change', io })
   return { world, sessions: openSessions(hosts, world.connect) }
 }
 
 /** Connects for a resume or rollback: reads all secrets that the plan needs, and lists the facts to read. */
 export async function connectToContinueRun(
-  origin: Origin,
+  origin: RunOrigin,
   plan: Plan,
   io: Io,
 ): Promise<RunConnection & { readonly refs: readonly FactRef[] }> {
   const without = plan.without?.hosts ?? []
-  const refs = asked(plan).filter(ref => !without.includes(ref.host))
-  const definitions = factsOf(products)
+  const refs = listPlanQueries(plan).filter(ref => !without.includes(ref.host))
+  const definitions = indexFactDefinitions(products)
   const queries = refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   return {
     refs,

@@ -1,33 +1,33 @@
 import { resolve } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { preview } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/preview.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Plan, Step } from '../../plan/step.ts'
-import { observe } from '../../run/observe.ts'
-import { wayBack } from '../../run/undo.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { planRollback } from '../../run/undo.ts'
 import type { Run } from '../../run/fold.ts'
-import { planText } from '../../views/text.ts'
+import { renderPlanText } from '../../views/text.ts'
 import { requireReachable } from '../reach/readHosts.ts'
-import { requireWord } from '../terminal/consent.ts'
+import { requireAnswer } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
-import { rememberValues } from '../terminal/givenValues.ts'
+import { rememberSetValues } from '../terminal/givenValues.ts'
 import type { Io } from '../terminal/io.ts'
 import type { OnFailure, OutputKind } from '../terminal/options.ts'
 import { packageVersion } from '../terminal/package.ts'
 import { releaseRun } from './lock.ts'
-import { requireEnded, requireNewestCopy, requireNotReplaced, requireSameVersion } from './mayResume.ts'
-import { isUnsettled, runOf } from './openCommands.ts'
+import { requireNoRunningCommands, requireNewestCopy, requireNotReplaced, requireSameVersion } from './mayResume.ts'
+import { hasUnresolvedSteps, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
-import { type Kept, keptRun, newRun, pastOf, typedRun } from './runFolder.ts'
-import { runLocked, scopeOf } from './runLocked.ts'
+import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'
+import { runLocked, listHostsToLock } from './runLocked.ts'
 
 /**
  * Applies `--on-failure rollback` after a failed run, whose hosts are still locked. A run in doubt is never rolled
  * back automatically, because its commands may still be running.
  * @returns 16 after a complete rollback, the rollback's exit code if the rollback failed, or else the run's exit code
  */
-export async function afterFailure(
+export async function rollBackIfRequested(
   code: number,
   onFailure: OnFailure | undefined,
   run: string,
@@ -35,7 +35,7 @@ export async function afterFailure(
   io: Io,
 ): Promise<number> {
   if (onFailure !== 'rollback' || code !== exits.failed) return code
-  if (isUnsettled(keptRun(args.runsDir, run))) {
+  if (hasUnresolvedSteps(loadRun(args.runsDir, run))) {
     io.err(`--on-failure rollback: nothing was undone, because commands of run ${run} may still be running\n`)
     return code
   }
@@ -43,13 +43,13 @@ export async function afterFailure(
   try {
     const rollback = await undoRun({ ...args, run, yes: true }, io)
     if (rollback.undone === 0) {
-      await releaseRun(keptRun(args.runsDir, run), 'failed', io)
+      await releaseRun(loadRun(args.runsDir, run), 'failed', io)
       return code
     }
     return rollback.code === exits.ok ? exits.rolledBack : rollback.code
   } catch (error) {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
-    await releaseRun(keptRun(args.runsDir, run), 'failed', io)
+    await releaseRun(loadRun(args.runsDir, run), 'failed', io)
     io.err(`${error.message}; it was left as it is\nnext: ${error.help ?? ''}\n`)
     return code
   }
@@ -58,7 +58,7 @@ export async function afterFailure(
 /**
  * Explains why a rollback ends at this step. Only steps shown as irreversible in the plan are a "point of no return".
  */
-function describeStop({ id, title, risk }: Step): string {
+function describeRollbackLimit({ id, title, risk }: Step): string {
   return risk === 'irreversible'
     ? `point of no return: nothing undoes "${title}" (${id}), nor what came before it\n`
     : `rollback stops at "${title}" (${id}): the step has no undo, so it stays in place with the steps before it\n`
@@ -83,14 +83,14 @@ export async function undoRun(
   io: Io,
 ): Promise<{ readonly code: number; readonly undone: number }> {
   const runsDir = resolve(io.cwd, args.runsDir)
-  const kept = keptRun(runsDir, args.run)
+  const kept = loadRun(runsDir, args.run)
   const { at: old, plan: originalPlan, origin, past } = kept
-  rememberValues(origin.playbook, origin.named, origin.set)
+  rememberSetValues(origin.playbook, origin.named, origin.set)
   requireNotReplaced(kept)
   requireSameVersion(kept, packageVersion())
-  const run = runOf(kept)
-  const { plan, noReturn } = wayBack(originalPlan, run, past.events)
-  if (noReturn !== undefined) io.err(describeStop(noReturn))
+  const run = replayJournal(kept)
+  const { plan, noReturn } = planRollback(originalPlan, run, past.events)
+  if (noReturn !== undefined) io.err(describeRollbackLimit(noReturn))
   if (plan.steps.length === 0) {
     if (noReturn !== undefined) refuseRollback(kept, run, io)
     const print = args.output === 'json' ? io.err : io.out
@@ -101,16 +101,16 @@ export async function undoRun(
     throw new Quit(
       'usage',
       'a rollback needs confirmation, but this session is not interactive',
-      `runbook rollback ${typedRun(old, io.cwd)} --yes`,
+      `runbook rollback ${formatRunArgument(old, io.cwd)} --yes`,
     )
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     await requireNewestCopy(kept, sessions)
-    await requireEnded(kept, sessions)
-    const observed = await observe(refs, world, sessions)
+    await requireNoRunningCommands(kept, sessions)
+    const observed = await readFactsFromHosts(refs, world, sessions)
     requireReachable(observed)
     await showAndConfirm(plan, observed.facts, args, io)
-    const at = newRun(runsDir, plan, { ...origin, winds: [old.id] }, world.clock.now())
+    const at = createRunFolder(runsDir, plan, { ...origin, winds: [old.id] }, world.clock.now())
     const code = await runLocked({
       plan,
       at,
@@ -121,16 +121,16 @@ export async function undoRun(
       parallel: args.parallel,
       next: {
         done: `runbook status ${quote(origin.named)}`,
-        resume: `runbook resume ${typedRun(at, io.cwd)}`,
+        resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       },
       io,
       // Lock all hosts of the original run, including those with nothing to undo.
-      scope: scopeOf(originalPlan),
+      scope: listHostsToLock(originalPlan),
       continues: [old.id],
       lockTimeout: args.lockTimeout,
       despiteFreeze: args.despiteFreeze,
       requireStillFits() {
-        if (pastOf(old).last === past.last) return
+        if (readRunJournal(old).last === past.last) return
         throw new Quit(
           'stale',
           `run ${old.id} was resumed before this rollback could lock its hosts`,
@@ -144,13 +144,13 @@ export async function undoRun(
   }
 }
 
-function refuseRollback({ at }: Kept, { outcome }: Run, io: Io): never {
+function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {
   throw new Quit(
     'refused',
     `run ${at.id} can only go forward`,
     outcome === 'done'
       ? 'the run is complete: edit the playbook to describe the state you want, and apply it'
-      : `runbook resume ${typedRun(at, io.cwd)}`,
+      : `runbook resume ${formatRunArgument(at, io.cwd)}`,
   )
 }
 
@@ -160,9 +160,9 @@ async function showAndConfirm(
   { output, yes }: RollbackArgs,
   io: Io,
 ): Promise<void> {
-  const outlooks = preview(plan, facts)
+  const outlooks = forecastPlan(plan, facts)
   const report = { plan, digest: digest(plan), facts, level: 'live' as const, outlooks, findings: [] }
-  if (output === 'json') io.err(planText(report, io.errPaint))
-  else io.out(planText(report, io.outPaint))
-  if (!yes) await requireWord(plan.name, `\nType ${plan.name} to undo this: `, report, io)
+  if (output === 'json') io.err(renderPlanText(report, io.errPaint))
+  else io.out(renderPlanText(report, io.outPaint))
+  if (!yes) await requireAnswer(plan.name, `\nType ${plan.name} to undo this: `, report, io)
 }

@@ -5,14 +5,14 @@ import { digest } from '../../plan/canonical.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Digest, FactRef, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
-import { type Past, readJournal } from '../../run/journal.ts'
+import { type JournalContents, readJournal } from '../../run/journal.ts'
 import { Quit } from '../terminal/exit.ts'
-import { requireJournals } from '../terminal/platform.ts'
+import { requireSupportedPlatform } from '../terminal/platform.ts'
 import { RUNS_DIR } from '../terminal/options.ts'
 import { packageVersion } from '../terminal/package.ts'
 
 /** Contents of run.json: how a run was started and how its hosts are reached. A resume needs this besides the plan. */
-export interface Origin {
+export interface RunOrigin {
   readonly format: 'runbook.run/1'
   /** Absolute path of the playbook. Files and secrets are relative to its folder. */
   readonly playbook: string
@@ -30,7 +30,7 @@ export interface Origin {
   /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
   /** The command that made the plan. Absent for `apply`. */
-  readonly by?: Maker
+  readonly by?: PlanCommand
   /** Absent in rollbacks, migrations and runs from older versions. */
   readonly inputs?: PlanInputs
 }
@@ -44,7 +44,7 @@ export interface PlanInputs {
 }
 
 /** A command other than `apply` that makes a plan, with its arguments. */
-export type Maker =
+export type PlanCommand =
   | { readonly verb: 'reset' | 'collect' }
   | { readonly verb: 'recover'; readonly recipe: string }
   | { readonly verb: 'backup' | 'restore'; readonly set: string }
@@ -56,7 +56,7 @@ export type Maker =
     }
 
 /** Returns the command to suggest after a successful run. */
-export function nextAfter({ by, named }: Pick<Origin, 'by' | 'named'>): string {
+export function suggestCommandAfterRun({ by, named }: Pick<RunOrigin, 'by' | 'named'>): string {
   switch (by?.verb) {
     case 'reset':
       return `runbook apply ${quote(named)}`
@@ -75,15 +75,15 @@ export interface RunFolder {
 }
 
 /** A run that was loaded from its folder. */
-export interface Kept {
+export interface StoredRun {
   readonly at: RunFolder
   readonly plan: Plan
-  readonly origin: Origin
-  readonly past: Past
+  readonly origin: RunOrigin
+  readonly past: JournalContents
 }
 
 /** Formats a run as a command-line argument, adding `--runs-dir` unless the run is in the default folder. */
-export function typedRun({ id, folder }: RunFolder, cwd: string): string {
+export function formatRunArgument({ id, folder }: RunFolder, cwd: string): string {
   const runsDir = dirname(folder)
   return runsDir === resolve(cwd, RUNS_DIR) ? id : `${id} --runs-dir ${quote(runsDir)}`
 }
@@ -92,26 +92,26 @@ export function typedRun({ id, folder }: RunFolder, cwd: string): string {
  * Creates the folder of a new run, with its plan and origin.
  * @throws Quit if writing fails; the folder is removed then
  */
-export function newRun(
+export function createRunFolder(
   runsDir: string,
   plan: Plan,
-  origin: Origin,
+  origin: RunOrigin,
   nowMs: number,
   inputs?: PlanInputs,
 ): RunFolder {
   let runFolder: RunFolder | undefined
   try {
-    runFolder = at(runsDir, freshFolder(runsDir, plan.name, nowMs))
-    write(join(runFolder.folder, 'plan.json'), plan)
-    write(join(runFolder.folder, 'run.json'), { ...origin, tool: packageVersion(), inputs })
+    runFolder = locateRunFolder(runsDir, createIdFolder(runsDir, plan.name, nowMs))
+    writeJson(join(runFolder.folder, 'plan.json'), plan)
+    writeJson(join(runFolder.folder, 'run.json'), { ...origin, tool: packageVersion(), inputs })
     return runFolder
   } catch (error) {
     if (runFolder !== undefined) discardRun(runFolder)
-    throw unkept(runsDir, error)
+    throw createSaveError(runsDir, error)
   }
 }
 
-function unkept(runsDir: string, error: unknown): Quit {
+function createSaveError(runsDir: string, error: unknown): Quit {
   return new Quit(
     'usage',
     `cannot save the run in ${runsDir}: ${(error as Error).message}`,
@@ -120,7 +120,7 @@ function unkept(runsDir: string, error: unknown): Quit {
 }
 
 /** Reads the files that are replicated to hosts along with the journal. */
-export function filesOf({ folder }: RunFolder): { readonly plan: string; readonly run: string } {
+export function readRunFiles({ folder }: RunFolder): { readonly plan: string; readonly run: string } {
   const file = (name: string): string => readFileSync(join(folder, name), 'utf8')
   return { plan: file('plan.json'), run: file('run.json') }
 }
@@ -134,12 +134,12 @@ export function discardRun({ folder, journal }: RunFolder): void {
  * Stores a run that was fetched from a host. A longer local journal of the same run is kept.
  * @throws Quit if the two journals diverge, or if writing fails
  */
-export function adoptRun(
+export function storeFetchedRun(
   runsDir: string,
   id: string,
-  files: { readonly plan: Plan; readonly origin: Origin; readonly journal: Uint8Array },
+  files: { readonly plan: Plan; readonly origin: RunOrigin; readonly journal: Uint8Array },
 ): void {
-  const runFolder = at(runsDir, id)
+  const runFolder = locateRunFolder(runsDir, id)
   const journal = Buffer.from(files.journal)
   const isNew = !existsSync(runFolder.journal)
   const localJournal = isNew ? Buffer.alloc(0) : readFileSync(runFolder.journal)
@@ -153,16 +153,16 @@ export function adoptRun(
   try {
     mkdirSync(runFolder.folder, { recursive: true, mode: 0o700 })
     // Write the journal first, because a run without a journal counts as never started.
-    if (isNew || journal.length > localJournal.length) put(runFolder.journal, journal)
+    if (isNew || journal.length > localJournal.length) writeAtomically(runFolder.journal, journal)
     for (const [name, content] of [
       ['plan.json', files.plan],
       ['run.json', files.origin],
     ] as const) {
       const path = join(runFolder.folder, name)
-      if (isNew || !existsSync(path)) write(path, content)
+      if (isNew || !existsSync(path)) writeJson(path, content)
     }
   } catch (error) {
-    throw unkept(runsDir, error)
+    throw createSaveError(runsDir, error)
   }
 }
 
@@ -170,7 +170,7 @@ export function adoptRun(
  * Lists the ids of all started runs, oldest first.
  * @throws Quit if the folder is unreadable, for example after runbook was run with sudo
  */
-export function runIds(runsDir: string): readonly string[] {
+export function listRunIds(runsDir: string): readonly string[] {
   if (!existsSync(runsDir)) return []
   try {
     return readdirSync(runsDir)
@@ -190,26 +190,26 @@ export function runIds(runsDir: string): readonly string[] {
  * still hold locks.
  * @throws Quit if the run is missing or unreadable, or if no id was given and the choice is ambiguous
  */
-export function keptRun(runsDir: string, id: string | undefined): Kept {
-  const chosen = id ?? newest(runsDir)
+export function loadRun(runsDir: string, id: string | undefined): StoredRun {
+  const chosen = id ?? findDefaultRunId(runsDir)
   if (chosen === undefined)
     throw new Quit(
       'usage',
       `there is no run in ${runsDir}`,
       'runs are stored under the directory where apply was started: change to that directory, or pass --runs-dir',
     )
-  const runFolder = at(runsDir, chosen)
+  const runFolder = locateRunFolder(runsDir, chosen)
   if (!existsSync(runFolder.journal) && !existsSync(join(runFolder.folder, 'plan.json'))) {
-    const recentIds = runIds(runsDir).slice(-5).reverse().join(', ')
+    const recentIds = listRunIds(runsDir).slice(-5).reverse().join(', ')
     throw new Quit(
       'usage',
       `there is no run '${chosen}' in ${runsDir}`,
       recentIds === '' ? undefined : `runs, the newest first: ${recentIds}`,
     )
   }
-  const plan = read(join(runFolder.folder, 'plan.json'), 'runbook.plan/1') as Plan
-  const origin = read(join(runFolder.folder, 'run.json'), 'runbook.run/1') as Origin
-  const past = existsSync(runFolder.journal) ? pastOf(runFolder) : { events: [], bytes: 0, last: '' }
+  const plan = readJsonOfFormat(join(runFolder.folder, 'plan.json'), 'runbook.plan/1') as Plan
+  const origin = readJsonOfFormat(join(runFolder.folder, 'run.json'), 'runbook.run/1') as RunOrigin
+  const past = existsSync(runFolder.journal) ? readRunJournal(runFolder) : { events: [], bytes: 0, last: '' }
   const firstEvent = past.events[0]
   if (firstEvent?.kind === 'run-started' && firstEvent.plan !== digest(plan))
     throw new Quit(
@@ -221,24 +221,24 @@ export function keptRun(runsDir: string, id: string | undefined): Kept {
 }
 
 /** Number of recent runs that are searched for unfinished ones. */
-const MEANT = 50
+const RECENT_RUNS = 50
 
 /** Returns the id of the newest run, even if it has no journal. @throws Quit if other playbooks have unfinished runs */
-function newest(runsDir: string): string | undefined {
-  const startedIds = new Set(runIds(runsDir))
+function findDefaultRunId(runsDir: string): string | undefined {
+  const startedIds = new Set(listRunIds(runsDir))
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
   const ids = all.filter(id => startedIds.has(id) || existsSync(join(runsDir, id, 'run.json')))
   const latestByPlaybook = new Map<string, string>()
-  for (const id of ids.slice(-MEANT)) {
+  for (const id of ids.slice(-RECENT_RUNS)) {
     try {
-      const { playbook } = parsed(join(runsDir, id, 'run.json')) as Partial<Origin>
+      const { playbook } = readJsonObject(join(runsDir, id, 'run.json')) as Partial<RunOrigin>
       if (playbook !== undefined) latestByPlaybook.set(playbook, id)
     } catch {
       // Ignore damage in the folder of an unrelated run.
     }
   }
   const chosen = ids.at(-1)
-  const others = [...latestByPlaybook].filter(([, id]) => id !== chosen && !isOver(at(runsDir, id)))
+  const others = [...latestByPlaybook].filter(([, id]) => id !== chosen && !isRunFinished(locateRunFolder(runsDir, id)))
   if (chosen === undefined || others.length === 0) return chosen
   const named = others.map(([playbook, id]) => `${id} (${basename(playbook)})`).reverse()
   throw new Quit(
@@ -249,8 +249,8 @@ function newest(runsDir: string): string | undefined {
 }
 
 /** True if the run completed, was abandoned, or has no readable journal. */
-function isOver({ folder, journal }: RunFolder): boolean {
-  if (existsSync(join(folder, GIVEN_UP))) return true
+function isRunFinished({ folder, journal }: RunFolder): boolean {
+  if (existsSync(join(folder, ABANDONED_MARKER))) return true
   try {
     const last = readJournal(journal).events.at(-1)
     return last?.kind === 'run-ended' && last.outcome === 'done'
@@ -260,19 +260,19 @@ function isOver({ folder, journal }: RunFolder): boolean {
 }
 
 /** Name of the marker file in the folder of an abandoned run. */
-const GIVEN_UP = 'given-up'
+const ABANDONED_MARKER = 'given-up'
 
 /** Marks a run as abandoned, so that it no longer makes the choice of the default run ambiguous. */
-export function giveUp({ folder }: RunFolder): void {
+export function markAbandoned({ folder }: RunFolder): void {
   try {
-    writeFileSync(join(folder, GIVEN_UP), '', { mode: 0o600 })
+    writeFileSync(join(folder, ABANDONED_MARKER), '', { mode: 0o600 })
   } catch {
     // The folder may belong to another user. Without the marker, the operator just has to name the run.
   }
 }
 
 /** Reads a run's journal. @throws Quit if the journal is damaged or was modified */
-export function pastOf({ id, journal }: RunFolder): Past {
+export function readRunJournal({ id, journal }: RunFolder): JournalContents {
   try {
     return readJournal(journal)
   } catch (error) {
@@ -284,23 +284,23 @@ export function pastOf({ id, journal }: RunFolder): Past {
   }
 }
 
-function at(runsDir: string, id: string): RunFolder {
+function locateRunFolder(runsDir: string, id: string): RunFolder {
   const folder = resolve(runsDir, id)
   return { id, folder, journal: join(folder, 'journal.jsonl') }
 }
 
-function write(path: string, content: object): void {
-  put(path, `${JSON.stringify(content, null, 1)}\n`)
+function writeJson(path: string, content: object): void {
+  writeAtomically(path, `${JSON.stringify(content, null, 1)}\n`)
 }
 
 /** Writes a file atomically, through a temporary file and a rename. */
-function put(path: string, content: string | Uint8Array): void {
+function writeAtomically(path: string, content: string | Uint8Array): void {
   const temporaryPath = `${path}.part`
   writeFileSync(temporaryPath, content, { mode: 0o600, flush: true })
   renameSync(temporaryPath, path)
 }
 
-export function parsed(path: string): { readonly format?: unknown } {
+export function readJsonObject(path: string): { readonly format?: unknown } {
   try {
     const content = JSON.parse(readFileSync(path, 'utf8')) as unknown
     if (typeof content === 'object' && content !== null) return content
@@ -311,8 +311,8 @@ export function parsed(path: string): { readonly format?: unknown } {
   }
 }
 
-function read(path: string, format: string): unknown {
-  const content = parsed(path)
+function readJsonOfFormat(path: string, format: string): unknown {
+  const content = readJsonObject(path)
   if (content.format !== format)
     throw new Quit(
       'usage',
@@ -327,10 +327,10 @@ function read(path: string, format: string): unknown {
  * Ids sort by time, even after the clock was set back. The suffix is a counter plus random digits, because hosts
  * identify jobs by this id and two machines may start in the same second.
  */
-export function freshFolder(parentFolder: string, label: string, nowMs: number): string {
-  requireJournals()
+export function createIdFolder(parentFolder: string, label: string, nowMs: number): string {
+  requireSupportedPlatform()
   mkdirSync(parentFolder, { recursive: true, mode: 0o700 })
-  const newestMs = Math.max(...readdirSync(parentFolder).map(timeOf))
+  const newestMs = Math.max(...readdirSync(parentFolder).map(parseIdTime))
   const stamp = new Date(newestMs >= nowMs + 1000 ? newestMs + 1000 : nowMs)
     .toISOString()
     .slice(0, 19)
@@ -350,7 +350,7 @@ export function freshFolder(parentFolder: string, label: string, nowMs: number):
 }
 
 /** Returns the start time encoded in a run id, or 0 for any other name. */
-function timeOf(id: string): number {
+function parseIdTime(id: string): number {
   const [, year, month, day, hour, minute, second] = /^(\d{4})(\d\d)(\d\d)-(\d\d)(\d\d)(\d\d)-/.exec(id) ?? []
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || 0
 }

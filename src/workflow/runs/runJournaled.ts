@@ -1,42 +1,42 @@
-import { isOnlyLooking } from '../../run/waitFor.ts'
+import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { stripVTControlCharacters } from 'node:util'
-import { meaningOf } from '../../catalog/meanings.ts'
-import { localUser } from '../../hosts/login/localUser.ts'
+import { explainOutput } from '../../catalog/meanings.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { preview } from '../../plan/preview.ts'
-import { margins } from '../../plan/quorum.ts'
-import { unique } from '../../plan/refs.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import { computeMargins } from '../../plan/quorum.ts'
+import { uniqueQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan, Step } from '../../plan/step.ts'
 import type { Event } from '../../run/event.ts'
 import { execute } from '../../run/execute.ts'
-import { fidelity } from '../../run/fidelity.ts'
+import { compareRunWithPlan } from '../../run/fidelity.ts'
 import type { Run } from '../../run/fold.ts'
-import { type Journal, openJournal, type Past, Unwritable } from '../../run/journal.ts'
-import type { LeasesBefore } from '../../run/lease.ts'
-import { observe } from '../../run/observe.ts'
-import { intentFirst, intentFirstCopy, intentFirstStore } from '../../run/intentFirst.ts'
+import { type Journal, openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
+import type { LeaseSnapshot } from '../../run/lease.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { syncBeforeEffects, syncBeforeImageCopies, syncBeforeUploads } from '../../run/intentFirst.ts'
 import type { Sessions, World } from '../../run/world.ts'
-import { lastLines } from '../../views/failure.ts'
-import { summaryText } from '../../views/summary.ts'
-import { secretsIn } from '../reach/secrets.ts'
-import { exitOfRun, exits, Quit } from '../terminal/exit.ts'
+import { getFailureOutputTail } from '../../views/failure.ts'
+import { renderRunSummary } from '../../views/summary.ts'
+import { listSecretReferences } from '../reach/secrets.ts'
+import { exitCodeOfRun, exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import type { OutputKind } from '../terminal/options.ts'
-import { endNow, type Interrupt, interruptUs, onInterrupt } from '../terminal/signals.ts'
+import { exitNow, type Interrupt, emitSigint, handleInterrupts } from '../terminal/signals.ts'
 import { type Display, openDisplay } from './display.ts'
-import { inDoubtCommands } from './inDoubt.ts'
-import { type RunFolder, typedRun } from './runFolder.ts'
+import { formatInDoubtAdvice } from './inDoubt.ts'
+import { type RunFolder, formatRunArgument } from './runFolder.ts'
 
 /** A plan with everything needed to execute it. */
 export interface JournaledRun {
   readonly plan: Plan
   readonly at: RunFolder
-  readonly past?: Past
+  readonly past?: JournalContents
   readonly observed: {
     readonly facts: Facts
     readonly refs: readonly FactRef[]
     /** Snapshot of the leases from when the facts were read. */
-    readonly before?: LeasesBefore
+    readonly before?: LeaseSnapshot
   }
   readonly world: World
   readonly sessions: Sessions
@@ -69,7 +69,7 @@ export interface LeaseHooks {
 }
 
 /** Heartbeat interval. Short enough that the lease survives a lost heartbeat (see STALE_SECONDS). */
-const BEAT_MS = 20_000
+const HEARTBEAT_MS = 20_000
 
 /**
  * Executes a plan with a journal, a progress display and a summary. Returns the exit code.
@@ -79,14 +79,14 @@ export async function runJournaled(job: JournaledRun): Promise<number> {
   try {
     return await executeJournaled(job)
   } catch (error) {
-    if (!(error instanceof Unwritable)) throw error
+    if (!(error instanceof JournalWriteError)) throw error
     throw new Quit('inDoubt', error.message, `free some disk space, then ${job.next.resume}`)
   }
 }
 
 async function executeJournaled(job: JournaledRun): Promise<number> {
   const { plan, at, past, world, io } = job
-  maskAll(plan, world)
+  registerPlanSecrets(plan, world)
   const journal = openJournal(at.journal, past, true)
   const display = await openDisplay(job)
   const startedMs = world.clock.now()
@@ -110,8 +110,8 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
       ...(job.continued && { continued: job.continued }),
       emit,
       signal: AbortSignal.any([interrupt.signal, heartbeat.leaseLost]),
-      sessions: intentFirst(job.sessions, () => journal.settled()),
-      ...(job.assume && { assume: { ...job.assume, by: localUser() } }),
+      sessions: syncBeforeEffects(job.sessions, () => journal.settled()),
+      ...(job.assume && { assume: { ...job.assume, by: localUserName() } }),
     })
   } catch (error) {
     await display.close()
@@ -132,7 +132,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
 
 /** Stops the run gracefully on the first signal, and exits immediately on the second. */
 function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Display): Interrupt {
-  return onInterrupt(
+  return handleInterrupts(
     signal =>
       display.say(
         `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once the running steps end; again: stops now`,
@@ -143,7 +143,7 @@ function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Di
       io.err(
         `\nstopped now; commands already running on the hosts continue there\nnext: ${io.insteadOfResume ?? next.resume}\n`,
       )
-      endNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
+      exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
     },
   )
 }
@@ -155,7 +155,7 @@ function startHeartbeat({ guard }: JournaledRun, display: Display): { leaseLost:
     leaseLost.abort()
     display.say(`${lostHost} was taken by somebody else: nothing more is begun`)
   }
-  const timer = setInterval(() => void guard?.beat().then(onResult, () => undefined), BEAT_MS).unref()
+  const timer = setInterval(() => void guard?.beat().then(onResult, () => undefined), HEARTBEAT_MS).unref()
   return { leaseLost: leaseLost.signal, stop: () => clearInterval(timer) }
 }
 
@@ -166,9 +166,9 @@ function wrapWorld(world: World, journal: Journal, display: Display, interrupt: 
   return {
     ...world,
     ...(openStore && {
-      openStore: (store, sessions) => intentFirstStore(openStore(store, sessions), syncJournal),
+      openStore: (store, sessions) => syncBeforeUploads(openStore(store, sessions), syncJournal),
     }),
-    ...(copyImages && { copyImages: intentFirstCopy(copyImages, syncJournal) }),
+    ...(copyImages && { copyImages: syncBeforeImageCopies(copyImages, syncJournal) }),
     async ask(question, answer) {
       display.suspend()
       try {
@@ -176,7 +176,7 @@ function wrapWorld(world: World, journal: Journal, display: Display, interrupt: 
       } catch (error) {
         // The prompt consumes Ctrl-C, so forward the signal to the run.
         if (error instanceof Quit && error.exit === 'interrupted' && interrupt.stoppedBy() === undefined)
-          interruptUs()
+          emitSigint()
         throw error
       } finally {
         display.resume()
@@ -192,28 +192,28 @@ async function printSummary(
   startedMs: number,
 ): Promise<void> {
   const { plan, at, past, world, io } = job
-  const text = summaryText(
+  const text = renderRunSummary(
     {
       plan,
       run,
       tookSeconds: (world.clock.now() - startedMs) / 1000,
-      ...(run.outcome === 'done' ? {} : await quorumsNow(job)),
+      ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
       // A resumed run no longer has the forecast from its original start.
-      fidelity: fidelity(
+      fidelity: compareRunWithPlan(
         plan,
         startedOps,
-        past === undefined ? preview(plan, job.observed.facts) : undefined,
+        past === undefined ? forecastPlan(plan, job.observed.facts) : undefined,
       ),
-      meaning: failure => meaningOf('line' in failure ? [failure.line] : lastLines(failure)),
-      next: nextCommand(run, job),
+      meaning: failure => explainOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
+      next: suggestNextCommand(run, job),
     },
     job.output === 'json' ? io.errPaint : io.outPaint,
   )
   if (job.output === 'json') io.err(text)
   else io.out(text)
-  if (run.outcome === 'in-doubt') io.err(inDoubtCommands(run, typedRun(at, io.cwd)))
+  if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))
   if ([...run.steps.values()].some(step => step.failure?.why === 'diverged'))
-    io.err(`or, to make a new plan from the current state: runbook resume ${typedRun(at, io.cwd)} --replan\n`)
+    io.err(`or, to make a new plan from the current state: runbook resume ${formatRunArgument(at, io.cwd)} --replan\n`)
 }
 
 function chooseExitCode(
@@ -227,24 +227,24 @@ function chooseExitCode(
   // An unanswered question or a cancelled wait is not a failure of the cluster.
   const isUnanswered = (step: Step): boolean =>
     run.steps.get(step.id)?.failure?.why === 'interrupted' &&
-    (isOnlyLooking(step) || step.run.some(op => 'ask' in op))
+    (isWaitOnlyStep(step) || step.run.some(op => 'ask' in op))
   const failed = plan.steps.filter(({ id }) => run.steps.get(id)?.failure !== undefined)
   if (run.outcome === 'failed' && failed.every(isUnanswered)) {
-    if (signal !== undefined) return exitOfRun('stopped', signal)
+    if (signal !== undefined) return exitCodeOfRun('stopped', signal)
     if (!io.interactive) return exits.unanswered
   }
-  return exitOfRun(run.outcome, signal)
+  return exitCodeOfRun(run.outcome, signal)
 }
 
-function nextCommand(run: Run, { next, io }: JournaledRun): string {
+function suggestNextCommand(run: Run, { next, io }: JournaledRun): string {
   if (run.outcome === 'done') return next.done
   if (run.outcome === 'stopped') return io.insteadOfResume ?? next.resume
   return (run.outcome === 'failed' ? next.failed?.(run) : undefined) ?? next.resume
 }
 
 /** Registers all secrets of the plan for masking up front, because any step may print another step's secret. */
-function maskAll(plan: Plan, world: World): void {
-  for (const reference of secretsIn(plan)) {
+function registerPlanSecrets(plan: Plan, world: World): void {
+  for (const reference of listSecretReferences(plan)) {
     try {
       world.secret(reference)
     } catch {
@@ -254,17 +254,17 @@ function maskAll(plan: Plan, world: World): void {
 }
 
 /** Queries the quorums again, since the counts from before the failure are outdated. */
-async function quorumsNow({
+async function readQuorumMargins({
   plan,
   world,
   sessions,
-}: JournaledRun): Promise<{ readonly quorums?: ReturnType<typeof margins> }> {
-  const refs = unique(
+}: JournaledRun): Promise<{ readonly quorums?: ReturnType<typeof computeMargins> }> {
+  const refs = uniqueQueries(
     plan.quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
   )
   try {
-    const { facts } = await observe(refs, world, sessions)
-    return facts.size === 0 && refs.length > 0 ? {} : { quorums: margins(plan.quorums, facts) }
+    const { facts } = await readFactsFromHosts(refs, world, sessions)
+    return facts.size === 0 && refs.length > 0 ? {} : { quorums: computeMargins(plan.quorums, facts) }
   } catch {
     return {}
   }

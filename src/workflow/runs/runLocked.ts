@@ -1,42 +1,42 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { compile, stableFacts } from '../../catalog/compile.ts'
+import { compilePlan, stableFacts } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import type { Product } from '../../catalog/product.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { digest } from '../../plan/canonical.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
-import { preview } from '../../plan/preview.ts'
-import { asked } from '../../plan/refs.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import { listPlanQueries } from '../../plan/refs.ts'
 import type { FactRef, HostName, Plan, Step } from '../../plan/step.ts'
-import { namedHosts } from '../../plan/namedHosts.ts'
-import { goWithout } from '../../plan/without.ts'
-import type { Past } from '../../run/journal.ts'
-import { createReplica, type JournalReplica, replicaHosts } from '../../run/replicate.ts'
-import { type Ended, fenced } from '../../run/lease.ts'
-import { observe } from '../../run/observe.ts'
-import { counts, type PlanReport } from '../../views/text.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { planWithoutHosts } from '../../plan/without.ts'
+import type { JournalContents } from '../../run/journal.ts'
+import { createReplica, type JournalReplica, chooseReplicaHosts } from '../../run/replicate.ts'
+import { type LeaseEndResult, fenceSessions } from '../../run/lease.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { countForecasts, type PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import { requireReachable } from '../reach/readHosts.ts'
-import { namingSlowHosts } from '../reach/slowHosts.ts'
+import { reportSlowHostsDuring } from '../reach/slowHosts.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import type { OnFailure } from '../terminal/options.ts'
-import { secondsOf } from '../terminal/seconds.ts'
+import { parseDurationFlag } from '../terminal/seconds.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
-import { requireEnded, requireInDoubt } from './mayResume.ts'
-import { movedLines } from './movedLines.ts'
-import { isUnsettled } from './openCommands.ts'
-import { isStill } from './still.ts'
+import { requireNoRunningCommands, requireInDoubt } from './mayResume.ts'
+import { formatChangedFacts } from './movedLines.ts'
+import { hasUnresolvedSteps } from './openCommands.ts'
+import { areFactsStable } from './still.ts'
 import {
   discardRun,
-  filesOf,
-  type Kept,
-  keptRun,
-  type Origin,
-  pastOf,
+  readRunFiles,
+  type StoredRun,
+  loadRun,
+  type RunOrigin,
+  readRunJournal,
   type RunFolder,
-  typedRun,
+  formatRunArgument,
 } from './runFolder.ts'
 import { type JournaledRun, runJournaled } from './runJournaled.ts'
 
@@ -56,12 +56,12 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
 }
 
 /** Lists the hosts that a plan uses, minus the excluded ones. */
-export function scopeOf(plan: Plan): readonly HostName[] {
-  return namedHosts(plan).filter(host => plan.without?.hosts.includes(host) !== true)
+export function listHostsToLock(plan: Plan): readonly HostName[] {
+  return listInvolvedHosts(plan).filter(host => plan.without?.hosts.includes(host) !== true)
 }
 
 /** Marker file next to a run's copies on the hosts. Contains the id of the run that replaced it or rolled it back. */
-export const WOUND = 'wound.kept'
+export const REPLACED_MARKER = 'wound.kept'
 
 /** Maximum wait for replication at the end of a run. */
 const SETTLE_MS = 5_000
@@ -69,7 +69,7 @@ const SETTLE_MS = 5_000
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 
 /** Facts up to this age may be reused after locking, if no other controller has held a host in between. */
-const SERVES_MS = 20_000
+const REUSE_FACTS_MS = 20_000
 
 /**
  * Locks the hosts, reads them again, runs the plan and releases the hosts. Returns the exit code.
@@ -77,24 +77,24 @@ const SERVES_MS = 20_000
  */
 export async function runLocked(job: LockedRun): Promise<number> {
   const { plan, sessions, io, at } = job
-  const held = await namingSlowHosts(sessions, io.err, watched => lockScope({ ...job, sessions: watched }))
+  const held = await reportSlowHostsDuring(sessions, io.err, watched => lockScope({ ...job, sessions: watched }))
   let code: number = exits.bug
   let replicated: Promise<unknown> = Promise.resolve()
-  let ended: Ended | undefined
+  let ended: LeaseEndResult | undefined
   try {
     // Read the journal again, because another process may have resumed the run before the lock was taken.
-    const past = job.past && pastOf(at)
+    const past = job.past && readRunJournal(at)
     await requireEarlierCommandsEnded(job, past)
-    const refs = [...job.observed.refs, ...asked(plan)]
-    const facts = await namingSlowHosts(sessions, io.err, watched =>
-      readAgain(refs, held, { ...job, sessions: watched }),
+    const refs = [...job.observed.refs, ...listPlanQueries(plan)]
+    const facts = await reportSlowHostsDuring(sessions, io.err, watched =>
+      readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
     const replica = startReplication(job, past)
     code = await runJournaled({
       ...job,
       ...(past && { past }),
       observed: { facts, refs },
-      sessions: fenced(sessions, held.lease),
+      sessions: fenceSessions(sessions, held.lease),
       continued: held.lease.continued,
       guard: {
         beat: () => held.lease.beat(),
@@ -118,20 +118,20 @@ export async function runLocked(job: LockedRun): Promise<number> {
 }
 
 /** Repeats the check for running commands under the lock, because hosts work through a batch on their own. */
-async function requireEarlierCommandsEnded(job: LockedRun, past: Past | undefined): Promise<void> {
+async function requireEarlierCommandsEnded(job: LockedRun, past: JournalContents | undefined): Promise<void> {
   const { at, plan, assume, sessions } = job
   if (assume && past) {
     requireInDoubt({ at, plan, past }, assume.step)
-    await requireEnded({ at, plan, past }, sessions, assume.step)
+    await requireNoRunningCommands({ at, plan, past }, sessions, assume.step)
   }
   const [replacedId] = past === undefined ? (job.continues ?? []) : []
-  if (replacedId !== undefined) await requireEnded(keptRun(dirname(at.folder), replacedId), sessions)
+  if (replacedId !== undefined) await requireNoRunningCommands(loadRun(dirname(at.folder), replacedId), sessions)
 }
 
-function startReplication({ at, plan, scope, sessions }: LockedRun, past: Past | undefined): JournalReplica {
-  const hosts = replicaHosts(scope.flatMap(name => plan.hosts[name] ?? []))
+function startReplication({ at, plan, scope, sessions }: LockedRun, past: JournalContents | undefined): JournalReplica {
+  const hosts = chooseReplicaHosts(scope.flatMap(name => plan.hosts[name] ?? []))
   const replica = createReplica(at.id, hosts, sessions, sleep, past === undefined)
-  const files = filesOf(at)
+  const files = readRunFiles(at)
   replica.append('plan.kept', files.plan)
   replica.append('run.kept', files.run)
   if (past) replica.append('journal.kept', readFileSync(at.journal).subarray(0, past.bytes))
@@ -142,7 +142,7 @@ function startReplication({ at, plan, scope, sessions }: LockedRun, past: Past |
 function markReplacedRuns({ at, continues = [], scope, sessions }: LockedRun): readonly JournalReplica[] {
   return continues.map(replacedId => {
     const replica = createReplica(replacedId, scope, sessions, sleep)
-    replica.append(WOUND, `${at.id}\n`)
+    replica.append(REPLACED_MARKER, `${at.id}\n`)
     return replica
   })
 }
@@ -151,16 +151,16 @@ function markReplacedRuns({ at, continues = [], scope, sessions }: LockedRun): r
  * Reads the facts under the lock, because the hosts may have changed since planning. Recent facts are reused if no
  * other controller has held the hosts and the facts cannot change on their own.
  */
-async function readAgain(
+async function readFactsUnderLock(
   refs: readonly FactRef[],
   { untouched }: LockedHosts,
   { observed, world, sessions, scope, requireStillFits }: LockedRun,
 ): Promise<Facts> {
   const { before } = observed
-  const isTooOld = before === undefined || world.clock.now() - before.atMs >= SERVES_MS
-  const canReuse = !isTooOld && untouched && isStill(observed.refs, observed.facts, world.facts)
+  const isTooOld = before === undefined || world.clock.now() - before.atMs >= REUSE_FACTS_MS
+  const canReuse = !isTooOld && untouched && areFactsStable(observed.refs, observed.facts, world.facts)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
-  const current = await observe(
+  const current = await readFactsFromHosts(
     refs.filter(ref => !reusedKeys.has(factKey(ref))),
     world,
     sessions,
@@ -182,7 +182,7 @@ function discardUnlessHeld(at: RunFolder, hosts: readonly HostName[], io: Io): v
   if (hosts.length === 0) discardRun(at)
   else
     io.err(
-      `run ${at.id} never began, but ${hosts.join(', ')} may still be locked by it: runbook abandon ${typedRun(at, io.cwd)} releases the lock\n`,
+      `run ${at.id} never began, but ${hosts.join(', ')} may still be locked by it: runbook abandon ${formatRunArgument(at, io.cwd)} releases the lock\n`,
     )
 }
 
@@ -199,8 +199,8 @@ async function lockScope({
 }: LockedRun): Promise<LockedHosts> {
   let unsure: readonly HostName[] = []
   try {
-    const lockTimeoutSeconds = secondsOf(lockTimeout ?? '0s', '--lock-timeout')
-    const { by } = JSON.parse(filesOf(at).run) as Origin
+    const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
+    const { by } = JSON.parse(readRunFiles(at).run) as RunOrigin
     return await lockHosts(scope, plan, sessions, {
       run: at.id,
       backup: by?.verb === 'backup',
@@ -223,12 +223,12 @@ async function lockScope({
  * Releases the hosts. They stay blocked for other runs if commands may still be running, if a rollback follows, or if
  * this run failed to replace an unresolved run.
  */
-async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Promise<Ended> {
+async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Promise<LeaseEndResult> {
   const { io, onFailure } = job
   const staysBlocked =
-    (code === exits.failed && onFailure === 'rollback') || (code !== exits.ok && isUnsettled(job))
+    (code === exits.failed && onFailure === 'rollback') || (code !== exits.ok && hasUnresolvedSteps(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-  const unreplaced = notWoundUp(job)
+  const unreplaced = findUnreplacedRun(job)
   const ended = await unlockHosts(
     held,
     staysBlocked || unreplaced !== undefined ? 'left' : 'released',
@@ -247,11 +247,11 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
 }
 
 /** Returns the unresolved run that this run should have replaced, if this run never started. */
-function notWoundUp({ at, continues }: LockedRun): Kept | undefined {
+function findUnreplacedRun({ at, continues }: LockedRun): StoredRun | undefined {
   const [id] = continues ?? []
   if (id === undefined || existsSync(at.journal)) return undefined
-  const old = keptRun(dirname(at.folder), id)
-  return isUnsettled(old) ? old : undefined
+  const old = loadRun(dirname(at.folder), id)
+  return hasUnresolvedSteps(old) ? old : undefined
 }
 
 /** Removes `mayFollow`, which varies with timing and is checked again just before the step runs. */
@@ -261,9 +261,9 @@ function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
 }
 
 /** Finds steps that the approved plan showed as already done, but that would run now. */
-function unplanned(plan: Plan, facts: Facts, outlooks: PlanReport['outlooks']): readonly Step[] {
+function findUnapprovedSteps(plan: Plan, facts: Facts, outlooks: PlanReport['outlooks']): readonly Step[] {
   const doneInPlan = new Set(outlooks.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
-  const runsNow = new Set(preview(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])))
+  const runsNow = new Set(forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])))
   return plan.steps.filter(({ id }) => doneInPlan.has(id) && runsNow.has(id))
 }
 
@@ -290,22 +290,22 @@ export async function lockAndRun(
   },
   job: JournaledRun,
 ): Promise<number> {
-  const { run, depend } = counts(outlooks)
+  const { run, depend } = countForecasts(outlooks)
   // Lock even for an empty plan if a run is being replaced, because that run may still hold hosts.
   if (run + depend === 0 && continues === undefined) return runJournaled(job)
   return runLocked({
     ...job,
-    scope: scopeOf(plan),
+    scope: listHostsToLock(plan),
     ...(continues && { continues }),
     ...(onFailure && { onFailure }),
     lockTimeout,
     despiteFreeze,
     requireStillFits(facts) {
-      const recompiled = compile(topology, playbook, of, facts)
-      const currentPlan = goWithout(recompiled, plan.without?.hosts ?? [], facts).plan
+      const recompiled = compilePlan(topology, playbook, of, facts)
+      const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
       const isSame =
         digest(currentPlan.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
-      const unapproved = isSame ? unplanned(currentPlan, facts, outlooks) : []
+      const unapproved = isSame ? findUnapprovedSteps(currentPlan, facts, outlooks) : []
       if (isSame && unapproved.length === 0) return
       const before = stableFacts(of, job.observed.facts)
       // Compare only the facts that were read both times.
@@ -314,7 +314,7 @@ export async function lockAndRun(
         'stale',
         [
           'the cluster was changed between the plan and the lock on its hosts',
-          ...movedLines(before, after),
+          ...formatChangedFacts(before, after),
           ...unapproved.map(
             ({ title }) => `  the plan showed this step as done, but it would run now: ${title}`,
           ),

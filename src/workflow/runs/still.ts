@@ -5,20 +5,20 @@ import type { FactRef, Json } from '../../plan/step.ts'
  * True if the facts cannot change on their own. Host facts are stable. Cluster facts change (for example while a
  * member restarts), unless they all show that no cluster exists.
  */
-export function isStill(
+export function areFactsStable(
   refs: readonly FactRef[],
   facts: Facts,
   definitions: ReadonlyMap<string, Fact>,
 ): boolean {
   return refs.every(
-    ref => definitions.get(ref.fact)?.scope === 'host' || saysNothing(facts.get(factKey(ref))),
+    ref => definitions.get(ref.fact)?.scope === 'host' || isEmptyValue(facts.get(factKey(ref))),
   )
 }
 
 /** Fact values that mean "absent", such as the swarm state of a host that is in no swarm. */
-const NOTHING: readonly unknown[] = [null, false, 0, '', 'inactive', 'none']
+const EMPTY_VALUES: readonly unknown[] = [null, false, 0, '', 'inactive', 'none']
 
-function saysNothing(value: Json | undefined): boolean {
-  if (typeof value === 'object' && value !== null) return Object.values(value).every(saysNothing)
-  return NOTHING.includes(value)
+function isEmptyValue(value: Json | undefined): boolean {
+  if (typeof value === 'object' && value !== null) return Object.values(value).every(isEmptyValue)
+  return EMPTY_VALUES.includes(value)
 }

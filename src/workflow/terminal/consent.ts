@@ -1,13 +1,13 @@
-import { count } from '../../views/layout.ts'
-import { counts, type PlanReport, planSummary, planText } from '../../views/text.ts'
+import { pluralize } from '../../views/layout.ts'
+import { countForecasts, type PlanReport, renderPlanSummary, renderPlanText } from '../../views/text.ts'
 import { Quit } from './exit.ts'
 import type { Io } from './io.ts'
 
 const NOT_AGREED = 'not agreed to; nothing was changed'
 
 /** Counts the steps of a plan that will or may run. */
-export function movingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number {
-  const { run, depend } = counts(outlooks)
+export function countPendingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number {
+  const { run, depend } = countForecasts(outlooks)
   return run + depend
 }
 
@@ -25,8 +25,8 @@ export function countIrreversible({ plan, outlooks }: PlanReport): number {
  * Asks the operator to confirm a plan. Irreversible steps require typing the cluster's name instead of "y".
  * @throws Quit if the plan is not confirmed
  */
-export async function consent(report: PlanReport, io: Io): Promise<void> {
-  if (movingSteps(report) === 0) return
+export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
+  if (countPendingSteps(report) === 0) return
   if (!io.interactive)
     throw new Quit(
       'unanswered',
@@ -35,9 +35,9 @@ export async function consent(report: PlanReport, io: Io): Promise<void> {
     )
   const { plan } = report
   const irreversibleCount = countIrreversible(report)
-  if (irreversibleCount === 0) return requireWord('y', '\nGo on? [y/N] ', report, io)
+  if (irreversibleCount === 0) return requireAnswer('y', '\nGo on? [y/N] ', report, io)
   const question = `\nNothing undoes ${irreversibleCount} of these steps. Type ${plan.name} to go on: `
-  return requireWord(plan.name, question, report, io)
+  return requireAnswer(plan.name, question, report, io)
 }
 
 /**
@@ -45,16 +45,16 @@ export async function consent(report: PlanReport, io: Io): Promise<void> {
  * @param expected the answer that confirms; 'y' also accepts 'yes'
  * @throws Quit for any other answer
  */
-export async function requireWord(
+export async function requireAnswer(
   expected: string,
   question: string,
   report: PlanReport,
   io: Io,
 ): Promise<void> {
-  if (planText(report).split('\n').length > (io.terminal?.stream.rows ?? 24)) {
+  if (renderPlanText(report).split('\n').length > (io.terminal?.stream.rows ?? 24)) {
     const warnings = report.findings.filter(({ finding }) => finding.severity === 'warning').length
-    const warningNote = warnings === 0 ? '' : `${count(warnings, 'warning')}: see the top of the plan\n`
-    io.err(`\n${planSummary(report, io.errPaint)}\n${io.errPaint.yellow(warningNote)}`)
+    const warningNote = warnings === 0 ? '' : `${pluralize(warnings, 'warning')}: see the top of the plan\n`
+    io.err(`\n${renderPlanSummary(report, io.errPaint)}\n${io.errPaint.yellow(warningNote)}`)
   }
   const answer = await io.question(question).catch((error: unknown) => {
     throw error instanceof Quit && error.exit === 'interrupted' ? new Quit('interrupted', NOT_AGREED) : error
@@ -69,14 +69,14 @@ export async function requireWord(
  * @param consequence the start of the prompt, such as 'All of dtr-ha goes, and nothing undoes it'
  * @throws Quit unless the name matches
  */
-export async function requireName(
+export async function requireClusterName(
   report: PlanReport,
   consequence: string,
   { yesName: givenName, continues }: { readonly yesName?: string; readonly continues?: readonly string[] },
   io: Io,
 ): Promise<void> {
   const { name } = report.plan
-  if (movingSteps(report) === 0 || givenName === name) return
+  if (countPendingSteps(report) === 0 || givenName === name) return
   if (givenName !== undefined)
     throw new Quit(
       'unanswered',
@@ -88,5 +88,5 @@ export async function requireName(
       'the cluster name must be typed to confirm, but this session is not interactive; nothing was changed',
       `confirm in advance with ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,
     )
-  await requireWord(name, `\n${consequence}. Type ${name} to go on: `, report, io)
+  await requireAnswer(name, `\n${consequence}. Type ${name} to go on: `, report, io)
 }

@@ -59,7 +59,7 @@ export class Quit extends Error {
 }
 
 /** Maps a run's outcome, and the signal that stopped the run, to an exit code. */
-export function exitOfRun(outcome: Outcome | undefined, stoppedBy: NodeJS.Signals | undefined): number {
+export function exitCodeOfRun(outcome: Outcome | undefined, stoppedBy: NodeJS.Signals | undefined): number {
   if (outcome === 'done') return exits.ok
   if (outcome === 'failed') return exits.failed
   if (outcome === 'in-doubt') return exits.inDoubt

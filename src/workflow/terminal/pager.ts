@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
  * Returns the pager command: RUNBOOK_PAGER, PAGER, or `less`. Returns undefined if the output is not a terminal, or
  * if the pager is empty or `cat`.
  */
-export function pagerOf(env: NodeJS.ProcessEnv, isTerminal: boolean): string | undefined {
+export function choosePager(env: NodeJS.ProcessEnv, isTerminal: boolean): string | undefined {
   const command = env['RUNBOOK_PAGER'] ?? env['PAGER'] ?? 'less'
   if (!isTerminal || env['TERM'] === 'dumb' || command.trim() === '' || command.trim() === 'cat')
     return undefined
@@ -15,7 +15,7 @@ export function pagerOf(env: NodeJS.ProcessEnv, isTerminal: boolean): string | u
  * Shows text in a pager, and returns false if the pager is not installed. LESS defaults to FIRX: quit if the text
  * fits, keep colours, and leave the text on the screen.
  */
-export function showPaged(text: string, pager: string, env: NodeJS.ProcessEnv): boolean {
+export function showInPager(text: string, pager: string, env: NodeJS.ProcessEnv): boolean {
   const result = spawnSync(
     'sh',
     ['-c', `command -v ${pager.split(' ')[0] ?? ''} >/dev/null || exit 127; exec ${pager}`],

@@ -1,7 +1,7 @@
 import { Quit } from './exit.ts'
 
 /** Throws Quit on Windows, which cannot sync a directory and so cannot make a journal durable. */
-export function requireJournals(platform: NodeJS.Platform = process.platform): void {
+export function requireSupportedPlatform(platform: NodeJS.Platform = process.platform): void {
   if (platform !== 'win32') return
   throw new Quit(
     'usage',

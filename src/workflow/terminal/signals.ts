@@ -15,7 +15,7 @@ export interface Interrupt {
  * @param onFirst called for the first signal, which requests a graceful stop
  * @param onSecond called for the second signal; must exit the process
  */
-export function onInterrupt(
+export function handleInterrupts(
   onFirst: (signal: NodeJS.Signals) => void,
   onSecond: (signal: NodeJS.Signals) => void,
 ): Interrupt {
@@ -27,25 +27,25 @@ export function onInterrupt(
     onFirst(signal)
     controller.abort()
   }
-  process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', outliveTerminal)
+  process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', closeStreamsAtExit)
   return {
     signal: controller.signal,
     stoppedBy: () => received,
-    release: () => void process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', outliveTerminal),
+    release: () => void process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', closeStreamsAtExit),
   }
 }
 
 /** Simulates Ctrl-C, for cases where a prompt has consumed the real one. */
-export function interruptUs(): void {
+export function emitSigint(): void {
   process.emit('SIGINT', 'SIGINT')
 }
 
-export function endNow(code: number): never {
+export function exitNow(code: number): never {
   process.exit(code)
 }
 
 /** Closes the standard streams at exit. Otherwise Node crashes when it tries to restore a terminal that is gone. */
-function outliveTerminal(): void {
+function closeStreamsAtExit(): void {
   process.off('exit', closeStreams).once('exit', closeStreams)
 }
 

@@ -8,7 +8,7 @@ const TOLERATED_MS = 1_000
  * @param wallMs system time in milliseconds since the Unix epoch
  * @param passedMs monotonic time in milliseconds
  */
-export function steadyClock(wallMs = () => Date.now(), passedMs = () => performance.now()): Clock {
+export function createSteadyClock(wallMs = () => Date.now(), passedMs = () => performance.now()): Clock {
   let aheadMs = 0
   let last = { nowMs: wallMs(), passedMs: passedMs() }
   return {

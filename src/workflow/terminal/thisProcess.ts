@@ -7,13 +7,13 @@ export interface ProcessId {
   readonly pid: number
 }
 
-export function thisProcess(): ProcessId {
-  return { table: processTable(), pid: process.pid }
+export function currentProcessId(): ProcessId {
+  return { table: readProcessTableId(), pid: process.pid }
 }
 
 /** True only if the process ran on this machine and has exited. */
-export function hasEnded({ table, pid }: ProcessId): boolean {
-  if (table === '' || table !== processTable()) return false
+export function hasProcessExited({ table, pid }: ProcessId): boolean {
+  if (table === '' || table !== readProcessTableId()) return false
   try {
     process.kill(pid, 0)
     return false
@@ -26,7 +26,7 @@ export function workingFolder(): string {
   return process.cwd()
 }
 
-function processTable(): string {
+function readProcessTableId(): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     return `${boot} ${readlinkSync('/proc/self/ns/pid')}`

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest'
-import { balancerOf, balancerQuestions } from '../../../src/catalog/adopt/balancer.ts'
-import { keepalivedConfig } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { placesOf } from '../../../src/catalog/loadBalancer/address/plan.ts'
-import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { pools } from '../../../src/catalog/loadBalancer/pools.ts'
+import { draftBalancerSection, balancerQuestions } from '../../../src/catalog/adopt/balancer.ts'
+import { renderKeepalivedConfig } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
+import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
+import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../src/playbook/schema.gen.ts'
-import { resolveAddress } from '../../../src/playbook/virtualAddress.ts'
+import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
 import { example } from '../dtr/onTwin.ts'
 
 it('reads names and ports out of its configuration, and out of that of earlier versions', () => {
-  const { text } = haproxyConfig('dtr-ha', pools(example('dtr-ha')))
+  const { text } = renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))
   const earlier = text
     .replaceAll(/^(frontend .*)_in$/gm, '$1')
     .replaceAll(
@@ -25,7 +25,7 @@ it('reads names and ports out of its configuration, and out of that of earlier v
   if (!asked) throw new Error('one host, one question')
   for (const content of [text, earlier])
     expect(
-      balancerOf(['lb1'], new Map([[factKey(asked), { text: content }]]), () => {
+      draftBalancerSection(['lb1'], new Map([[factKey(asked), { text: content }]]), () => {
         throw new Error('nothing to remark')
       }),
     ).toEqual({
@@ -37,15 +37,15 @@ it('reads names and ports out of its configuration, and out of that of earlier v
 })
 
 it('reads the address that balancers share out of the configuration of keepalived', () => {
-  const { text } = haproxyConfig('dtr-ha', pools(example('dtr-ha')))
+  const { text } = renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))
   const read = (address: VirtualAddress) => {
-    const spec = resolveAddress(address, ['lb1'], { lb1: { address: '192.0.2.11' } })
-    const shared = keepalivedConfig('dtr-ha', spec, 'lb1', placesOf(spec, new Map()), ['dtr'])
+    const spec = resolveVirtualAddress(address, ['lb1'], { lb1: { address: '192.0.2.11' } })
+    const shared = renderKeepalivedConfig('dtr-ha', spec, 'lb1', locateBalancers(spec, new Map()), ['dtr'])
     const answers = balancerQuestions(['lb1']).map((asked, i) => [
       factKey(asked),
       { text: [text, shared][i] ?? '' },
     ])
-    const found = balancerOf(['lb1'], new Map(answers as [string, Json][]), () => undefined)
+    const found = draftBalancerSection(['lb1'], new Map(answers as [string, Json][]), () => undefined)
     return found?.kind === 'haproxy' ? found.address : undefined
   }
   expect(read('192.0.2.10')).toBe('192.0.2.10')

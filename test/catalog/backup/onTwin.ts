@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs'
 import { createHash } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
-import { createProducts } from '../../../src/catalog/backup/creating.ts'
-import type { Found } from '../../../src/catalog/backup/plays/restore.ts'
-import { restoreProducts } from '../../../src/catalog/backup/restoring.ts'
-import { fileOf, readSet } from '../../../src/catalog/backup/set.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { productsForBackup } from '../../../src/catalog/backup/creating.ts'
+import type { RestoreSource } from '../../../src/catalog/backup/plays/restore.ts'
+import { productsForRestore } from '../../../src/catalog/backup/restoring.ts'
+import { archiveFileName, parseBackupSet } from '../../../src/catalog/backup/set.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import type { Product } from '../../../src/catalog/product.ts'
-import { type Survey, survey } from '../../../src/workflow/reach/survey.ts'
+import { type Survey, surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import type { StoreAddress } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import type { Stage } from '../../../src/twin/play.ts'
+import type { SimulationSetup } from '../../../src/twin/play.ts'
 
 const NOW_MS = Date.UTC(2026, 0, 1)
 export const store: StoreAddress = { directory: 'backups' }
@@ -32,13 +32,13 @@ export function backedUp(topology: Topology): Topology {
 export function creating(playbook: string): readonly Product[] {
   const path = fileURLToPath(new URL(`../../../playbooks/${playbook}.yml`, import.meta.url))
   const sha256 = createHash('sha256').update(readFileSync(path)).digest('hex')
-  return createProducts(SET, { playbook: { file: `${playbook}.yml`, sha256 } })
+  return productsForBackup(SET, { playbook: { file: `${playbook}.yml`, sha256 } })
 }
 
 /** A plan of these products from what an estate says. */
-export async function planned(topology: Topology, stage: Stage, of: readonly Product[]): Promise<Survey> {
+export async function planned(topology: Topology, stage: SimulationSetup, of: readonly Product[]): Promise<Survey> {
   const estate = structuredClone(stage.estate)
-  const clock = virtualClock(estate.clockMs)
+  const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(estate, stage.models, clock)
   const world = {
     hosts: topology.hosts,
@@ -50,12 +50,12 @@ export async function planned(topology: Topology, stage: Stage, of: readonly Pro
     clock: { now: () => NOW_MS, sleep: (ms: number) => clock.sleep(ms) },
     redact: createRedact(),
   }
-  return survey(topology, 'playbook', of, world, openSessions(topology.hosts, connect))
+  return surveyHosts(topology, 'playbook', of, world, openSessions(topology.hosts, connect))
 }
 
 /** Bare hosts, and nothing left but what is in the store. */
 export function wiped(topology: Topology, estate: Estate): Estate {
-  const bare = bareEstate(topology)
+  const bare = createBareEstate(topology)
   const { store: kept } = estate.shared
   return {
     ...bare,
@@ -67,14 +67,14 @@ export function wiped(topology: Topology, estate: Estate): Estate {
 /** The products that restore what an estate's store holds. */
 export function restoring(estate: Estate): readonly Product[] {
   const kept = estate.shared['store'] as { readonly [name: string]: string }
-  const set = readSet(kept[`${SET}/set.json`] ?? '')
+  const set = parseBackupSet(kept[`${SET}/set.json`] ?? '')
   if (set === undefined) throw new Error('the store holds no set')
   const sha256 = Object.fromEntries(
     set.parts.map(part => {
-      const record = JSON.parse(kept[`${SET}/${fileOf(part)}.record.json`] ?? '{}') as { sha256: string }
+      const record = JSON.parse(kept[`${SET}/${archiveFileName(part)}.record.json`] ?? '{}') as { sha256: string }
       return [part, record.sha256]
     }),
   )
-  const found: Found = { set, store, sha256, spool: '/var/lib/runbook/backup' }
-  return restoreProducts(found)
+  const found: RestoreSource = { set, store, sha256, spool: '/var/lib/runbook/backup' }
+  return productsForRestore(found)
 }

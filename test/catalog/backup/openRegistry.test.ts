@@ -1,15 +1,15 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { createProducts } from '../../../src/catalog/backup/creating.ts'
-import { asksFresh, freshBackup } from '../../../src/catalog/backup/fresh.ts'
+import { productsForBackup } from '../../../src/catalog/backup/creating.ts'
+import { backupRecordQueries, rateNewestBackup } from '../../../src/catalog/backup/fresh.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { keepStore, storeOf } from '../../../src/catalog/storage/state.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
-import { drawFaults } from '../../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { example } from '../../sweep/examples.ts'
 import * as twin from '../dtr/onTwin.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from './onTwin.ts'
@@ -28,13 +28,13 @@ const SWIFT = {
 const errors = ({ findings }: { readonly findings: readonly { severity: string; code: string }[] }) =>
   findings.flatMap(({ severity, code }) => (severity === 'error' ? [code] : []))
 const push = (estate: Estate, images: { readonly [tag: string]: string }): void => {
-  const store = storeOf(estate, EXPORT)
-  keepStore(estate, EXPORT, { ...store, files: { ...store.files, ...images } })
+  const store = getStore(estate, EXPORT)
+  setStore(estate, EXPORT, { ...store, files: { ...store.files, ...images } })
 }
 
 describe('the open registry on pretended hosts', () => {
   let topology: Topology
-  let whole: Stage
+  let whole: SimulationSetup
   let made: Estate
   beforeAll(async () => {
     const checked = await checkPlaybook('playbooks/registry-ha.yml')
@@ -43,7 +43,7 @@ describe('the open registry on pretended hosts', () => {
     // A folder is copied without a word about it.
     topology = { ...checked.topology, backup: backup as NonNullable<Topology['backup']> }
     const { plan, stage } = await example('registry-ha')
-    const { estate } = await play(plan, stage, {})
+    const { estate } = await simulateRun(plan, stage, {})
     push(estate, IMAGES)
     whole = { ...stage, estate }
     const create = await planned(topology, whole, creating('registry-ha'))
@@ -53,29 +53,29 @@ describe('the open registry on pretended hosts', () => {
       'backup.images@r1',
       'backup.verify@r1',
     ])
-    const done = await play(create.plan, whole, {})
+    const done = await simulateRun(create.plan, whole, {})
     expect(done.events.filter(event => event.kind === 'step-failed')).toEqual([])
     made = done.estate
   })
 
   it('comes back from a set when nothing else is left, and a second apply has nothing to do', async () => {
-    const gone: Stage = { ...whole, estate: wiped(topology, made) }
+    const gone: SimulationSetup = { ...whole, estate: wiped(topology, made) }
     const restore = await planned(topology, gone, restoring(made))
     expect(errors(restore)).toEqual([])
     const ids = restore.plan.steps.map(({ id }) => id)
     expect(ids.indexOf('restore.images@r1')).toBeLessThan(ids.indexOf('registry.member@r1'))
-    const back = await play(restore.plan, gone, {})
+    const back = await simulateRun(restore.plan, gone, {})
     expect(back.run.outcome).toBe('done')
-    expect(storeOf(back.estate, EXPORT).files).toMatchObject(IMAGES)
-    const after: Stage = { ...whole, estate: back.estate }
+    expect(getStore(back.estate, EXPORT).files).toMatchObject(IMAGES)
+    const after: SimulationSetup = { ...whole, estate: back.estate }
     const { plan, facts } = await planned(topology, after, products)
-    expect(preview(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('remembers the set on every member, and tells how old it is', async () => {
-    const of = products.map(one => (one.name === 'backup' ? { ...one, asks: asksFresh } : one))
+    const of = products.map(one => (one.name === 'backup' ? { ...one, asks: backupRecordQueries } : one))
     const { facts } = await planned(topology, { ...whole, estate: made }, of)
-    expect(freshBackup(topology, facts)).toMatchObject({ is: 'fresh', set: SET })
+    expect(rateNewestBackup(topology, facts)).toMatchObject({ is: 'fresh', set: SET })
   })
 
   it('gets no images of a set where it has some, and nothing is touched', async () => {
@@ -90,9 +90,9 @@ describe('the open registry on pretended hosts', () => {
       for (const [path, text] of Object.entries(read))
         read[path] = text.replace('readonly: { enabled: false }', 'readonly: { enabled: true }')
     }
-    const closed: Stage = { ...whole, estate }
+    const closed: SimulationSetup = { ...whole, estate }
     const { plan } = await planned(topology, closed, creating('registry-ha'))
-    const { run } = await play(plan, closed, {})
+    const { run } = await simulateRun(plan, closed, {})
     expect(run.steps.get('backup.papers@r1')?.failure?.why).toBe('diverged')
   })
 
@@ -103,11 +103,11 @@ describe('the open registry on pretended hosts', () => {
       storage: SWIFT,
       backup: { ...backedUp(topology).backup, images },
     } as Topology
-    const model: Stage['models'][number] = ({ argv }) =>
+    const model: SimulationSetup['models'][number] = ({ argv }) =>
       ['true', 'false'].includes(argv[0] ?? '') ? { code: 0, stdout: '', stderr: '' } : undefined
-    const own: Stage = { ...whole, models: [model, ...whole.models] }
+    const own: SimulationSetup = { ...whole, models: [model, ...whole.models] }
     const { plan } = await planned(bucket, own, creating('registry-ha'))
-    const { run, estate } = await play(plan, own, {})
+    const { run, estate } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')
     const stands = await planned(bucket, { ...own, estate }, restoring(estate))
     expect(stands.findings.map(({ code }) => code)).toContain('RB0535')
@@ -126,7 +126,7 @@ describe('the open registry on pretended hosts', () => {
 
   it('wants a word on images that are in a bucket', async () => {
     const bucket: Topology = { ...topology, storage: SWIFT }
-    const of = createProducts(SET, { playbook: { file: 'registry-ha.yml', sha256: '' } })
+    const of = productsForBackup(SET, { playbook: { file: 'registry-ha.yml', sha256: '' } })
     expect(errors(await planned(bucket, whole, of))).toContain('RB0520')
     const copied = { ...bucket, backup: backedUp(topology).backup } as Topology
     expect(errors(await planned(copied, whole, of))).toContain('RB0521')
@@ -143,9 +143,9 @@ it('is in the set of the swarm beside it where the playbook says what becomes of
   }
   const topology = backedUp(both)
   const stage = twin.stageOf(topology)
-  const { estate } = await play(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
+  const { estate } = await simulateRun(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
   push(estate, IMAGES)
-  const whole: Stage = { ...stage, estate }
+  const whole: SimulationSetup = { ...stage, estate }
   const { images: __, ...silent } = topology.backup ?? { spool: '' }
   const kinds = async (of: Topology): Promise<readonly string[]> =>
     (await planned(of, whole, creating('registry-ha'))).plan.steps.map(({ kind }) => kind)
@@ -156,21 +156,21 @@ it('is in the set of the swarm beside it where the playbook says what becomes of
   ])
   const create = await planned(topology, whole, creating('registry-ha'))
   expect(create.plan.steps.map(({ kind }) => kind)).toContain('backup.images')
-  const made = await play(create.plan, whole, {})
+  const made = await simulateRun(create.plan, whole, {})
   expect(made.run.outcome).toBe('done')
-  const gone: Stage = { ...whole, estate: wiped(topology, made.estate) }
+  const gone: SimulationSetup = { ...whole, estate: wiped(topology, made.estate) }
   const restore = await planned(topology, gone, restoring(made.estate))
   expect(errors(restore)).toEqual([])
-  const back = await play(restore.plan, gone, {})
+  const back = await simulateRun(restore.plan, gone, {})
   expect(back.run.outcome).toBe('done')
-  expect(storeOf(back.estate, EXPORT).files).toMatchObject(IMAGES)
+  expect(getStore(back.estate, EXPORT).files).toMatchObject(IMAGES)
 })
 
 it.each(['backup registry-ha', 'restore registry-ha'])(
   '%s is whole after any single failure and a resume',
   async name => {
     const { plan, stage } = await example(name)
-    const seen = await rehearse(plan, stage, drawFaults(40, 1))
+    const seen = await rehearse(plan, stage, createFaultSampler(40, 1))
     expect(seen.cases).toBeGreaterThan(30)
     expect(seen).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], leaks: [] })
   },

@@ -11,8 +11,8 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { OPEN_IMAGES, RESTORE_OPEN_IMAGES, STORED } from '../../../src/catalog/backup/openScripts.ts'
-import { imagesIn } from '../../../src/run/imagesIn.ts'
+import { ARCHIVE_REGISTRY_IMAGES, RESTORE_OPEN_IMAGES, PRINT_STORAGE_STATE } from '../../../src/catalog/backup/openScripts.ts'
+import { verifyRegistryArchive } from '../../../src/run/imagesIn.ts'
 import { digestOf, Members, missing } from '../registry/real.ts'
 import { bench } from '../sh.ts'
 
@@ -34,7 +34,7 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
     await members.done()
   })
 
-  const create = (set: string) => sh.run(OPEN_IMAGES, [join(spool, set), members.images, '0'])
+  const create = (set: string) => sh.run(ARCHIVE_REGISTRY_IMAGES, [join(spool, set), members.images, '0'])
   const archive = (set: string): string => join(spool, set, 'images.tar')
   const uid = String(process.getuid?.() ?? 0)
 
@@ -70,7 +70,7 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
       expect(made.stdout.match(/^copied as it is.*$/gm)).toEqual([
         'copied as it is, since the registry itself has not all of it: broken/a/_manifests/tags/1',
       ])
-      const { wrong, files } = await imagesIn(createReadStream(archive(set)))
+      const { wrong, files } = await verifyRegistryArchive(createReadStream(archive(set)))
       expect(wrong).toEqual([])
       expect(files).toBeGreaterThan(100)
       // Only the newest takes room on the host, and nothing that was on its way is left.
@@ -91,16 +91,16 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
       code: 3,
       stderr: expect.stringContaining('there are images in') as string,
     })
-    expect((await sh.run(STORED, [members.images, 's4'])).stdout).toBe('some\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [members.images, 's4'])).stdout).toBe('some\n')
     rmSync(join(members.images, 'docker'), { recursive: true })
-    expect((await sh.run(STORED, [members.images, 's4'])).stdout).toBe('none\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [members.images, 's4'])).stdout).toBe('none\n')
     const back = await sh.run(RESTORE_OPEN_IMAGES, [folder, members.images, uid])
     expect(back, back.stderr).toMatchObject({ code: 0 })
-    expect((await sh.run(STORED, [members.images, 's4'])).stdout).toBe('restored\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [members.images, 's4'])).stdout).toBe('restored\n')
     expect(existsSync(join(folder, 'images.tar'))).toBe(false)
     // The mark stays when somebody deletes the images beside it, and does not pass for them.
     renameSync(join(members.images, 'docker'), join(members.images, 'aside'))
-    expect((await sh.run(STORED, [members.images, 's4'])).stdout).toBe('none\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [members.images, 's4'])).stdout).toBe('none\n')
     renameSync(join(members.images, 'aside'), join(members.images, 'docker'))
     await members.start('r2')
     for (const [i, name] of kept.entries())
@@ -110,22 +110,22 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
   it('cannot tell of a storage that cannot be read, which is not one without images', async () => {
     const file = join(sh.dir, 'no-folder')
     writeFileSync(file, '')
-    expect((await sh.run(STORED, [join(file, 'x'), 's4'])).code).toBe(1)
-    expect((await sh.run(STORED, [join(sh.dir, 'nowhere'), 's4'])).stdout).toBe('none\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [join(file, 'x'), 's4'])).code).toBe(1)
+    expect((await sh.run(PRINT_STORAGE_STATE, [join(sh.dir, 'nowhere'), 's4'])).stdout).toBe('none\n')
   })
 
   it('finds the restore of any set that broke off, when no set is named', async () => {
     const storage = join(sh.dir, 'half')
     mkdirSync(storage)
-    expect((await sh.run(STORED, [storage, ''])).stdout).toBe('none\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [storage, ''])).stdout).toBe('none\n')
     writeFileSync(join(storage, '.runbook-restore-s7.begun'), '')
-    expect((await sh.run(STORED, [storage, ''])).stdout).toBe('begun\n')
+    expect((await sh.run(PRINT_STORAGE_STATE, [storage, ''])).stdout).toBe('begun\n')
   })
 
   it('refuses a folder without images: the storage is not mounted there', async () => {
     const empty = join(sh.dir, 'empty')
     mkdirSync(empty)
-    expect(await sh.run(OPEN_IMAGES, [join(spool, 's9'), empty, '0'])).toMatchObject({
+    expect(await sh.run(ARCHIVE_REGISTRY_IMAGES, [join(spool, 's9'), empty, '0'])).toMatchObject({
       code: 3,
       stderr: `runbook: there are no images in ${empty}, so the storage is not mounted there\n`,
     })

@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import * as scripts from '../../../src/catalog/backup/scripts.ts'
-import { part, set, sets } from '../../../src/catalog/backup/facts.ts'
+import { backupPartFact, backupSetFact, backupSetsFact } from '../../../src/catalog/backup/facts.ts'
 import { type Bench, bench } from '../sh.ts'
 
 /** The shell texts of backup and restore, run by this machine's sh, with pretend docker, systemctl and curl that write down what they are asked. */
@@ -51,7 +51,7 @@ describe('the swarm', () => {
     one.put('root/swarm/state.json', '[]')
     one.put('root/swarm/raft/wal', 'x')
     one.put('socket', '')
-    const end = await one.run(scripts.SWARM, [one.at('spool')])
+    const end = await one.run(scripts.ARCHIVE_SWARM, [one.at('spool')])
     expect(end).toMatchObject({ code: 0, stderr: '' })
     expect((await one.listed('spool/swarm.tar')).slice().sort()).toEqual([
       'swarm/raft/wal',
@@ -67,7 +67,7 @@ describe('the swarm', () => {
   it('the engine comes back when the archive cannot be written, and nothing that looks like one is there', async () => {
     const one = host('', { tar: 'echo "no space left" >&2; exit 2' })
     one.put('root/swarm/state.json', '[]')
-    const end = await one.run(scripts.SWARM, [one.at('spool')])
+    const end = await one.run(scripts.ARCHIVE_SWARM, [one.at('spool')])
     expect(end.code).toBe(2)
     expect(one.calls(/systemctl st/)).toEqual(['systemctl stop docker', 'systemctl start docker'])
     expect(existsSync(one.at('spool/swarm.tar'))).toBe(false)
@@ -182,14 +182,14 @@ describe('what a bootstrapper prints', () => {
     ['   --no-passphrase   Opt out to encrypt', 'backup --id x --no-passphrase'],
   ])('is made without a passphrase by the flags that this release has: %s', async (help, given) => {
     const one = host(`*--help) echo '${help}' ;;\nbackup*) echo "$*" ;;`)
-    const said = await one.run(scripts.OPTS_OUT, ['docker/ucp:3.1.9', 'docker', 'backup', '--id', 'x'])
+    const said = await one.run(scripts.ADD_NO_PASSPHRASE_FLAG, ['docker/ucp:3.1.9', 'docker', 'backup', '--id', 'x'])
     expect(said).toMatchObject({ code: 0, stdout: `${given}\n` })
   })
 
   it('is an archive only when it ended well and printed something', async () => {
     const one = host()
     const run = (command: string) =>
-      one.run(scripts.PRINTED, [one.at('spool'), 'dtr.tar', 'sh', '-c', command])
+      one.run(scripts.SAVE_STDOUT, [one.at('spool'), 'dtr.tar', 'sh', '-c', command])
     expect(await run('echo half; exit 1')).toMatchObject({ code: 1 })
     expect(await run('true')).toMatchObject({ code: 1, stderr: 'runbook: nothing was printed\n' })
     expect(existsSync(one.at('spool/dtr.tar'))).toBe(false)
@@ -200,12 +200,12 @@ describe('what a bootstrapper prints', () => {
   it('is fed back, and goes when it was taken', async () => {
     const one = host()
     one.put('spool/dtr.tar', 'whole')
-    expect(await one.run(scripts.FED, [one.at('spool/dtr.tar'), 'sh', '-c', 'cat; exit 4'])).toMatchObject({
+    expect(await one.run(scripts.FEED_ARCHIVE, [one.at('spool/dtr.tar'), 'sh', '-c', 'cat; exit 4'])).toMatchObject({
       code: 4,
       stdout: 'whole',
     })
     expect(existsSync(one.at('spool/dtr.tar'))).toBe(true)
-    expect(await one.run(scripts.FED, [one.at('spool/dtr.tar'), 'cat'])).toMatchObject({
+    expect(await one.run(scripts.FEED_ARCHIVE, [one.at('spool/dtr.tar'), 'cat'])).toMatchObject({
       code: 0,
       stdout: 'whole',
     })
@@ -369,25 +369,25 @@ it('what a host remembers is read by the facts', async () => {
   }
   const args = { folder: one.at('spool'), file: 'dtr.tar' }
   const words = [args.folder, args.file]
-  expect(part.parse(await ask(scripts.PART, words), args)).toBeNull()
+  expect(backupPartFact.parse(await ask(scripts.PART, words), args)).toBeNull()
   one.put('spool/dtr.tar', 'x')
-  expect(part.parse(await ask(scripts.PART, words), args)).toEqual({ kept: false, staged: true })
-  await ask(scripts.KEPT, words)
-  expect(part.parse(await ask(scripts.PART, words), args)).toEqual({ kept: true, staged: false })
+  expect(backupPartFact.parse(await ask(scripts.PART, words), args)).toEqual({ kept: false, staged: true })
+  await ask(scripts.MARK_UPLOADED, words)
+  expect(backupPartFact.parse(await ask(scripts.PART, words), args)).toEqual({ kept: true, staged: false })
   const ledger = [one.at('ledger')]
-  expect(sets.parse(await ask(scripts.SETS, ledger), undefined)).toEqual([])
+  expect(backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined)).toEqual([])
   one.put('ledger/a.json', '{"set":"a","complete":true,"verified":true}\n')
   one.put('ledger/b.json', 'torn{')
   await one.run('touch -d "2 hours ago" "$1"', [one.at('ledger/a.json')])
-  const seen = sets.parse(await ask(scripts.SETS, ledger), undefined) as readonly { ageSeconds: number }[]
+  const seen = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as readonly { ageSeconds: number }[]
   expect(seen).toMatchObject([{ set: 'a', complete: true }])
   expect(Math.abs((seen[0]?.ageSeconds ?? 0) - 7200)).toBeLessThan(60)
   // Begun yesterday, and gone on with today: what is in it is of yesterday.
   one.put('ledger/a.begun', 'a')
   await one.run('touch -d "24 hours ago" "$1"', [one.at('ledger/a.begun')])
-  const [late] = sets.parse(await ask(scripts.SETS, ledger), undefined) as typeof seen
+  const [late] = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as typeof seen
   expect(Math.abs((late?.ageSeconds ?? 0) - 86_400)).toBeLessThan(60)
-  expect(set.parse(await ask(scripts.SET, [...ledger, 'a']), { set: 'a' })).toMatchObject({ verified: true })
-  expect(set.parse(await ask(scripts.SET, [...ledger, 'none']), { set: 'none' })).toBeNull()
-  expect(set.parse(await ask(scripts.SET, [...ledger, 'b']), { set: 'b' })).toBeUndefined()
+  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'a']), { set: 'a' })).toMatchObject({ verified: true })
+  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'none']), { set: 'none' })).toBeNull()
+  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'b']), { set: 'b' })).toBeUndefined()
 })

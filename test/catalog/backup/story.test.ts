@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { freshBackup } from '../../../src/catalog/backup/fresh.ts'
-import { readSet } from '../../../src/catalog/backup/set.ts'
-import { engineState, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
-import { atVersion as dtrAt } from '../../../src/catalog/dtr/hops.ts'
+import { rateNewestBackup } from '../../../src/catalog/backup/fresh.ts'
+import { parseBackupSet } from '../../../src/catalog/backup/set.ts'
+import { ensureEngineState, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
+import { withDtrVersion } from '../../../src/catalog/dtr/hops.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { Product } from '../../../src/catalog/product.ts'
-import { twinUcp, withSetting } from '../../../src/catalog/ucp/estate.ts'
-import { atVersion as ucpAt } from '../../../src/catalog/ucp/hops.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { getSimulatedUcp, withTomlSetting } from '../../../src/catalog/ucp/estate.ts'
+import { ucpSpecAtVersion } from '../../../src/catalog/ucp/hops.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
 import { example } from '../../sweep/examples.ts'
 import * as twin from '../dtr/onTwin.ts'
@@ -24,18 +24,18 @@ async function standing(name: string) {
   const { topology } = await checkPlaybook(`playbooks/${name}.yml`)
   if (topology === undefined) throw new Error('no topology')
   const { plan, stage } = await example(name)
-  const built = await play(plan, stage, {})
+  const built = await simulateRun(plan, stage, {})
   const estate = built.estate
   const dtr = estate.shared['dtr'] as { repositories: string[]; tags: unknown }
   dtr.repositories = ['team/app']
   dtr.tags = TAGS
-  return { topology: backedUp(topology), stage: { ...stage, estate } satisfies Stage }
+  return { topology: backedUp(topology), stage: { ...stage, estate } satisfies SimulationSetup }
 }
 
 function loseRegistry(topology: Topology, estate: Estate): void {
   Reflect.deleteProperty(estate.shared, 'dtr')
   for (const { host } of topology.dtr?.replicas ?? []) {
-    const engine = engineState(estate, host)
+    const engine = ensureEngineState(estate, host)
     for (const part of [engine.containers, engine.volumes])
       for (const name of Object.keys(part)) if (name.startsWith('dtr-')) Reflect.deleteProperty(part, name)
   }
@@ -49,28 +49,28 @@ describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of 
     expect(plan.steps.map(step => step.kind)).toEqual(
       ['papers', 'swarm', 'ucp', 'dtr', 'images', 'verify'].map(part => `backup.${part}`),
     )
-    const made = await play(plan, stage, {})
+    const made = await simulateRun(plan, stage, {})
     expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
     expect(made.run.outcome).toBe('done')
     const kept = made.estate.shared['store'] as { readonly [name: string]: string }
     expect(kept[`${SET}/SHA256SUMS`]?.split('\n').length).toBe(7)
 
-    const gone: Stage = { ...stage, estate: wiped(topology, made.estate) }
+    const gone: SimulationSetup = { ...stage, estate: wiped(topology, made.estate) }
     const back = restoring(made.estate)
     const restore = await planned(topology, gone, back)
     expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
     expect(restore.plan.steps.map(step => step.kind)).not.toContain('ucp.install')
     expect(restore.plan.steps.map(step => step.kind)).not.toContain('dtr.install')
-    const whole = await play(restore.plan, gone, {})
+    const whole = await simulateRun(restore.plan, gone, {})
     expect(whole.events.filter(event => event.kind === 'step-failed')).toEqual([])
     expect(whole.run.outcome).toBe('done')
     // The acceptance step pushes an image of its own where there are several replicas.
     expect((whole.estate.shared['dtr'] as { tags: unknown }).tags).toMatchObject(TAGS)
 
-    const after: Stage = { ...stage, estate: whole.estate }
+    const after: SimulationSetup = { ...stage, estate: whole.estate }
     const apply = await planned(topology, after, products)
     expect(
-      preview(apply.plan, apply.facts)
+      forecastPlan(apply.plan, apply.facts)
         .filter(one => one.will !== 'hold')
         .map(one => one.step),
     ).toEqual([])
@@ -87,18 +87,18 @@ it.each([
   const topology = backedUp({
     ...small,
     docker: { ...small.docker, version: engine },
-    ucp: ucpAt(small.ucp, ucp),
-    dtr: dtrAt(small.dtr, dtr),
+    ucp: ucpSpecAtVersion(small.ucp, ucp),
+    dtr: withDtrVersion(small.dtr, dtr),
   })
   const stage = twin.stageOf(topology)
-  const built = await play(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
-  const made = await play(
+  const built = await simulateRun(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
+  const made = await simulateRun(
     (await planned(topology, { ...stage, estate: built.estate }, creating('minimal'))).plan,
     { ...stage, estate: built.estate },
     {},
   )
-  const gone: Stage = { ...stage, estate: wiped(topology, made.estate) }
-  const back = await play((await planned(topology, gone, restoring(made.estate))).plan, gone, {})
+  const gone: SimulationSetup = { ...stage, estate: wiped(topology, made.estate) }
+  const back = await simulateRun((await planned(topology, gone, restoring(made.estate))).plan, gone, {})
   expect([built, made, back].map(({ run }) => run.outcome)).toEqual(['done', 'done', 'done'])
 })
 
@@ -111,17 +111,17 @@ it('brings a registry in an object store back with the web certificate of the pl
     ...(backup && { backup: { ...backup, images: { kind: 'elsewhere', where: 'versions of the bucket' } } }),
   }
   const { plan } = await planned(topology, stage, creating('dtr-5-s3'))
-  const { estate } = await play(plan, stage, {})
-  const gone: Stage = { ...stage, estate: wiped(topology, estate) }
+  const { estate } = await simulateRun(plan, stage, {})
+  const gone: SimulationSetup = { ...stage, estate: wiped(topology, estate) }
   const restore = await planned(topology, gone, restoring(estate))
   expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
-  const back = await play(restore.plan, gone, {})
+  const back = await simulateRun(restore.plan, gone, {})
   expect(back.run.outcome).toBe('done')
   expect(back.argv.filter(line => / restore [\s\S]*--dtr-cert /.test(line))).toHaveLength(1)
   // Each replica has a cache of its own size, the one that is restored as those that join it.
   expect(back.argv.filter(line => line.includes('--replica-rethinkdb-cache-mb=4000'))).toHaveLength(5)
   const apply = await planned(topology, { ...stage, estate: back.estate }, products)
-  expect(preview(apply.plan, apply.facts).filter(one => one.will !== 'hold')).toEqual([])
+  expect(forecastPlan(apply.plan, apply.facts).filter(one => one.will !== 'hold')).toEqual([])
 })
 
 it('leaves the manager unlocked whose engine it stops, where autolock is on', async () => {
@@ -130,11 +130,11 @@ it('leaves the manager unlocked whose engine it stops, where autolock is on', as
   for (const swarm of Object.values(swarms)) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
   for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
   const { plan } = await planned(topology, stage, creating('dtr-ha'))
-  const made = await play(plan, stage, {})
+  const made = await simulateRun(plan, stage, {})
   expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
   expect(made.run.outcome).toBe('done')
   for (const host of topology.ucp?.managers ?? [])
-    expect(engineState(made.estate, host).halted, host).toBeUndefined()
+    expect(ensureEngineState(made.estate, host).halted, host).toBeUndefined()
   expect(JSON.stringify([plan, made.events])).not.toContain('kkkk')
 })
 
@@ -144,16 +144,16 @@ describe('a backup of a registry that is not as it should be', () => {
     for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
     change(stage.estate)
     const { plan } = await planned(topology, stage, creating('dtr-ha'))
-    const { run, estate, events } = await play(plan, stage, {})
+    const { run, estate, events } = await simulateRun(plan, stage, {})
     const kept = estate.shared['store'] as { readonly [name: string]: string } | undefined
-    const set = readSet(kept?.[`${SET}/set.json`] ?? '')
+    const set = parseBackupSet(kept?.[`${SET}/set.json`] ?? '')
     const failed = events.flatMap(event => (event.kind === 'step-failed' ? [event.step] : []))
     return { outcome: run.outcome, version: set?.versions.dtr, host: set?.dtr?.host, failed }
   }
 
   it('is of the version of its replica, where an upgrade broke off', async () => {
     const ended = await backup(estate => {
-      for (const { labels } of Object.values(engineState(estate, 'd2').containers))
+      for (const { labels } of Object.values(ensureEngineState(estate, 'd2').containers))
         if (labels['com.docker.dtr.version'] !== undefined) labels['com.docker.dtr.version'] = '2.7.3'
     })
     expect(ended).toEqual({ outcome: 'done', version: '2.7.6', host: 'd1', failed: [] })
@@ -169,9 +169,9 @@ describe('a backup of a registry that is not as it should be', () => {
 
   it('stops no engine while administrators may not schedule, without which the registry gives none', async () => {
     const ended = await backup(estate => {
-      const ucp = twinUcp(estate)
+      const ucp = getSimulatedUcp(estate)
       const key = 'enable_admin_ucp_scheduling'
-      if (ucp) ucp.toml = withSetting(ucp.toml, 'scheduling_configuration', key, 'false')
+      if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'scheduling_configuration', key, 'false')
     })
     expect(ended.failed).toEqual(['backup.papers@m1'])
   })
@@ -180,11 +180,11 @@ describe('a backup of a registry that is not as it should be', () => {
 it('brings the registry alone back where swarm and UCP stand, and leaves these alone', async () => {
   const { topology, stage } = await standing('dtr-ha')
   const { plan } = await planned(topology, stage, creating('dtr-ha'))
-  const { estate } = await play(plan, stage, {})
+  const { estate } = await simulateRun(plan, stage, {})
   // Every rehearsal's run has the same name: what hosts remember of jobs is the earlier one's.
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   loseRegistry(topology, estate)
-  const gone: Stage = { ...stage, estate }
+  const gone: SimulationSetup = { ...stage, estate }
   const restore = await planned(topology, gone, restoring(estate))
   expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
   // What the playbook says of UCP and nothing changes any more is no reason against it.
@@ -192,12 +192,12 @@ it('brings the registry alone back where swarm and UCP stand, and leaves these a
   const otherPods = { ...topology, ...(ucp && { ucp: { ...ucp, podCidr: '172.20.0.0/16' } }) }
   const { findings } = await planned(otherPods, gone, restoring(estate))
   expect(findings.filter(one => one.severity === 'error')).toEqual([])
-  const will = preview(restore.plan, restore.facts).filter(one => one.will === 'run')
+  const will = forecastPlan(restore.plan, restore.facts).filter(one => one.will === 'run')
   expect(will.map(one => one.step).filter(step => /^(restore|ucp)\./.test(step))).toEqual([
     'restore.dtr@d1',
     'restore.images@d1',
   ])
-  const whole = await play(restore.plan, gone, {})
+  const whole = await simulateRun(restore.plan, gone, {})
   expect(whole.events.filter(event => event.kind === 'step-failed')).toEqual([])
   expect(whole.run.outcome).toBe('done')
   expect((whole.estate.shared['dtr'] as { tags: unknown }).tags).toMatchObject(TAGS)
@@ -207,7 +207,7 @@ it('brings the registry alone back where swarm and UCP stand, and leaves these a
   loseRegistry(topology, lost.estate)
   for (const host of Object.values(lost.estate.hosts)) host.jobs = {}
   const again = await planned(topology, lost, restoring(lost.estate))
-  const { events } = await play(again.plan, lost, {})
+  const { events } = await simulateRun(again.plan, lost, {})
   expect(events).toContainEqual(
     expect.objectContaining({ kind: 'step-done', step: 'restore.images@d1', how: 'changed' }),
   )
@@ -229,15 +229,15 @@ describe('a snapshot of the images', () => {
         ['true', 'false'].includes(line.argv[0] ?? '') ? { code: 0, stdout: '', stderr: '' } : undefined,
       ...stage.models,
     ]
-    const own: Stage = { ...stage, models }
+    const own: SimulationSetup = { ...stage, models }
     const { plan } = await planned(topology, own, creating('dtr-ha'))
-    const { estate, run } = await play(plan, own, {})
+    const { estate, run } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')
     for (const host of Object.values(estate.hosts)) host.jobs = {}
     return { topology, own, estate }
   }
   const brings = (seen: Awaited<ReturnType<typeof planned>>) =>
-    preview(seen.plan, seen.facts).flatMap(one =>
+    forecastPlan(seen.plan, seen.facts).flatMap(one =>
       one.will !== 'hold' && one.step.startsWith('restore.') ? [one.step] : [],
     )
 
@@ -262,7 +262,7 @@ describe('a snapshot of the images', () => {
             seen.plan.steps.findIndex(one => one.kind === 'restore.snapshot'),
           )
         : seen.plan.steps
-      const ended = await play({ ...seen.plan, steps }, lost, {})
+      const ended = await simulateRun({ ...seen.plan, steps }, lost, {})
       expect(ended.run.outcome).toBe('done')
       now = ended.estate
       for (const host of Object.values(now.hosts)) host.jobs = {}
@@ -275,16 +275,16 @@ describe('a snapshot of the images', () => {
 it('brings the managers alone back to workers and a registry that outlived them', async () => {
   const { topology, stage } = await standing('dtr-ha')
   const { plan } = await planned(topology, stage, creating('dtr-ha'))
-  const { estate } = await play(plan, stage, {})
+  const { estate } = await simulateRun(plan, stage, {})
   for (const host of Object.values(estate.hosts)) host.jobs = {}
-  const bare = bareEstate(topology)
+  const bare = createBareEstate(topology)
   for (const host of topology.ucp?.managers ?? [])
     Object.assign(estate.hosts, { [host]: { ...structuredClone(bare.hosts[host]) } })
   Reflect.deleteProperty(estate.shared, 'ucp')
-  const gone: Stage = { ...stage, estate }
+  const gone: SimulationSetup = { ...stage, estate }
   const restore = await planned(topology, gone, restoring(estate))
   expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
-  const whole = await play(restore.plan, gone, {})
+  const whole = await simulateRun(restore.plan, gone, {})
   expect(whole.run.outcome).toBe('done')
   const ran = whole.events.flatMap(one =>
     one.kind === 'step-done' && one.how !== 'already' ? [one.step] : [],
@@ -310,10 +310,10 @@ it.each(['is a new machine', 'has its engine off'])(
   async how => {
     const { topology, stage } = await standing('dtr-ha')
     const { plan } = await planned(topology, stage, creating('dtr-ha'))
-    const { estate } = await play(plan, stage, {})
-    const { docker } = osOf(estate, 'm3').services
+    const { estate } = await simulateRun(plan, stage, {})
+    const { docker } = getOsState(estate, 'm3').services
     if (how === 'has its engine off' && docker) docker.active = false
-    else Object.assign(estate.hosts, { m3: bareEstate(topology).hosts['m3'] })
+    else Object.assign(estate.hosts, { m3: createBareEstate(topology).hosts['m3'] })
     const { findings } = await planned(topology, { ...stage, estate }, restoring(estate))
     expect(findings.filter(one => one.severity === 'error')).toMatchObject([
       { code: 'RB0534', host: 'm3', message: expect.stringContaining('lives on m1, m2') as string },
@@ -324,7 +324,7 @@ it.each(['is a new machine', 'has its engine off'])(
 it('is named where apply would install an empty registry: the old one was lost, or its restore broke off', async () => {
   const { topology, stage } = await standing('minimal')
   const { plan } = await planned(topology, stage, creating('minimal'))
-  const { estate } = await play(plan, stage, {})
+  const { estate } = await simulateRun(plan, stage, {})
   const refused = async (of: readonly Product[], now: Estate): Promise<readonly string[]> =>
     (await planned(topology, { ...stage, estate: now }, of)).findings
       .filter(one => one.severity === 'error')
@@ -334,21 +334,21 @@ it('is named where apply would install an empty registry: the old one was lost, 
   expect(await refused(products, lost)).toEqual(['RB0806'])
   expect(await refused(restoring(estate), lost)).toEqual([])
 
-  const gone: Stage = { ...stage, estate: wiped(topology, estate) }
+  const gone: SimulationSetup = { ...stage, estate: wiped(topology, estate) }
   // A new cluster on the hosts of one that is gone is none of which a registry was lost.
   expect(await refused(products, gone.estate)).toEqual([])
   const restore = await planned(topology, gone, restoring(estate))
   const behind = restore.plan.steps.findIndex(one => one.kind === 'restore.dtr')
-  const half = await play({ ...restore.plan, steps: restore.plan.steps.slice(0, behind) }, gone, {})
+  const half = await simulateRun({ ...restore.plan, steps: restore.plan.steps.slice(0, behind) }, gone, {})
   expect(half.run.outcome).toBe('done')
   expect(await refused(products, half.estate)).toEqual(['RB0806'])
   const facts = (await planned(topology, { ...stage, estate: half.estate }, products)).facts
-  expect(freshBackup(topology, facts).is).toBe('none')
+  expect(rateNewestBackup(topology, facts).is).toBe('none')
 })
 
 it('makes no set of a cluster that is not there', async () => {
   const { topology, stage } = await standing('minimal')
-  const bare: Stage = { ...stage, estate: bareEstate(topology) }
+  const bare: SimulationSetup = { ...stage, estate: createBareEstate(topology) }
   const { findings } = await planned(topology, bare, creating('minimal'))
   expect(findings.filter(({ severity }) => severity === 'error')).toMatchObject([
     { code: 'RB0537', message: 'm1 belongs to no swarm' },

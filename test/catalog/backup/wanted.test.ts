@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { asksBackup, backupWanted, unlessBackedUp } from '../../../src/catalog/backup/wanted.ts'
+import { backupQueries, checkBackupRequired, downgradeIfBackedUp } from '../../../src/catalog/backup/wanted.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { survey } from '../../../src/workflow/reach/survey.ts'
+import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Finding } from '../../../src/plan/finding.ts'
 import type { Json, Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { changes, playbooksOf } from '../../changes/changes.ts'
 import { example } from '../../sweep/examples.ts'
@@ -32,11 +32,11 @@ beforeAll(async () => {
   if (!change) throw new Error('the change is gone')
   topology = { ...(await playbooksOf(change)).after.topology, backup }
   const { stage } = await example(change.name)
-  const clock = virtualClock(stage.estate.clockMs)
+  const clock = createVirtualClock(stage.estate.clockMs)
   const connect = connectTwin(stage.estate, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const found = await survey(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
+  const found = await surveyHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
   plan = found.plan
   seen = found.facts
 })
@@ -52,7 +52,7 @@ const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): J
 const knowing = (sets: Json | undefined): Facts =>
   new Map([
     ...seen,
-    ...(sets === undefined ? [] : asksBackup(topology).map(ref => [factKey(ref), sets] as const)),
+    ...(sets === undefined ? [] : backupQueries(topology).map(ref => [factKey(ref), sets] as const)),
   ])
 
 describe('what cannot be undone', () => {
@@ -72,7 +72,7 @@ describe('what cannot be undone', () => {
       'backup s60 is of DTR 2.6.15, which no longer runs',
     ],
   ] as const)('is refused with %s', (_, sets, words) => {
-    const [found, ...others] = backupWanted(topology, plan, knowing(sets))
+    const [found, ...others] = checkBackupRequired(topology, plan, knowing(sets))
     expect(others).toEqual([])
     expect(found).toMatchObject({ code: 'RB0869', severity: 'error' })
     expect(found?.message).toContain(words)
@@ -81,25 +81,25 @@ describe('what cannot be undone', () => {
 
   it('is not taken for backed up where no manager could say', () => {
     const untold = new Map([...seen].filter(([key]) => !key.startsWith('backup.sets@')))
-    expect(backupWanted(topology, plan, untold)[0]?.message).toContain('no manager could say')
+    expect(checkBackupRequired(topology, plan, untold)[0]?.message).toContain('no manager could say')
   })
 
   it('is noted with a fresh one, and with an acceptance', () => {
     const versions = { engine: '19.03.5', ucp: '3.2.6', dtr: '2.7.6' }
     const facts = knowing([set(7200), set(60, { versions })])
-    expect(backupWanted(topology, plan, facts).map(one => one.severity)).toEqual(['note'])
-    const noted = unlessBackedUp(finding, topology, facts)
+    expect(checkBackupRequired(topology, plan, facts).map(one => one.severity)).toEqual(['note'])
+    const noted = downgradeIfBackedUp(finding, topology, facts)
     expect([noted.severity, noted.help]).toEqual(['note', undefined])
     const accepted = { ...topology, accepts: [{ code: 'RB0869', reason: 'a lab' }] }
-    expect(backupWanted(accepted, plan, knowing([]))).toMatchObject([
+    expect(checkBackupRequired(accepted, plan, knowing([]))).toMatchObject([
       { severity: 'note', message: expect.stringContaining('(accepted: a lab)') as string },
     ])
   })
 
   it('asks nobody and says nothing where the playbook has no backups made', () => {
     const { backup: _, ...without } = topology
-    expect(asksBackup(without)).toEqual([])
-    expect(backupWanted(without, plan, seen)).toEqual([])
-    expect(unlessBackedUp(finding, without, seen)).toBe(finding)
+    expect(backupQueries(without)).toEqual([])
+    expect(checkBackupRequired(without, plan, seen)).toEqual([])
+    expect(downgradeIfBackedUp(finding, without, seen)).toBe(finding)
   })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { compile } from '../../../src/catalog/compile.ts'
+import { compilePlan } from '../../../src/catalog/compile.ts'
 import { docker } from '../../../src/catalog/docker/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { os } from '../../../src/catalog/os/index.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -16,7 +16,7 @@ function withInstall(install: Topology['docker']['install']): Topology {
   return { ...rest, docker: { ...engine, ...(install ? { install } : {}) } }
 }
 
-const planned = (topology: Topology) => compile(topology, 'f'.repeat(64), [os, docker], new Map())
+const planned = (topology: Topology) => compilePlan(topology, 'f'.repeat(64), [os, docker], new Map())
 
 describe('Docker Engine', () => {
   it('is installed by apt from the given source, with its key first', () => {
@@ -67,7 +67,7 @@ describe('Docker Engine', () => {
       const ucp = whole.ucp && { ...whole.ucp, managers: ['m1'], workers: [] }
       if (!m1 || !ucp) throw new Error('no m1')
       const topology = { ...whole, ucp, hosts: { m1 }, docker: { ...whole.docker, hosts: ['m1'] } }
-      const report = await rehearse(planned(topology), stageOf(topology, bareEstate(topology)))
+      const report = await rehearse(planned(topology), stageOf(topology, createBareEstate(topology)))
       expect(report).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], inDoubt: 0 })
       expect(report.cases).toBeGreaterThan(10)
     },

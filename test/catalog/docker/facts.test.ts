@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { facts } from '../../../src/catalog/docker/facts.ts'
+import { dockerFacts } from '../../../src/catalog/docker/facts.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { allRecorded, answer } from '../os/recorded.ts'
 
-const of = (name: string) => answer(facts, 'docker', name)
+const of = (name: string) => answer(dockerFacts, 'docker', name)
 
 describe('facts of the engine, on recordings', () => {
   it('tells running, stopped, missing and refused apart', () => {
@@ -16,7 +16,7 @@ describe('facts of the engine, on recordings', () => {
   })
 
   it('compares versions by whole components', () => {
-    const engine = facts.find(({ name }) => name === 'docker.engine')
+    const engine = dockerFacts.find(({ name }) => name === 'docker.engine')
     const { exit } = allRecorded('docker').find(([name]) => name === 'engine-running')?.[1] ?? {
       exit: { code: 1, stdout: '', stderr: '' },
     }
@@ -63,7 +63,7 @@ describe('facts of the engine, on recordings', () => {
   })
 
   it("tells a member that is locked or in error from an outsider, with the engine's words and no clock in them", () => {
-    const swarm = facts.find(({ name }) => name === 'docker.swarm')
+    const swarm = dockerFacts.find(({ name }) => name === 'docker.swarm')
     const said = (LocalNodeState: string, Error: string): unknown => {
       const seen = { NodeID: '', NodeAddr: '10.0.0.12', LocalNodeState, ControlAvailable: false, Error }
       return swarm?.parse(
@@ -110,7 +110,7 @@ describe('facts of the engine, on recordings', () => {
     const row = (ID: string, Hostname: string, Status: string): string =>
       JSON.stringify({ ID, Hostname, Status, Availability: 'Active', ManagerStatus: '' })
     const exit = { code: 0, stdout: `${row('a1', 'w1', 'Ready')}\n${row('b2', '', 'Unknown')}\n`, stderr: '' }
-    const ask = (fact: string, args?: Json) => facts.find(({ name }) => name === fact)?.parse(exit, args)
+    const ask = (fact: string, args?: Json) => dockerFacts.find(({ name }) => name === fact)?.parse(exit, args)
     expect(ask('docker.nodes')).toMatchObject([
       { id: 'b2', hostname: 'b2', state: 'unknown' },
       { id: 'a1', hostname: 'w1' },
@@ -118,7 +118,7 @@ describe('facts of the engine, on recordings', () => {
     expect(ask('docker.node', { name: 'w1' })).toMatchObject({ id: 'a1', doubles: 0 })
     expect(ask('docker.duty', { id: 'b2' })).toEqual({ manager: false, drained: false })
     const members = { code: 0, stdout: 'a1|w1|worker|192.0.2.1||linux\nb2||worker|||\nend\n', stderr: '' }
-    const seen = facts.find(({ name }) => name === 'docker.members')?.parse(members, undefined)
+    const seen = dockerFacts.find(({ name }) => name === 'docker.members')?.parse(members, undefined)
     expect(seen).toMatchObject([{ id: 'b2', hostname: 'b2', address: null }, { hostname: 'w1' }])
   })
 
@@ -140,7 +140,7 @@ describe('facts of the engine, on recordings', () => {
   })
 
   it('knows a config by its name whatever its version, as UCP keeps its licence', () => {
-    const config = facts.find(({ name }) => name === 'docker.config')
+    const config = dockerFacts.find(({ name }) => name === 'docker.config')
     const seen = (stdout: string) =>
       config?.parse({ code: 0, stdout, stderr: '' }, { name: 'com.docker.license' })
     expect(seen('com.docker.license-0\ncom.docker.ucp.config-1\n')).toEqual({ name: 'com.docker.license' })
@@ -160,7 +160,7 @@ describe('facts of the engine, on what cannot be told', () => {
   const args = { name: 'x', prefix: 'x', role: 'worker' }
 
   it('never takes a lost link or noise for an answer', () => {
-    for (const fact of facts) {
+    for (const fact of dockerFacts) {
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(
         fact.parse({ code: 1, stdout: '', stderr: 'Error response from daemon: something new' }, args),
@@ -179,7 +179,7 @@ describe('facts of the engine, on what cannot be told', () => {
   it('never gives half an answer to half an output', () => {
     for (const [name, recording] of allRecorded('docker')) {
       const { args: asked, exit, fact } = recording
-      const found = facts.find(one => one.name === fact)
+      const found = dockerFacts.find(one => one.name === fact)
       // Lists of lines cannot tell where they were cut at the end of a line; a cut link has no exit code.
       if (
         !found ||

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { seenAs } from '../../../src/catalog/docker/nodeState.ts'
+import { classifyNodeState } from '../../../src/catalog/docker/nodeState.ts'
 
 it.each([
   ['ready', 'reachable', 'up'],
@@ -14,5 +14,5 @@ it.each([
   ['unknown', null, 'unknown'],
   ['ready', 'unknown', 'unknown'],
 ])('a node that managers call %s and %s is %s', (state, reachability, is) => {
-  expect(seenAs({ state, reachability })).toBe(is)
+  expect(classifyNodeState({ state, reachability })).toBe(is)
 })

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { engineState, peekEngine, swarmOf } from '../../../src/catalog/docker/estate.ts'
-import { model } from '../../../src/catalog/docker/model.ts'
-import { unlocked, unlockKey } from '../../../src/catalog/docker/unlock.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import type { Line } from '../../../src/hosts/session.ts'
+import { ensureEngineState, peekEngine, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { dockerModel } from '../../../src/catalog/docker/model.ts'
+import { withSwarmUnlock, unlockKeyFact } from '../../../src/catalog/docker/unlock.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import type { CommandLine } from '../../../src/hosts/session.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { bench } from '../sh.ts'
 import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
@@ -17,16 +17,16 @@ const topology = platform()
 /** The platform with autolock on. */
 async function autolocked(): Promise<Estate> {
   const estate = await standing(topology)
-  const swarm = swarmOf(estate, 'm1')?.swarm
+  const swarm = findSwarmOfHost(estate, 'm1')?.swarm
   if (swarm) swarm.unlockKey = KEY
   return estate
 }
 
 async function applied(wanted: Topology, estate: Estate) {
   const stage = stageOf(wanted, estate)
-  const heard: Line[] = []
+  const heard: CommandLine[] = []
   const plan = planOf(wanted, await look(wanted, stage))
-  const done = await play(plan, stage, { heard: (_, line) => heard.push(line) })
+  const done = await simulateRun(plan, stage, { heard: (_, line) => heard.push(line) })
   const failed = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
   return { plan, heard, failed, estate: done.estate }
 }
@@ -37,9 +37,9 @@ const locked = (estate: Estate): readonly string[] =>
 describe('a swarm with autolock', () => {
   it('locks a manager whose engine restarts, on the twin as in the field', async () => {
     const estate = await autolocked()
-    osOf(estate, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    getOsState(estate, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const say = (words: string, stdin?: string) =>
-      model({ argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) }, 'm2', estate)
+      dockerModel({ argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) }, 'm2', estate)
     expect(say('docker swarm unlock', KEY)).toMatchObject({ code: 1, stderr: 'Error: swarm is not locked\n' })
     expect(say('docker swarm unlock-key --quiet')).toMatchObject({ code: 0, stdout: `${KEY}\n` })
     const stage = stageOf(topology, estate)
@@ -54,7 +54,7 @@ describe('a swarm with autolock', () => {
     'has every manager unlocked after an upgrade of %j',
     async hosts => {
       const estate = await autolocked()
-      for (const host of hosts) osOf(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+      for (const host of hosts) getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
       const { plan, heard, failed, estate: after } = await applied(topology, estate)
       expect(failed).toEqual([])
       expect(locked(after)).toEqual([])
@@ -66,9 +66,9 @@ describe('a swarm with autolock', () => {
 
   it('has a manager unlocked whose engine was off, with the key of another', async () => {
     const estate = await autolocked()
-    const unit = osOf(estate, 'm3').services['docker']
+    const unit = getOsState(estate, 'm3').services['docker']
     if (unit) unit.active = false
-    engineState(estate, 'm3').halted = { state: 'locked', said: 'locked' }
+    ensureEngineState(estate, 'm3').halted = { state: 'locked', said: 'locked' }
     estate.clockMs += 60_000
     const { failed, estate: after } = await applied(topology, estate)
     expect(failed).toEqual([])
@@ -78,7 +78,7 @@ describe('a swarm with autolock', () => {
 
 describe('the key', () => {
   const parse = (code: number, stdout: string, stderr = '') =>
-    unlockKey.parse({ code, stdout, stderr }, undefined)
+    unlockKeyFact.parse({ code, stdout, stderr }, undefined)
   it('is told, is none, or could not be told', () => {
     expect(parse(0, `${KEY}\n`)).toEqual({ key: KEY })
     expect(parse(1, '', 'no unlock key is set\n')).toEqual({ key: '' })
@@ -106,7 +106,7 @@ esac`,
   ])('engine %s, key %j, command ends with %s: ends with %i', async (state, key, ends, code, given) => {
     const one = host(state)
     try {
-      const { argv } = unlocked({ argv: ['restart', ends] }, key)
+      const { argv } = withSwarmUnlock({ argv: ['restart', ends] }, key)
       const [, , script = '', , ...words] = argv as readonly string[]
       expect((await one.run(script, words, `${key}\n`)).code).toBe(code)
       expect((await one.run('cat $1/given 2>/dev/null || true', [one.dir])).stdout).toBe(given)

@@ -1,36 +1,36 @@
 import { describe, expect, it } from 'vitest'
-import { swarmOf } from '../../../src/catalog/docker/estate.ts'
-import { findings } from '../../../src/catalog/docker/preflight.ts'
-import { engineMove } from '../../../src/catalog/docker/versions.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { checkEngines } from '../../../src/catalog/docker/preflight.ts'
+import { classifyVersionChange } from '../../../src/catalog/docker/versions.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { showOp } from '../../../src/plan/show.ts'
-import { preview } from '../../../src/plan/preview.ts'
-import { play } from '../../../src/twin/play.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 async function old(hosts: readonly string[]) {
   const estate = await standing(platform())
-  for (const host of hosts) osOf(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+  for (const host of hosts) getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   const topology = platform()
   const stage = stageOf(topology, estate)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
-  const run = preview(plan, facts).filter(({ will }) => will !== 'hold')
+  const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
   return { estate, topology, stage, facts, plan, run }
 }
 
 describe('an upgrade of engines', () => {
   it('compares as many components as the playbook writes, and goes only forward', () => {
-    expect(engineMove('18.09.9', '19.03')).toBe('upgrade')
-    expect(engineMove('19.03.5', '19.03')).toBe('stay')
-    expect(engineMove('19.03.5', '19.03.15')).toBe('upgrade')
-    expect(engineMove('20.10.7+dfsg1', '19.03')).toBe('downgrade')
-    expect(engineMove('19.03.15-ce', '19.03.15')).toBe('stay')
-    expect(engineMove('25.0.8m1', '25.0.8')).toBe('stay')
-    expect(engineMove('25.0.8', '25.0.8m1')).toBe('upgrade')
-    expect(engineMove('25.0.8m1', '25.0')).toBe('stay')
+    expect(classifyVersionChange('18.09.9', '19.03')).toBe('upgrade')
+    expect(classifyVersionChange('19.03.5', '19.03')).toBe('stay')
+    expect(classifyVersionChange('19.03.5', '19.03.15')).toBe('upgrade')
+    expect(classifyVersionChange('20.10.7+dfsg1', '19.03')).toBe('downgrade')
+    expect(classifyVersionChange('19.03.15-ce', '19.03.15')).toBe('stay')
+    expect(classifyVersionChange('25.0.8m1', '25.0.8')).toBe('stay')
+    expect(classifyVersionChange('25.0.8', '25.0.8m1')).toBe('upgrade')
+    expect(classifyVersionChange('25.0.8m1', '25.0')).toBe('stay')
   })
 
   it('goes one host at a time, managers first, the registry last, each drained first', async () => {
@@ -48,7 +48,7 @@ describe('an upgrade of engines', () => {
     expect(new Set(lowest)).toEqual(
       new Set(['swarm raft', 'UCP etcd', 'UCP auth store'].flatMap(name => [`${name} 0`, `${name} 1`])),
     )
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
     const words = m1?.run.map(op => `${showOp(op)} ${'exec' in op ? (op.on ?? '') : ''}`)
@@ -61,28 +61,28 @@ describe('an upgrade of engines', () => {
     expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
     const after = await look(topology, stageOf(topology, done.estate))
-    expect(preview(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('names nodes by their ids, since an old node may have the same name', async () => {
     const estate = await standing(platform())
-    const swarm = swarmOf(estate, 'm1')?.swarm
+    const swarm = findSwarmOfHost(estate, 'm1')?.swarm
     const w1 = Object.values(swarm?.nodes ?? {}).find(({ hostname }) => hostname === 'w1')
     if (swarm && w1) swarm.nodes['0ldw1'] = { ...w1 }
-    osOf(estate, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    getOsState(estate, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const topology = platform()
     const stage = stageOf(topology, estate)
-    const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
-    expect(osOf(done.estate, 'w1').packages['docker-ee']).toContain('19.03')
+    expect(getOsState(done.estate, 'w1').packages['docker-ee']).toContain('19.03')
   })
 
   it('warns of full networks where engines cross 18.09, and nowhere else', async () => {
     const seen = async (version: string) => {
       const estate = await standing(platform())
-      osOf(estate, 'w1').packages['docker-ee'] = version
+      getOsState(estate, 'w1').packages['docker-ee'] = version
       const topology = platform()
-      return findings(topology, await look(topology, stageOf(topology, estate))).map(({ code }) => code)
+      return checkEngines(topology, await look(topology, stageOf(topology, estate))).map(({ code }) => code)
     }
     expect(await seen('2:17.06.2~ee-25~3-0~ubuntu')).toEqual(['RB0825'])
     expect(await seen('5:18.09.9~3-0~ubuntu-bionic')).toEqual([])
@@ -92,9 +92,9 @@ describe('an upgrade of engines', () => {
     const { stage, topology, estate } = await old(['m1'])
     const host = estate.hosts['m3']
     if (host) host.up = false
-    const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.outcome).not.toBe('done')
-    expect(osOf(done.estate, 'm1').packages['docker-ee']).toContain('18.09')
+    expect(getOsState(done.estate, 'm1').packages['docker-ee']).toContain('18.09')
   })
 
   it('survives single faults', { timeout: 30_000 }, async () => {

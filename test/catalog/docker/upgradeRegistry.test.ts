@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import type { Estate, Model } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import type { Estate, CommandModel } from '../../../src/twin/estate.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { built, look, playbook, stageOf, watched } from '../../matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
@@ -17,9 +17,9 @@ beforeAll(async () => {
 /** The whole cluster with older engines on some hosts. */
 async function behind(hosts: readonly string[], wanted = topology, from = whole) {
   const estate = structuredClone(from)
-  for (const host of hosts) osOf(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+  for (const host of hosts) getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   const { plan, facts } = await look(wanted, estate)
-  return { estate, plan, facts, due: preview(plan, facts).filter(({ will }) => will !== 'hold') }
+  return { estate, plan, facts, due: forecastPlan(plan, facts).filter(({ will }) => will !== 'hold') }
 }
 
 const memberOn = (estate: Estate, host: string): string =>
@@ -50,18 +50,18 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     expect(performance.run.outcome).toBe('done')
     expect(lowest).toBeGreaterThanOrEqual(0)
     const after = await look(topology, performance.estate)
-    expect(preview(after.plan, after.facts).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(after.plan, after.facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('starts what the new engine left behind of the replica [moby/moby#32607]', async () => {
     const { plan, estate } = await behind(['d2'])
-    const leaves: Model = (line, host, now) => {
+    const leaves: CommandModel = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
         stopReplica(now, memberOn(now, 'd2'))
       return undefined
     }
     const stage = stageOf(estate)
-    const { run } = await play(plan, { ...stage, models: [leaves, ...stage.models] }, { guardProbes: true })
+    const { run } = await simulateRun(plan, { ...stage, models: [leaves, ...stage.models] }, { guardProbes: true })
     expect(run.outcome).toBe('done')
   })
 
@@ -82,27 +82,27 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const all = ['d1', 'd2', 'd3', 'd4', 'd5']
     const { plan, estate } = await behind(['d2', 'd3'], playbook(all), await built('five'))
     // Somebody stops d4 while d2 is upgraded. Five could spare it, so only the step of d3 asks, right before it begins.
-    const stops: Model = (line, host, now) => {
+    const stops: CommandModel = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
         stopReplica(now, memberOn(now, 'd4'))
       return undefined
     }
     const stage = stageOf(estate)
-    const done = await play(plan, { ...stage, models: [stops, ...stage.models] }, { guardProbes: true })
+    const done = await simulateRun(plan, { ...stage, models: [stops, ...stage.models] }, { guardProbes: true })
     expect(done.run.steps.get('docker.upgrade@d3')).toMatchObject({ failure: { why: 'diverged' } })
-    expect(osOf(done.estate, 'd3').packages['docker-ee']).toContain('18.09')
+    expect(getOsState(done.estate, 'd3').packages['docker-ee']).toContain('18.09')
     expect(done.argv.join('\n')).not.toMatch(/drain \S+\/d3/)
   })
 
   it('is held back where a group would lose its majority', async () => {
     const { plan, estate } = await behind(['d2'])
     stopReplica(estate, memberOn(estate, 'd3'))
-    const done = await play(plan, stageOf(estate), { guardProbes: true })
+    const done = await simulateRun(plan, stageOf(estate), { guardProbes: true })
     expect(done.events.at(-1)).toMatchObject({
       kind: 'run-ended',
       held: [{ step: 'docker.upgrade@d2', quorum: 'DTR database' }],
     })
-    expect(osOf(done.estate, 'd2').packages['docker-ee']).toContain('18.09')
+    expect(getOsState(done.estate, 'd2').packages['docker-ee']).toContain('18.09')
   })
 
   it('is refused by name where a member is down already, and not where the group can spare it', async () => {
@@ -136,7 +136,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     expect(
       await codes(now => {
         for (const host of ['m2', 'm3'])
-          Object.assign(osOf(now, host).services['docker'] ?? {}, { active: false })
+          Object.assign(getOsState(now, host).services['docker'] ?? {}, { active: false })
       }),
     ).toEqual([`m1 ${lost} swarm does not say who its members are`])
   })

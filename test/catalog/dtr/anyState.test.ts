@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { membersOf } from '../../../src/catalog/dtr/members.ts'
+import { observeMembership } from '../../../src/catalog/dtr/members.ts'
 import { dtr } from '../../../src/catalog/dtr/index.ts'
-import { differs, mayMigrate } from '../../../src/catalog/dtr/changes.ts'
-import { wantedStorage } from '../../../src/catalog/dtr/plays/objectStorage.ts'
-import { askCluster, wantedOf } from '../../../src/catalog/dtr/questions.ts'
+import { needsStorageSwitch, canMigrateStorage } from '../../../src/catalog/dtr/changes.ts'
+import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
+import { askCluster, asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
 import { copyImages, stopReplica, type TwinDtr, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json } from '../../../src/plan/step.ts'
-import type { Storage } from '../../../src/catalog/dtr/settings.ts'
+import type { StorageSettings } from '../../../src/catalog/dtr/settings.ts'
 import type { StorageSpec, Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
@@ -42,7 +42,7 @@ const changed = (estate: Estate, change: (estate: Estate) => void): Estate => {
   return copy
 }
 const wipe = (estate: Estate, host: string): void => {
-  const engine = engineState(estate, host)
+  const engine = ensureEngineState(estate, host)
   for (const parts of [engine.containers, engine.volumes])
     for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
 }
@@ -51,7 +51,7 @@ const will = async (topology: Topology, estate: Estate) => {
     topology,
     changed(estate, () => undefined),
   )
-  const outlooks = preview(seen.plan, seen.facts)
+  const outlooks = forecastPlan(seen.plan, seen.facts)
   const ids = outlooks.filter(one => one.will !== 'hold').map(one => one.step)
   return {
     seen,
@@ -214,7 +214,7 @@ describe('a stray', () => {
     expect(JSON.stringify(destroy?.run[0])).toContain('runbook-dtr-unknown')
     const silent = changed(found, estate => {
       for (const host of ['d1', 'd2', 'd3'])
-        for (const one of Object.values(engineState(estate, host).containers)) one.exitCode = 137
+        for (const one of Object.values(ensureEngineState(estate, host).containers)) one.exitCode = 137
     })
     const unknown = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), silent)
     expect(unknown.steps.filter(step => step.kind === 'dtr.destroy')).toEqual([])
@@ -225,7 +225,7 @@ describe('an upgrade', () => {
   it('shows its hops and wants a backup accepted', async () => {
     const old = changed(three, estate => {
       for (const host of ['d1', 'd2', 'd3'])
-        for (const one of Object.values(engineState(estate, host).containers))
+        for (const one of Object.values(ensureEngineState(estate, host).containers))
           if (one.labels['com.docker.dtr.version'] !== undefined)
             one.labels['com.docker.dtr.version'] = '2.5.14'
     })
@@ -254,7 +254,7 @@ describe('an upgrade that broke off half way', () => {
   const half = (change: (estate: Estate) => void, behind = ['d2', 'd3'], version = '2.6.15'): Estate =>
     changed(three, estate => {
       for (const host of behind)
-        for (const one of Object.values(engineState(estate, host).containers))
+        for (const one of Object.values(ensureEngineState(estate, host).containers))
           if (one.labels['com.docker.dtr.version'] !== undefined)
             one.labels['com.docker.dtr.version'] = version
       change(estate)
@@ -291,7 +291,7 @@ describe('an upgrade that broke off half way', () => {
 
   it('is ended where one was off, whose version nobody could tell, and beside what is no member', async () => {
     const off = half(estate => {
-      const unit = osOf(estate, 'd3').services['docker']
+      const unit = getOsState(estate, 'd3').services['docker']
       if (unit) unit.active = false
     })
     expect(await pair({ name: 'off', estate: off }, 'three', wanted)).toMatchObject({ end: 'reached' })
@@ -318,7 +318,7 @@ it.each([
   ['d3', -600],
 ])('says of a clock that is off that nothing can be said: %s by %s s', async (host, seconds) => {
   const found = changed(three, estate => {
-    osOf(estate, host).skewMs = seconds * 1000
+    getOsState(estate, host).skewMs = seconds * 1000
   })
   const topology = playbook(['d1', 'd2', 'd3'])
   const { codes, seen } = await will(topology, found)
@@ -332,7 +332,7 @@ describe('a replica whose engine is off', () => {
     async hosts => {
       const found = changed(three, estate => {
         for (const host of hosts) {
-          const unit = osOf(estate, host).services['docker']
+          const unit = getOsState(estate, host).services['docker']
           if (unit) unit.active = false
         }
       })
@@ -360,7 +360,7 @@ describe('settings that differ', () => {
     })
   const says = playbook(['d1', 'd2', 'd3'], { accepts: [{ code: 'RB0858', reason: 'copied on Sunday' }] })
   const copy = (estate: Estate): void => {
-    copyImages(estate, wantedStorage(says.storage) as TwinDtr['storage'])
+    copyImages(estate, publicStorageSettings(says.storage) as TwinDtr['storage'])
   }
 
   it.each([
@@ -389,7 +389,7 @@ describe('settings that differ', () => {
       expect(exports).toEqual([...(old.kind === 'nfs' ? [''] : []), 'nfs://198.51.100.40/export/dtr'])
       const after = twinDtr(performance.estate)
       expect(Object.keys(after?.tags ?? {})).toEqual(Object.keys(twinDtr(three)?.tags ?? {}))
-      expect(after).toMatchObject({ storage: wantedStorage(says.storage), readOnly: false })
+      expect(after).toMatchObject({ storage: publicStorageSettings(says.storage), readOnly: false })
     },
   )
 
@@ -418,7 +418,7 @@ describe('settings that differ', () => {
       ])
       const { performance } = await watched(seen.plan, one)
       expect(performance.run.outcome).toBe('done')
-      expect(twinDtr(performance.estate)).toMatchObject({ storage: wantedStorage(storage), readOnly: false })
+      expect(twinDtr(performance.estate)).toMatchObject({ storage: publicStorageSettings(storage), readOnly: false })
       expect((await will({ ...says, storage: { ...storage, ...more } }, performance.estate)).steps).toEqual(
         [],
       )
@@ -431,7 +431,7 @@ describe('settings that differ', () => {
       if (!dtr) throw new Error('there is a registry')
       dtr.storage = { kind: 'local' }
       for (const tag of Object.values(dtr.tags)) tag.stores = [`local:${id('d1')}`]
-      for (const { labels } of Object.values(engineState(estate, 'd1').containers))
+      for (const { labels } of Object.values(ensureEngineState(estate, 'd1').containers))
         if (labels['com.docker.dtr.version']) labels['com.docker.dtr.version'] = '2.6.10'
       copy(estate)
     })
@@ -484,7 +484,7 @@ describe('settings that differ', () => {
     expect(await codesFor({ regionendpoint: 'https://minio:9000' })).toEqual(['RB0858'])
   })
 
-  it.each<[string, StorageSpec, Storage]>([
+  it.each<[string, StorageSpec, StorageSettings]>([
     [
       "Amazon's endpoint and the whole bucket, written out",
       { ...BUCKET, rootDirectory: '/', endpoint: 'https://s3.eu-west-1.amazonaws.com' },
@@ -511,12 +511,12 @@ describe('settings that differ', () => {
       { kind: 'path', path: '/mnt/dtr' },
     ],
   ])('takes %s for the storage that it is', (_, storage, now) => {
-    expect(differs(storage, { storage: now, empty: false })).toBe(false)
+    expect(needsStorageSwitch(storage, { storage: now, empty: false })).toBe(false)
   })
 
   it('tells folders apart that differ in case alone', () => {
     const now = { storage: { kind: 'nfs', url: 'nfs://nas/export/dtr' }, empty: false }
-    expect(differs({ kind: 'nfs', url: 'nfs://nas/export/DTR' }, now)).toBe(true)
+    expect(needsStorageSwitch({ kind: 'nfs', url: 'nfs://nas/export/DTR' }, now)).toBe(true)
   })
 
   it('does not call a switch done after which an image is not whole, and lets nobody push then', async () => {
@@ -566,7 +566,7 @@ describe('settings that differ', () => {
     const topology = { ...rest, dtr: { ...dtr, version }, storage: { ...storage, options: 'rw,nfsvers=4' } }
     const old = changed(three, estate => {
       for (const { host } of dtr.replicas)
-        for (const { labels } of Object.values(engineState(estate, host).containers))
+        for (const { labels } of Object.values(ensureEngineState(estate, host).containers))
           if (labels['com.docker.dtr.version']) labels['com.docker.dtr.version'] = version
     })
     const { seen, steps } = await will(topology, old)
@@ -578,19 +578,19 @@ describe('settings that differ', () => {
   it('never switches storage with a version that would erase the tags', () => {
     const nfs = { kind: 'nfs', url: 'nfs://a/b' } as const
     const s3 = { kind: 's3' } as StorageSpec
-    expect(['2.5.14', '2.6.3', '2.6.4', '2.7.0'].map(one => mayMigrate(one, nfs))).toEqual([
+    expect(['2.5.14', '2.6.3', '2.6.4', '2.7.0'].map(one => canMigrateStorage(one, nfs))).toEqual([
       false,
       false,
       true,
       true,
     ])
-    expect(['2.6.4', '2.6.5', '2.6.6', '2.10.1'].map(one => mayMigrate(one, s3))).toEqual([
+    expect(['2.6.4', '2.6.5', '2.6.6', '2.10.1'].map(one => canMigrateStorage(one, s3))).toEqual([
       false,
       false,
       true,
       true,
     ])
-    expect(mayMigrate('2.9.0', { kind: 'local' })).toBe(false)
+    expect(canMigrateStorage('2.9.0', { kind: 'local' })).toBe(false)
   })
 
   it('changes the web certificate with its key by environment, once, and keeps name and tags', async () => {
@@ -647,15 +647,15 @@ it('survives a sample of single faults on the way from five to three with a ghos
 
 it('is told by who went on alone, not by old members that came back together and stand first', async () => {
   const topology = playbook(['d1', 'd2', 'd3'])
-  const wanted = wantedOf(topology)
+  const wanted = asDtrTopology(topology)
   const [, , last] = wanted?.dtr.replicas ?? []
   if (!wanted || !last) throw new Error('three replicas')
   const facts = new Map((await look(topology, three)).facts)
-  expect(membersOf(wanted, facts).members).toHaveLength(3)
+  expect(observeMembership(wanted, facts).members).toHaveLength(3)
   const key = factKey(askCluster(wanted, last))
   const told = facts.get(key) as { readonly members: { readonly [id: string]: Json } }
   facts.set(key, { ...told, members: { [last.id]: told.members[last.id] ?? null } })
-  const { witness, members, strays } = membersOf(wanted, facts)
+  const { witness, members, strays } = observeMembership(wanted, facts)
   expect(witness?.host).toBe('d3')
   expect(members.map(({ host }) => host)).toEqual(['d3'])
   expect(strays.map(({ host }) => host)).toEqual(['d1', 'd2'])

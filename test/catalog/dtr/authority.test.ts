@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { trustsUcp } from '../../../src/catalog/dtr/modelTrust.ts'
-import { asked } from '../../../src/catalog/dtr/facts.ts'
-import { renewalOf } from '../../../src/catalog/dtr/renewal.ts'
+import { loginManagerFact } from '../../../src/catalog/dtr/facts.ts'
+import { planCaRotation } from '../../../src/catalog/dtr/renewal.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { askAsked, type Wanted } from '../../../src/catalog/dtr/questions.ts'
+import { askLoginManager, type DtrTopology } from '../../../src/catalog/dtr/questions.ts'
 import { askOwnCertificate } from '../../../src/catalog/ucp/ownCertificate.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../src/plan/step.ts'
-import type { Model } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import type { CommandModel } from '../../../src/twin/estate.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { example } from '../../sweep/examples.ts'
 import { platform } from '../ucp/topology.ts'
 
@@ -26,12 +26,12 @@ describe('a UCP certificate of another authority beside a registry', () => {
       'ucp.recertify@m1',
     ])
     let calls = 0
-    const watch: Model = (_line, _host, estate) => {
+    const watch: CommandModel = (_line, _host, estate) => {
       calls++
       expect(trustsUcp(estate)).toBe(true)
       return undefined
     }
-    const { run, estate } = await play(plan, { ...stage, models: [watch, ...stage.models] }, {})
+    const { run, estate } = await simulateRun(plan, { ...stage, models: [watch, ...stage.models] }, {})
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
     expect(trustsUcp(estate)).toBe(true)
@@ -42,24 +42,24 @@ describe('a UCP certificate of another authority beside a registry', () => {
     const { plan, stage } = await renewing
     const [last] = plan.steps.filter(({ id }) => id === 'ucp.recertify@m1')
     const steps = [{ ...(last ?? expect.fail()), needs: [], requires: [] }]
-    const { estate } = await play({ ...plan, steps }, stage, {})
+    const { estate } = await simulateRun({ ...plan, steps }, stage, {})
     expect(trustsUcp(estate)).toBe(false)
   })
 
   it('goes back the same way, and the registry is never left alone there either', async () => {
     const { plan, stage } = await renewing
-    const done = await play(plan, stage, {})
+    const done = await simulateRun(plan, stage, {})
     for (const host of Object.values(done.estate.hosts)) host.jobs = {}
     const back = moves(plan.steps)
       .map(({ undo, ...step }) => ({ ...step, requires: [], ...(undo ?? expect.fail(step.id)) }))
       .reverse()
     const steps = back.map((step, i) => ({ ...step, needs: back.slice(i - 1, i).map(({ id }) => id) }))
-    const watch: Model = (_line, _host, estate) => {
+    const watch: CommandModel = (_line, _host, estate) => {
       expect(trustsUcp(estate)).toBe(true)
       return undefined
     }
     const models = [watch, ...stage.models]
-    const { run, estate } = await play({ ...plan, steps }, { ...stage, models, estate: done.estate }, {})
+    const { run, estate } = await simulateRun({ ...plan, steps }, { ...stage, models, estate: done.estate }, {})
     expect(run.outcome).toBe('done')
     expect(twinDtr(estate)?.asks).toEqual(twinDtr(stage.estate)?.asks)
   })
@@ -67,7 +67,7 @@ describe('a UCP certificate of another authority beside a registry', () => {
 
 describe('which manager a registry asks', () => {
   const args = { managers: { m1: '10.0.0.1', m2: '10.0.0.2:8443' } }
-  const told = (stdout: string, code = 0) => asked.parse({ code, stdout, stderr: '' }, args)
+  const told = (stdout: string, code = 0) => loginManagerFact.parse({ code, stdout, stderr: '' }, args)
 
   it('is told by name, or that it is none of them; anything else is no answer', () => {
     expect(told('{"ucpHost":"10.0.0.1:443"}\n200\n')).toEqual({ manager: 'm1', direct: true })
@@ -82,7 +82,7 @@ describe('which manager a registry asks', () => {
 })
 
 describe('how a registry is led over to another authority', () => {
-  const wanted = (managers: readonly string[]): Wanted => {
+  const wanted = (managers: readonly string[]): DtrTopology => {
     const topology = platform()
     const { ucp, dtr } = topology
     if (!ucp || !dtr) throw new Error('the platform has both')
@@ -99,8 +99,8 @@ describe('how a registry is led over to another authority', () => {
         [factKey(askOwnCertificate(one.ucp, host)), { ca, cert: 'cert', key: true, served: true }],
       ]),
     )
-    if (asks !== undefined) facts.set(factKey(askAsked(one, replica)), asks)
-    return renewalOf(one, replica, facts)
+    if (asks !== undefined) facts.set(factKey(askLoginManager(one, replica)), asks)
+    return planCaRotation(one, replica, facts)
   }
   const asking = (manager: string | null): Json => ({ manager, direct: manager !== null })
 

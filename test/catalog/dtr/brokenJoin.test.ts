@@ -1,27 +1,27 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
 import { dtr } from '../../../src/catalog/dtr/index.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { margins } from '../../../src/plan/quorum.ts'
+import { computeMargins } from '../../../src/plan/quorum.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { type Performance, play } from '../../../src/twin/play.ts'
+import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from './onTwin.ts'
 
 const topology = example('dtr-ha')
 const ids = (topology.dtr?.replicas ?? []).map(one => one.id).sort()
-const failed = ({ run }: Performance) =>
+const failed = ({ run }: SimulatedRun) =>
   [...run.steps].flatMap(([id, step]) => (step.failure ? [[id, step.failure.why]] : []))
 const again = (estate: Estate): Estate => {
   const copy = structuredClone(estate)
   for (const host of Object.values(copy.hosts)) host.jobs = {}
   return copy
 }
-const carry = (plan: Plan, estate: Estate) => play(plan, stageOf(topology, estate), { guardProbes: true })
+const carry = (plan: Plan, estate: Estate) => simulateRun(plan, stageOf(topology, estate), { guardProbes: true })
 /** Nine containers each, every table on every member, nothing left of a bootstrapper. */
 const isWhole = (estate: Estate): boolean =>
   (topology.dtr?.replicas ?? []).every(({ host, id }) => {
-    const names = Object.keys(engineState(estate, host).containers)
+    const names = Object.keys(ensureEngineState(estate, host).containers)
     return names.filter(name => name.endsWith(`-${id}`)).length === 9 && !names.includes('dtr-phase2')
   }) &&
   Object.values(twinDtr(estate)?.members ?? {}).every(one => one.bare !== true) &&
@@ -35,12 +35,12 @@ describe.each([
   ['hangs', 'hangs', 'timeout'],
 ])('a join whose second phase %s', (_, trouble, why) => {
   let plan: Plan
-  let broken: Performance
+  let broken: SimulatedRun
   beforeAll(async () => {
     const stage = stageOf(topology)
     plan = planOf(topology, await look(topology, stage))
     stage.estate.shared['dtrTrouble'] = { d3: trouble }
-    broken = await play(plan, stage, { guardProbes: true })
+    broken = await simulateRun(plan, stage, { guardProbes: true })
   })
 
   it('fails, and is cleared and done anew when the same plan goes on', async () => {
@@ -55,7 +55,7 @@ describe.each([
     const facts = await look(topology, stage)
     const next = planOf(topology, facts)
     if (trouble === 'half' || trouble === 'bare') {
-      expect(margins(next.quorums, facts)['DTR database']).toMatchObject({ members: 3, up: 2, spare: 0 })
+      expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 3, up: 2, spare: 0 })
       expect(JSON.stringify(dtr.status(topology, facts))).toMatch(
         trouble === 'half' ? /5 of 9 containers up/ : /tables without a copy on/,
       )

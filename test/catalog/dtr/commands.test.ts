@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest'
 import {
-  commands,
+  dtrVendorCommands,
   installCommand,
   joinCommand,
   maxWaitSeconds,
   repairCommand,
   upgradeCommand,
 } from '../../../src/catalog/dtr/commands.ts'
-import { wantedOf } from '../../../src/catalog/dtr/questions.ts'
-import { wantedStorage } from '../../../src/catalog/dtr/plays/objectStorage.ts'
+import { asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
+import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
 import { showCommand, showValue } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { example } from './onTwin.ts'
 
 function run(topology: Topology) {
-  const wanted = wantedOf(topology)
+  const wanted = asDtrTopology(topology)
   const [first, second] = wanted?.dtr.replicas ?? []
   if (!wanted || !first || !second) throw new Error('no registry of two')
   return { run: { ...wanted, manager: wanted.ucp.managers[0] ?? '' }, first, second }
@@ -87,11 +87,11 @@ describe('the bootstrapper’s command lines', () => {
   })
 
   it('names every command with its source and versions', () => {
-    for (const one of commands) {
+    for (const one of dtrVendorCommands) {
       expect(one.source).toMatch(/^(docker\/docs|joeabbey\/diver)[ ,]|^(several )?public .*scripts$/)
       expect(one.versions).not.toBe('')
     }
-    expect(new Set(commands.map(one => one.name)).size).toBe(commands.length)
+    expect(new Set(dtrVendorCommands.map(one => one.name)).size).toBe(dtrVendorCommands.length)
   })
 })
 
@@ -99,8 +99,8 @@ describe('storage as the settings tell it', () => {
   it('is told without secrets for every kind', () => {
     for (const name of ['dtr-ha', 'dtr-5-s3', 'multi-site', 'minimal', 'msr-2.9-mke-3']) {
       const { storage } = example(name)
-      expect(wantedStorage(storage)['kind']).toBe(storage.kind)
-      expect(JSON.stringify(wantedStorage(storage))).not.toContain('secret')
+      expect(publicStorageSettings(storage)['kind']).toBe(storage.kind)
+      expect(JSON.stringify(publicStorageSettings(storage))).not.toContain('secret')
     }
   })
 })

@@ -1,18 +1,18 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { playbookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { containerOn, engineState } from '../../../src/catalog/docker/estate.ts'
-import { keepStorageHost } from '../../../src/catalog/storage/state.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { tally } from '../../../src/plan/quorum.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { findContainerOnHost, ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { updateStorageHost } from '../../../src/catalog/storage/state.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { countQuorum } from '../../../src/plan/quorum.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { type Performance, play } from '../../../src/twin/play.ts'
+import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
 import { CANARY, example, look, planOf, stageOf } from './onTwin.ts'
 
 const topology = example('dtr-ha')
@@ -20,18 +20,18 @@ const [r1, r2, r3] = topology.dtr?.replicas ?? []
 if (!r1 || !r2 || !r3) throw new Error('dtr-ha has three replicas')
 const ids = [r1.id, r2.id, r3.id]
 
-const failuresOf = (done: Performance) =>
+const failuresOf = (done: SimulatedRun) =>
   [...done.run.steps].flatMap(([id, step]) => (step.failure ? [[id, step.failure] as const] : []))
-async function apply(estate: Estate): Promise<{ done: Performance; plan: Plan; facts: Facts }> {
+async function apply(estate: Estate): Promise<{ done: SimulatedRun; plan: Plan; facts: Facts }> {
   const stage = stageOf(topology, structuredClone(estate))
   // Another run has another name, and so other jobs.
   for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
-  return { plan, facts, done: await play(plan, stage, { guardProbes: true }) }
+  return { plan, facts, done: await simulateRun(plan, stage, { guardProbes: true }) }
 }
 const codes = (facts: Facts) =>
-  findings(topology, products, facts)
+  collectFindings(topology, products, facts)
     .filter(one => one.severity !== 'note')
     .map(one => one.code)
 
@@ -75,11 +75,11 @@ describe('a registry on the twin', () => {
       for (const one of Object.values(stage.estate.hosts)) one.jobs = {}
       const plan = planOf(topology, await look(topology, stage))
       const { clockMs } = stage.estate
-      const container = containerOn(stage.estate, host, name)
+      const container = findContainerOnHost(stage.estate, host, name)
       if (!container) throw new Error(`${host} has no ${name}`)
       const restarted = container.healthyMs === null ? { startsMs: clockMs } : { healthyMs: clockMs + 20_000 }
-      engineState(stage.estate, host).containers[name] = { ...container, ...restarted }
-      const done = await play(plan, stage, { guardProbes: true })
+      ensureEngineState(stage.estate, host).containers[name] = { ...container, ...restarted }
+      const done = await simulateRun(plan, stage, { guardProbes: true })
       expect(failuresOf(done)).toEqual([])
       expect(done.events.filter(event => event.kind === 'op-started')).toEqual([])
       expect(done.run.steps.get(step)).toMatchObject({ state: 'done' })
@@ -101,7 +101,7 @@ describe('a registry on the twin', () => {
     ]
     expect([...order].sort((a, b) => ended.indexOf(a) - ended.indexOf(b))).toEqual(order)
     // All is certain but for one file, which UCP may bring to its nodes itself.
-    const unsure = preview(bare.plan, bare.facts).filter(one => one.will === 'depend')
+    const unsure = forecastPlan(bare.plan, bare.facts).filter(one => one.will === 'depend')
     expect(unsure.map(one => one.step)).toEqual(['acceptance.trust@w1'])
     expect(unsure[0]?.after).toContain('dtr.install@d1')
   })
@@ -117,13 +117,13 @@ describe('a registry on the twin', () => {
       accepts: [{ code: 'RB0315', reason: 'there is one machine' }],
       dtr: { ...dtr, replicas: [{ ...replica, host, httpsPort }] },
     })
-    const errors = (port: number) => playbookRules(on(port)).filter(one => one.code === 'RB0709')
+    const errors = (port: number) => checkPlaybookRules(on(port)).filter(one => one.code === 'RB0709')
     expect(errors(443).map(one => one.message)).toEqual([
       `port 443 of '${host}' is UCP's own (its controller)`,
     ])
     expect(errors(4443)).toEqual([])
     const stage = stageOf(on(4443))
-    const done = await play(planOf(on(4443), await look(on(4443), stage)), stage, {})
+    const done = await simulateRun(planOf(on(4443), await look(on(4443), stage)), stage, {})
     expect(failuresOf(done)).toEqual([])
   })
 
@@ -138,12 +138,12 @@ describe('a registry on the twin', () => {
       dtr: { ...dtr, repository, image: `${repository}/dtr:${dtr.version}` },
     }
     const stage = stageOf(own)
-    expect(failuresOf(await play(planOf(own, await look(own, stage)), stage, {}))).toEqual([])
+    expect(failuresOf(await simulateRun(planOf(own, await look(own, stage)), stage, {}))).toEqual([])
   })
 
   it('finds everything in place a second time', async () => {
     const again = await apply(whole)
-    expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+    expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     expect(again.done.events.filter(event => event.kind === 'op-started')).toEqual([])
     expect(codes(again.facts)).toEqual([])
     const rows = products.flatMap(product => product.status(topology, again.facts))
@@ -151,7 +151,7 @@ describe('a registry on the twin', () => {
     expect(rows.filter(row => row.state !== 'ok').map(({ item }) => item)).toEqual(['client: pull', 'backup'])
     expect(rows.map(row => row.detail)).toContain('3 of 3 members healthy')
     const database = again.plan.quorums.find(one => one.name === 'DTR database')
-    expect(database && tally(database, again.facts)).toEqual({ members: 3, up: 3, spare: 1 })
+    expect(database && countQuorum(database, again.facts)).toEqual({ members: 3, up: 3, spare: 1 })
   })
 
   it('keeps every secret out of plan, events, argument lists and the estate', () => {
@@ -177,7 +177,7 @@ describe('a registry on the twin', () => {
       }),
     )
     expect(plan.steps.map(step => step.kind)).toContain('dtr.start')
-    const ran = preview(plan, facts)
+    const ran = forecastPlan(plan, facts)
       .filter(one => one.will === 'run')
       .map(one => one.step)
     expect(ran).toContain('dtr.start@d2')
@@ -197,8 +197,8 @@ describe('a registry on the twin', () => {
 
   it('joins a lost first replica through another member after a person removed it', async () => {
     const lost = changed(estate => {
-      engineState(estate, r1.host).containers = {}
-      engineState(estate, r1.host).volumes = {}
+      ensureEngineState(estate, r1.host).containers = {}
+      ensureEngineState(estate, r1.host).volumes = {}
       Reflect.deleteProperty(twinDtr(estate)?.members ?? {}, r1.id)
     })
     const { done, plan } = await apply(lost)
@@ -211,8 +211,8 @@ describe('a registry on the twin', () => {
   it('names a ghost, takes it out through a healthy replica before anything joins, and joins it anew', async () => {
     const { done, facts, plan } = await apply(
       changed(estate => {
-        engineState(estate, r3.host).containers = {}
-        engineState(estate, r3.host).volumes = {}
+        ensureEngineState(estate, r3.host).containers = {}
+        ensureEngineState(estate, r3.host).volumes = {}
       }),
     )
     expect(codes(facts)).toEqual(['RB0856'])
@@ -241,7 +241,7 @@ describe('a registry on the twin', () => {
   it('finishes an upgrade that stopped half way, and asks for a backup first', async () => {
     const { facts, done } = await apply(
       changed(estate => {
-        for (const one of Object.values(engineState(estate, r2.host).containers))
+        for (const one of Object.values(ensureEngineState(estate, r2.host).containers))
           if (one.labels['com.docker.dtr.version'] !== undefined)
             one.labels['com.docker.dtr.version'] = '2.7.5'
       }),
@@ -249,7 +249,7 @@ describe('a registry on the twin', () => {
     expect(codes(facts)).toEqual(['RB0851', 'RB0882'])
     expect(failuresOf(done)).toEqual([])
     expect(
-      Object.values(engineState(done.estate, r2.host).containers).map(
+      Object.values(ensureEngineState(done.estate, r2.host).containers).map(
         one => one.labels['com.docker.dtr.version'],
       ),
     ).not.toContain('2.7.5')
@@ -265,7 +265,7 @@ describe('what can go wrong on the way', () => {
 
   it('stops before the registry when one host takes another disk for the shared storage', async () => {
     const { done } = await from(estate => {
-      keepStorageHost(estate, 'd3', { ownDisk: true })
+      updateStorageHost(estate, 'd3', { ownDisk: true })
     })
     expect(failuresOf(done).map(([id]) => id)).toContain('storage.prove@d3')
     expect(twinDtr(done.estate)).toBeUndefined()
@@ -276,7 +276,7 @@ describe('what can go wrong on the way', () => {
       estate.shared['dtrTrouble'] = { d2: true }
     })
     expect(failuresOf(done).map(([id, failure]) => [id, failure.why])).toEqual([['dtr.join@d2', 'exit']])
-    expect(Object.keys(engineState(done.estate, 'd2').volumes).some(name => name.endsWith(r2.id))).toBe(true)
+    expect(Object.keys(ensureEngineState(done.estate, 'd2').volumes).some(name => name.endsWith(r2.id))).toBe(true)
     const again = await apply(done.estate)
     expect(failuresOf(again.done)).toEqual([])
     expect(Object.keys(twinDtr(again.done.estate)?.members ?? {}).sort()).toEqual([...ids].sort())
@@ -293,7 +293,7 @@ describe('what can go wrong on the way', () => {
 
   it('refuses to touch remains that are not ours', async () => {
     const { done } = await from(estate => {
-      engineState(estate, 'd1').volumes[`dtr-rethink-${r1.id}`] = {
+      ensureEngineState(estate, 'd1').volumes[`dtr-rethink-${r1.id}`] = {
         driver: 'local',
         options: {},
         files: { precious: 'data' },
@@ -301,12 +301,12 @@ describe('what can go wrong on the way', () => {
     })
     const [[id, failure] = []] = failuresOf(done)
     expect([id, failure?.why === 'exit' && failure.code]).toEqual(['dtr.install@d1', 3])
-    expect(engineState(done.estate, 'd1').volumes[`dtr-rethink-${r1.id}`]?.files['precious']).toBe('data')
+    expect(ensureEngineState(done.estate, 'd1').volumes[`dtr-rethink-${r1.id}`]?.files['precious']).toBe('data')
   })
 
   it('says that a host has no curl instead of guessing', async () => {
     const { done } = await from(estate => {
-      osOf(estate, 'd1').curl = false
+      getOsState(estate, 'd1').curl = false
     })
     const [[, failure] = []] = failuresOf(done)
     expect(['unobservable', 'exit']).toContain(failure?.why)

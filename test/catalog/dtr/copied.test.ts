@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { askCopied, canLook, copied, copiedScript } from '../../../src/catalog/dtr/copied.ts'
+import { askCopyComparison, canVerifyCopy, copyComparisonFact, compareStorageScript } from '../../../src/catalog/dtr/copied.ts'
 import { bench } from '../sh.ts'
 
 const ID = '0123456789ab'
@@ -14,8 +14,8 @@ describe('whether images were copied, asked of two real folders', () => {
     )
     const look = async (most = '500', folder = 'new') => {
       const words = [most, ID, 'path', `${one.dir}/${folder}`]
-      const said = await one.run(copiedScript, words)
-      return copied.parse({ ...said, code: said.code ?? undefined }, undefined)
+      const said = await one.run(compareStorageScript, words)
+      return copyComparisonFact.parse({ ...said, code: said.code ?? undefined }, undefined)
     }
     return { ...one, look, sh: (script: string) => one.run(`cd "$1" && ${script}`, [one.dir]) }
   }
@@ -54,12 +54,12 @@ describe('whether images were copied, asked of two real folders', () => {
 it('is asked of folders only, and told from an export that is not mounted yet', () => {
   const replica = { host: 'd1', id: ID, httpPort: 80, httpsPort: 443 }
   const target = ['nfs', '10.0.0.9', '/images', '']
-  expect(askCopied({ kind: 'nfs', url: 'nfs://10.0.0.9/images' }, replica)?.args).toEqual({ id: ID, target })
-  expect(askCopied({ kind: 'local' }, replica)).toBeUndefined()
-  const later = copied.parse({ code: 32, stdout: '', stderr: 'mount: bad option' }, undefined)
-  expect(canLook({ kind: 'local' }, later)).toBe(true)
-  expect(canLook({ kind: 's3', bucket: 'b' }, later)).toBe(false)
+  expect(askCopyComparison({ kind: 'nfs', url: 'nfs://10.0.0.9/images' }, replica)?.args).toEqual({ id: ID, target })
+  expect(askCopyComparison({ kind: 'local' }, replica)).toBeUndefined()
+  const later = copyComparisonFact.parse({ code: 32, stdout: '', stderr: 'mount: bad option' }, undefined)
+  expect(canVerifyCopy({ kind: 'local' }, later)).toBe(true)
+  expect(canVerifyCopy({ kind: 's3', bucket: 'b' }, later)).toBe(false)
   // The old storage hangs, and the question with it: then the copy is a person's word.
-  const hung = copied.parse({ code: 137, stdout: '', stderr: '' }, undefined)
-  expect(canLook({ kind: 'nfs', url: 'nfs://gone/x' }, hung)).toBe(false)
+  const hung = copyComparisonFact.parse({ code: 137, stdout: '', stderr: '' }, undefined)
+  expect(canVerifyCopy({ kind: 'nfs', url: 'nfs://gone/x' }, hung)).toBe(false)
 })

@@ -1,13 +1,13 @@
 import { beforeAll, expect, it } from 'vitest'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
-import { health } from '../../../src/catalog/dtr/health.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { dtrHealth } from '../../../src/catalog/dtr/health.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
-import { keepStore, storageHost, storeOf } from '../../../src/catalog/storage/state.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { setStore, getStorageHost, getStore } from '../../../src/catalog/storage/state.ts'
 import { sha256 } from '../../../src/catalog/ucp/modelBootstrapper.ts'
-import { twinUcp } from '../../../src/catalog/ucp/estate.ts'
-import { type Margin, margins } from '../../../src/plan/quorum.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { type Margin, computeMargins } from '../../../src/plan/quorum.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { type Built, built } from '../recover/onTwin.ts'
 
@@ -31,19 +31,19 @@ async function after(change: (estate: Estate) => void): Promise<{
   change(estate)
   const { topology } = cluster
   const { facts, findings, plan } = await cluster.look(estate, products)
-  const database = margins(plan.quorums, facts)['DTR database']
-  const { state, verdict, recipe = '' } = health(topology, facts)
-  const fits = fitting({ topology, facts, lost: [] }).map(({ name }) => name)
+  const database = computeMargins(plan.quorums, facts)['DTR database']
+  const { state, verdict, recipe = '' } = dtrHealth(topology, facts)
+  const fits = findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { state, verdict, recipe, fits, codes: findings.map(({ code }) => code), database }
 }
 
 const cutOff = (estate: Estate, host: string): void => {
   const found = estate.hosts[host]
-  if (found) found.state['storage'] = { ...storageHost(estate, host), cutOff: true }
+  if (found) found.state['storage'] = { ...getStorageHost(estate, host), cutOff: true }
 }
 
 it.each<[string, string, (estate: Estate) => void]>([
-  ['every replica', 'unwell', estate => keepStore(estate, URL, { ...storeOf(estate, URL), down: true })],
+  ['every replica', 'unwell', estate => setStore(estate, URL, { ...getStore(estate, URL), down: true })],
   [
     'two of three',
     'unwell',
@@ -70,7 +70,7 @@ it.each<[string, string, (estate: Estate) => void]>([
 
 const withoutContainers = (estate: Estate, hosts: readonly string[]): void => {
   for (const host of hosts) {
-    const { containers } = engineState(estate, host)
+    const { containers } = ensureEngineState(estate, host)
     for (const name of Object.keys(containers))
       if (name.startsWith('dtr-')) Reflect.deleteProperty(containers, name)
   }
@@ -96,7 +96,7 @@ it.each<[string, (estate: Estate) => void]>([
     'answer without their engines',
     estate => {
       for (const host of ['d1', 'd2', 'd3'])
-        Object.assign(osOf(estate, host).services['docker'] ?? {}, { active: false })
+        Object.assign(getOsState(estate, host).services['docker'] ?? {}, { active: false })
     },
   ],
   [
@@ -114,7 +114,7 @@ it.each<[string, (estate: Estate) => void]>([
 
 it('does not call a majority lost that it could not ask for', async () => {
   const said = await after(estate => {
-    const ucp = twinUcp(estate)
+    const ucp = getSimulatedUcp(estate)
     if (ucp) ucp.adminPasswordSha256 = sha256('changed in UCP meanwhile')
   })
   expect(said).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })

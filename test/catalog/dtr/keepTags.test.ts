@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { images, imagesScript } from '../../../src/catalog/dtr/images.ts'
-import { keepScript } from '../../../src/catalog/dtr/scripts.ts'
+import { imageIntegrityFact, checkImagesScript } from '../../../src/catalog/dtr/images.ts'
+import { switchStorageScript } from '../../../src/catalog/dtr/scripts.ts'
 import { bench } from '../sh.ts'
 
 const pem = (name: string) => readFileSync(new URL(`../../../playbooks/files/${name}.pem`, import.meta.url))
@@ -74,7 +74,7 @@ it.each([
   async (given, rest) => {
     settings = given
     const one = bench()
-    const said = await one.run(keepScript, [port], `${LOGIN}${section}\n`)
+    const said = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
     expect(said).toMatchObject({ code: 0, stderr: '' })
     expect(put.map(text => JSON.parse(text) as unknown)).toEqual([
       { keep_metadata: true, storage: JSON.parse(section) as unknown, ...rest },
@@ -88,7 +88,7 @@ it.each(['{"config":{"storage":{"filesystem":{}}}}', '{"storage":null}', '[]', '
   async given => {
     settings = given
     const one = bench()
-    const said = await one.run(keepScript, [port], `${LOGIN}${section}\n`)
+    const said = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
     expect(said.code).toBe(3)
     expect(said.stderr).toContain('nothing was changed')
     expect(put).toEqual([])
@@ -99,8 +99,8 @@ it.each(['{"config":{"storage":{"filesystem":{}}}}', '{"storage":null}', '[]', '
 it('tells of an image in each repository whether all of it is in the storage', async () => {
   const one = bench()
   const look = async () => {
-    const said = await one.run(imagesScript, ['dtr.example.com', port, '3'], LOGIN)
-    return images.parse({ ...said, code: said.code ?? undefined }, undefined)
+    const said = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
+    return imageIntegrityFact.parse({ ...said, code: said.code ?? undefined }, undefined)
   }
   expect(await look()).toEqual({ images: { 'admin/app:1.0': true } })
   blobs.delete(sha('layer'))

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { flagsOf, unknownFlag } from '../../../src/catalog/dtr/modelFlags.ts'
+import { parseFlags, findUnknownFlag } from '../../../src/catalog/dtr/modelFlags.ts'
 
 const verbs = {
   I: 'install',
@@ -68,10 +68,10 @@ it.each(
   const flag = `--${name.toLowerCase()}`
   // A switch takes nothing from the word behind it.
   const words = name === name.toLowerCase() ? [flag, 'x', '--debug'] : [flag, '--debug']
-  const flags = flagsOf(words)
+  const flags = parseFlags(words)
   expect([...flags.keys()].sort()).toEqual([...new Set([flag, '--debug'])].sort())
   for (const [letter, verb] of Object.entries(verbs)) {
-    const takes = (version: string): boolean => unknownFlag(verb, version, flags) === undefined
+    const takes = (version: string): boolean => findUnknownFlag(verb, version, flags) === undefined
     expect([verb, takes('2.7.6'), takes('2.9.10')]).toEqual([
       verb,
       always.includes(letter),
@@ -82,7 +82,7 @@ it.each(
 
 it('takes from a version on what came with it', () => {
   const takes = (verb: string, flag: string, version: string): boolean =>
-    unknownFlag(verb, version, flagsOf([flag])) === undefined
+    findUnknownFlag(verb, version, parseFlags([flag])) === undefined
   expect(['2.6.3', '2.6.4'].map(one => takes('reconfigure', '--storage-migrated', one))).toEqual([
     false,
     true,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { mount, mountsAs, mountScript } from '../../../src/catalog/dtr/mount.ts'
+import { mountFact, mountOptionsCheck, mountScript } from '../../../src/catalog/dtr/mount.ts'
 import { bench } from '../sh.ts'
 
 const ID = '0123456789ab'
@@ -7,7 +7,7 @@ const ask = async (docker: string) => {
   const one = bench({ docker })
   const said = await one.run(mountScript, [ID])
   one.done()
-  return mount.parse({ ...said, code: said.code ?? undefined }, undefined)
+  return mountFact.parse({ ...said, code: said.code ?? undefined }, undefined)
 }
 const volume = (name: string) =>
   `case "$*" in "volume ls"*) echo dtr-ca-${ID}; echo ${name} ;; *" ${name}") echo addr=10.0.0.9,rw,nfsvers=4 ;; *) exit 1 ;; esac`
@@ -24,8 +24,8 @@ it('tells no such volume from an engine that does not answer', async () => {
 it('takes options in any order for the same, and asks nothing where the playbook names none', () => {
   const replica = { host: 'd1', id: ID, httpPort: 80, httpsPort: 443 }
   const nfs = { kind: 'nfs', url: 'nfs://10.0.0.9/images' } as const
-  expect(mountsAs({ ...nfs, options: 'rw, nfsvers=4' }, replica)?.is).toEqual({
+  expect(mountOptionsCheck({ ...nfs, options: 'rw, nfsvers=4' }, replica)?.is).toEqual({
     options: ['nfsvers=4', 'rw'],
   })
-  expect(mountsAs(nfs, replica)).toBeUndefined()
+  expect(mountOptionsCheck(nfs, replica)).toBeUndefined()
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { storageSection } from '../../../src/catalog/dtr/plays/objectStorage.ts'
+import { storageSectionJson } from '../../../src/catalog/dtr/plays/objectStorage.ts'
 import type { Value } from '../../../src/plan/step.ts'
 import type { StorageSpec } from '../../../src/playbook/topology.ts'
 
@@ -12,7 +12,7 @@ function text(value: Value): string {
   if ('json' in value) return JSON.stringify(text(value.json))
   return 'secret' in value && value.secret === 'file:gcs.json' ? JSON.stringify(KEY) : 'pass"word'
 }
-const sent = (storage: StorageSpec): unknown => JSON.parse((storageSection(storage) ?? []).map(text).join(''))
+const sent = (storage: StorageSpec): unknown => JSON.parse((storageSectionJson(storage) ?? []).map(text).join(''))
 
 it('gives the registry the key of a bucket at Google itself, not the path of a file', () => {
   const keyFile = { secret: 'file:gcs.json' }

@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs'
-import { compile, questions } from '../../../src/catalog/compile.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../src/plan/step.ts'
-import { observe } from '../../../src/run/observe.ts'
+import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import type { Stage } from '../../../src/twin/play.ts'
+import type { SimulationSetup } from '../../../src/twin/play.ts'
 
 /** Every secret reference of a playbook gets a value that is easy to look for. */
 export const CANARY = 'k4n4ry'
@@ -27,7 +27,7 @@ export function example(name: string): Topology {
   return topology
 }
 
-export function stageOf(topology: Topology, estate: Estate = bareEstate(topology)): Stage {
+export function stageOf(topology: Topology, estate: Estate = createBareEstate(topology)): SimulationSetup {
   return {
     estate,
     models: products.map(product => product.model),
@@ -47,11 +47,11 @@ export function stageOf(topology: Topology, estate: Estate = bareEstate(topology
 /** What planning would see of the stage's estate. */
 export async function look(
   topology: Topology,
-  stage: Stage,
+  stage: SimulationSetup,
   also: (facts: Facts) => readonly FactRef[] = () => [],
 ): Promise<Facts> {
   const estate = structuredClone(stage.estate)
-  const clock = virtualClock(estate.clockMs)
+  const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(estate, stage.models, clock, { guardProbes: true })
   const world = {
     ...stage,
@@ -66,15 +66,15 @@ export async function look(
   const asked = new Set<string>()
   for (let round = 0; round < 4; round++) {
     const open = [
-      ...questions(topology, products, compile(topology, '', products, facts)),
+      ...listRequiredFacts(topology, products, compilePlan(topology, '', products, facts)),
       ...also(facts),
     ].filter(ref => !asked.has(factKey(ref)))
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const seen = await observe(open, world, openSessions(topology.hosts, connect))
+    const seen = await readFactsFromHosts(open, world, openSessions(topology.hosts, connect))
     for (const [key, value] of seen.facts) facts.set(key, value)
   }
   throw new Error('the plan still asks new questions')
 }
 
-export const planOf = (topology: Topology, facts: Facts) => compile(topology, 'playbook', products, facts)
+export const planOf = (topology: Topology, facts: Facts) => compilePlan(topology, 'playbook', products, facts)

@@ -2,17 +2,17 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/dtr/findings.ts'
+import { dtrFindings } from '../../../src/catalog/dtr/findings.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { simulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { heard } from '../../cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-other-nodes-'))
-const text = readFileSync(join(packageRoot(), 'playbooks/dtr-ha.yml'), 'utf8')
+const text = readFileSync(join(findPackageRoot(), 'playbooks/dtr-ha.yml'), 'utf8')
 
 beforeAll(() => {
-  cpSync(join(packageRoot(), 'playbooks/files'), join(folder, 'files'), { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks/files'), join(folder, 'files'), { recursive: true })
 })
 afterAll(() => {
   rmSync(folder, { recursive: true })
@@ -25,7 +25,7 @@ async function seenAfter(before: string, after: string, prune = false) {
   writeFileSync(next, after)
   const { io } = heard(folder)
   const playbook = await loadValidPlaybook(next, io, prune)
-  const { estate } = await simulatedHosts(playbook, await loadValidPlaybook(old, io))
+  const { estate } = await createSimulatedHosts(playbook, await loadValidPlaybook(old, io))
   return { ...(await surveySimulated(playbook, estate)), topology: playbook.topology }
 }
 
@@ -45,7 +45,7 @@ it('takes a registry for possible where no manager could tell whether there is t
   const moved = text.replaceAll(/\bd([123])\b/g, 'e$1').replaceAll('198.51.100.2', '198.51.100.5')
   const { topology, facts } = await seenAfter(text, moved)
   const told = new Map([...facts].filter(([key]) => !key.startsWith('docker.networks@')))
-  expect(findings(topology, told).map(({ code }) => code)).toContain('RB0888')
+  expect(dtrFindings(topology, told).map(({ code }) => code)).toContain('RB0888')
 })
 
 it('installs one beside nodes that the playbook does not name where there was none', async () => {
@@ -85,6 +85,6 @@ it('does not take a registry for lost whose replicas are all to listen elsewhere
   const there = {
     [id]: { version: '2.7.6', running: true, containers: 9, up: 9, volumes: 5, httpsPort: 4443 },
   }
-  const codes = findings(topology, new Map([...facts, ['dtr.replica@d1', there]])).map(({ code }) => code)
+  const codes = dtrFindings(topology, new Map([...facts, ['dtr.replica@d1', there]])).map(({ code }) => code)
   expect(codes).not.toContain('RB0817')
 })

@@ -4,15 +4,15 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { cluster, ping, settings } from '../../../src/catalog/dtr/facts.ts'
+import { clusterFact, pingFact, settingsFact } from '../../../src/catalog/dtr/facts.ts'
 import {
   apiScript,
-  clusterScript,
-  leaveScript,
+  clusterStatusScript,
+  removeIfMemberScript,
   settingsScript,
-  unknownScript,
+  assertNotMemberScript,
 } from '../../../src/catalog/dtr/scripts.ts'
-import { image, tag } from '../../../src/catalog/acceptance/facts.ts'
+import { testImageFact, testTagFact } from '../../../src/catalog/acceptance/facts.ts'
 import {
   pullScript,
   pushScript,
@@ -115,23 +115,23 @@ describe('our scripts against a registry', () => {
 
   it('reads ping, cluster and settings with a password full of quotes', async () => {
     const one = bench()
-    const pinged = ping.probe({ port }).argv as string[]
+    const pinged = pingFact.probe({ port }).argv as string[]
     const answer = await one.run('exec "$@"', pinged)
-    expect(ping.parse({ ...answer, code: answer.code ?? undefined }, { port })).toEqual({
+    expect(pingFact.parse({ ...answer, code: answer.code ?? undefined }, { port })).toEqual({
       code: 200,
       healthy: true,
       database: true,
       error: '',
     })
-    const status = await one.run(clusterScript, [port], LOGIN)
-    expect(cluster.parse({ ...status, code: status.code ?? undefined }, {})).toMatchObject({
+    const status = await one.run(clusterStatusScript, [port], LOGIN)
+    expect(clusterFact.parse({ ...status, code: status.code ?? undefined }, {})).toMatchObject({
       count: 3,
       ids: expect.any(Array) as unknown,
     })
-    const wrong = await one.run(clusterScript, [port], 'user = "admin:no"\n')
-    expect(cluster.parse({ ...wrong, code: wrong.code ?? undefined }, {})).toEqual({ code: 401 })
+    const wrong = await one.run(clusterStatusScript, [port], 'user = "admin:no"\n')
+    expect(clusterFact.parse({ ...wrong, code: wrong.code ?? undefined }, {})).toEqual({ code: 401 })
     const set = await one.run(settingsScript, [port], LOGIN)
-    expect(settings.parse({ ...set, code: set.code ?? undefined }, {})).toEqual({
+    expect(settingsFact.parse({ ...set, code: set.code ?? undefined }, {})).toEqual({
       host: 'dtr.example.com',
       replicas: {},
       certificate: '',
@@ -146,20 +146,20 @@ describe('our scripts against a registry', () => {
 
   it('tells "nobody listens" from all else', async () => {
     const one = bench()
-    const gone = await one.run(clusterScript, ['1'], LOGIN)
-    expect(cluster.parse({ ...gone, code: gone.code ?? undefined }, {})).toBeNull()
+    const gone = await one.run(clusterStatusScript, ['1'], LOGIN)
+    expect(clusterFact.parse({ ...gone, code: gone.code ?? undefined }, {})).toBeNull()
     const none = await one.run(settingsScript, ['1'], LOGIN)
-    expect(settings.parse({ ...none, code: none.code ?? undefined }, {})).toBeNull()
+    expect(settingsFact.parse({ ...none, code: none.code ?? undefined }, {})).toBeNull()
     one.done()
   })
 
   it('knows a member, and says how to go on', async () => {
     const one = bench()
-    expect((await one.run(unknownScript, [port, 'ffffffffffff'], LOGIN)).code).toBe(0)
-    const known = await one.run(unknownScript, [port, 'f2277ad178f7'], LOGIN)
+    expect((await one.run(assertNotMemberScript, [port, 'ffffffffffff'], LOGIN)).code).toBe(0)
+    const known = await one.run(assertNotMemberScript, [port, 'f2277ad178f7'], LOGIN)
     expect(known.code).toBe(3)
     expect(known.stderr).toContain('already knows replica f2277ad178f7')
-    expect((await one.run(unknownScript, [port, 'ffffffffffff'], 'user = "admin:no"\n')).code).toBe(22)
+    expect((await one.run(assertNotMemberScript, [port, 'ffffffffffff'], 'user = "admin:no"\n')).code).toBe(22)
     one.done()
   })
 
@@ -175,14 +175,14 @@ describe('our scripts against a registry', () => {
       ...Object.keys(health).map(id => [id, 3] as const),
       ['ffffffffffff', 0] as const,
     ])
-      expect([id, (await one.run(unknownScript, ['443', id], LOGIN)).code]).toEqual([id, code])
+      expect([id, (await one.run(assertNotMemberScript, ['443', id], LOGIN)).code]).toEqual([id, code])
     one.done()
   })
 
   it('has a member removed, is done with an id that nobody knows, and with a registry that cannot say does neither', async () => {
     const one = bench()
     const leave = (id: string, login = LOGIN) =>
-      one.run(leaveScript, [port, id, 'echo', 'removed', id], login)
+      one.run(removeIfMemberScript, [port, id, 'echo', 'removed', id], login)
     expect(await leave('f2277ad178f7')).toMatchObject({ code: 0, stdout: 'removed f2277ad178f7\n' })
     expect(await leave('ffffffffffff')).toMatchObject({ code: 0, stdout: '' })
     const untold = await leave('f2277ad178f7', 'user = "admin:no"\n')
@@ -205,7 +205,7 @@ describe('our scripts against a registry', () => {
     const one = bench()
     const pull = async (ref: string, login = LOGIN, repository = 'admin/check') => {
       const answer = await one.run(pullScript, [registry(), port, repository, ref], login)
-      return image.parse({ ...answer, code: answer.code ?? undefined }, {})
+      return testImageFact.parse({ ...answer, code: answer.code ?? undefined }, {})
     }
     expect(await pull('proof')).toEqual({ digest: sha(manifest), blobs: 2, whole: true })
     expect(await pull(sha(manifest))).toEqual({ digest: sha(manifest), blobs: 2, whole: true })
@@ -243,7 +243,7 @@ describe('our scripts against a registry', () => {
     const one = bench()
     const ask = async (ref: string, ...than: readonly string[]) => {
       const answer = await one.run(tagScript, [registry(), port, 'admin/check', ref, ...than], LOGIN)
-      return tag.parse({ ...answer, code: answer.code ?? undefined }, {})
+      return testTagFact.parse({ ...answer, code: answer.code ?? undefined }, {})
     }
     expect(await ask('proof')).toEqual({ digest: sha(manifest) })
     expect(await ask('proof', sha(manifest))).toEqual({ digest: sha(manifest), same: true })

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FATAL_LINE } from '../../../src/catalog/docker/api.ts'
-import { readClusterStatus } from '../../../src/catalog/dtr/clusterStatus.ts'
-import { readParts } from '../../../src/catalog/dtr/containers.ts'
-import { ca, facts, helper, ping, replica } from '../../../src/catalog/dtr/facts.ts'
-import { readSettings } from '../../../src/catalog/dtr/settings.ts'
-import { installMessages, joinMessages, unhealthyText } from '../../../src/catalog/dtr/messages.ts'
+import { parseClusterStatus } from '../../../src/catalog/dtr/clusterStatus.ts'
+import { parseHostContainers } from '../../../src/catalog/dtr/containers.ts'
+import { caFact, dtrFacts, helperFact, pingFact, replicaFact } from '../../../src/catalog/dtr/facts.ts'
+import { parseDtrSettings } from '../../../src/catalog/dtr/settings.ts'
+import { installMessages, joinMessages, unhealthyReplicasError } from '../../../src/catalog/dtr/messages.ts'
 import type { Json } from '../../../src/plan/step.ts'
 
 const fixture = (name: string) => readFileSync(new URL(`../../fixtures/dtr/${name}`, import.meta.url), 'utf8')
@@ -24,7 +24,7 @@ function changed(change: (document: Any) => void): string {
 
 describe('cluster_status', () => {
   it('is whole when every member is well and fresh', () => {
-    expect(readClusterStatus(output(status))).toEqual({
+    expect(parseClusterStatus(output(status))).toEqual({
       members: Object.fromEntries(
         ['f2277ad178f7', 'f3712d9c419a', 'f58cf364e3df'].map(id => [
           id,
@@ -44,8 +44,8 @@ describe('cluster_status', () => {
   })
 
   it('does not believe an old OK', () => {
-    expect(readClusterStatus(output(status, 200, NOW + 600))).toMatchObject({ healthy: 0, whole: false })
-    expect(readClusterStatus(output(status, 200, NOW - 86_400))).toMatchObject({ healthy: 0, whole: false })
+    expect(parseClusterStatus(output(status, 200, NOW + 600))).toMatchObject({ healthy: 0, whole: false })
+    expect(parseClusterStatus(output(status, 200, NOW - 86_400))).toMatchObject({ healthy: 0, whole: false })
   })
 
   it('reads issues in both places', () => {
@@ -58,7 +58,7 @@ describe('cluster_status', () => {
         Object.assign(document['rethink_system_tables'] ?? {}, { current_issues: [issue] }),
       ),
     ])
-      expect(readClusterStatus(seen)).toMatchObject({
+      expect(parseClusterStatus(seen)).toMatchObject({
         issues: ['... some replicas are not ready. The following servers are not reachable: x'],
         whole: false,
       })
@@ -67,11 +67,11 @@ describe('cluster_status', () => {
   it('is not whole with a server missing, a table not ready, or no tables at all', () => {
     const tables = (document: Any) =>
       document['rethink_system_tables'] as unknown as { [key: string]: unknown[] }
-    expect(readClusterStatus(changed(document => tables(document)['server_status']?.pop()))).toMatchObject({
+    expect(parseClusterStatus(changed(document => tables(document)['server_status']?.pop()))).toMatchObject({
       connected: false,
       whole: false,
     })
-    expect(readClusterStatus(changed(document => (tables(document)['table_status'] = [])))).toMatchObject({
+    expect(parseClusterStatus(changed(document => (tables(document)['table_status'] = [])))).toMatchObject({
       tablesReady: false,
       whole: false,
     })
@@ -80,27 +80,27 @@ describe('cluster_status', () => {
         all_replicas_ready: false,
       }),
     )
-    expect(readClusterStatus(unready)).toMatchObject({ tablesReady: false, writable: true, whole: false })
+    expect(parseClusterStatus(unready)).toMatchObject({ tablesReady: false, writable: true, whole: false })
     const cut = changed(document =>
       Object.assign(
         ((tables(document)['server_status']?.[0] as Any)['network'] as Any)['connected_to'] ?? {},
         { other: false },
       ),
     )
-    expect(readClusterStatus(cut)).toMatchObject({ connected: false })
+    expect(parseClusterStatus(cut)).toMatchObject({ connected: false })
   })
 
   it('tells a refusal from an answer, and neither from noise', () => {
-    expect(readClusterStatus(output('{"errors":[]}', 401))).toEqual({ code: 401 })
-    expect(readClusterStatus(output('<html>'))).toBeUndefined()
-    expect(readClusterStatus(output('{"replica_health": []}'))).toBeUndefined()
+    expect(parseClusterStatus(output('{"errors":[]}', 401))).toEqual({ code: 401 })
+    expect(parseClusterStatus(output('<html>'))).toBeUndefined()
+    expect(parseClusterStatus(output('{"replica_health": []}'))).toBeUndefined()
   })
 
   it('never answers to what was cut short', () => {
     const whole = output(status)
     fc.assert(
       fc.property(fc.integer({ min: 0, max: whole.length - 2 }), at => {
-        expect(readClusterStatus(whole.slice(0, at))).toBeUndefined()
+        expect(parseClusterStatus(whole.slice(0, at))).toBeUndefined()
       }),
       { numRuns: 200 },
     )
@@ -127,11 +127,11 @@ describe('parts of replicas on a host', () => {
       '|2.7.15|',
       '|Docker Trusted Registry 2.6.10 - (Replica c8a9ec361fde)|',
     )
-    expect(readParts(older)?.replicas['c8a9ec361fde']?.version).toBe('2.6.10')
+    expect(parseHostContainers(older)?.replicas['c8a9ec361fde']?.version).toBe('2.6.10')
   })
 
   it('reads nine containers, hex ids, both NFS volume names and two-digit versions', () => {
-    const seen = readParts(listing(() => 'Up 3 hours (healthy)'))
+    const seen = parseHostContainers(listing(() => 'Up 3 hours (healthy)'))
     expect(seen?.replicas['c8a9ec361fde']).toEqual({
       version: '2.7.15',
       running: true,
@@ -150,7 +150,7 @@ describe('parts of replicas on a host', () => {
   })
 
   it('sees a stopped database and a helper left behind', () => {
-    const seen = readParts(
+    const seen = parseHostContainers(
       listing(
         name => (name === 'rethinkdb' ? 'Exited (137) 5 minutes ago' : 'Up 1 hour'),
         'dtr-phase2||Exited (1) 2 minutes ago\n',
@@ -158,50 +158,50 @@ describe('parts of replicas on a host', () => {
     )
     expect(seen?.replicas['c8a9ec361fde']).toMatchObject({ running: false, up: 8 })
     expect(seen?.helper).toBe('ended')
-    expect(readParts('dtr-phase2||Up 2 seconds\nvolumes\nend\n')?.helper).toBe('running')
+    expect(parseHostContainers('dtr-phase2||Up 2 seconds\nvolumes\nend\n')?.helper).toBe('running')
   })
 
   it('tells none, stopped engine and no engine apart', () => {
-    expect(replica.parse(exit(0, 'volumes\nend\n'), undefined)).toBeNull()
-    expect(replica.parse(exit(127, '', 'sh: 1: docker: not found'), undefined)).toBeNull()
+    expect(replicaFact.parse(exit(0, 'volumes\nend\n'), undefined)).toBeNull()
+    expect(replicaFact.parse(exit(127, '', 'sh: 1: docker: not found'), undefined)).toBeNull()
     expect(
-      replica.parse(
+      replicaFact.parse(
         exit(1, '', 'Cannot connect to the Docker daemon at unix:///var/run/docker.sock.'),
         undefined,
       ),
     ).toBeUndefined()
-    expect(replica.parse(exit(0, 'dtr-api-c8a9ec361fde|2.7.6|Up\nvolumes\n'), undefined)).toBeUndefined()
-    expect(helper.parse(exit(127), undefined)).toEqual({ running: false, left: false })
+    expect(replicaFact.parse(exit(0, 'dtr-api-c8a9ec361fde|2.7.6|Up\nvolumes\n'), undefined)).toBeUndefined()
+    expect(helperFact.parse(exit(127), undefined)).toEqual({ running: false, left: false })
   })
 })
 
 describe('ping', () => {
   it('keeps refusal, silence and errors apart', () => {
-    expect(ping.parse(exit(7), {})).toBeNull()
-    expect(ping.parse(exit(28, '', 'curl: (28) Operation timed out'), {})).toMatchObject({
+    expect(pingFact.parse(exit(7), {})).toBeNull()
+    expect(pingFact.parse(exit(28, '', 'curl: (28) Operation timed out'), {})).toMatchObject({
       code: 0,
       healthy: false,
     })
-    expect(ping.parse(exit(0, '{"Error":"","Healthy":true}\n200\n'), {})).toEqual({
+    expect(pingFact.parse(exit(0, '{"Error":"","Healthy":true}\n200\n'), {})).toEqual({
       code: 200,
       healthy: true,
       database: true,
       error: '',
     })
-    expect(ping.parse(exit(0, '{"Error":"storage","Healthy":false}\n503\n'), {})).toEqual({
+    expect(pingFact.parse(exit(0, '{"Error":"storage","Healthy":false}\n503\n'), {})).toEqual({
       code: 503,
       healthy: false,
       database: true,
       error: 'storage',
     })
-    expect(ping.parse(exit(0, '<html>502</html>\n502\n'), {})).toEqual({
+    expect(pingFact.parse(exit(0, '<html>502</html>\n502\n'), {})).toEqual({
       code: 502,
       healthy: false,
       database: false,
       error: '',
     })
-    expect(ping.parse(exit(0, 'no code'), {})).toBeUndefined()
-    expect(ping.parse(exit(127), {})).toBeUndefined()
+    expect(pingFact.parse(exit(0, 'no code'), {})).toBeUndefined()
+    expect(pingFact.parse(exit(127), {})).toBeUndefined()
   })
 })
 
@@ -217,7 +217,7 @@ describe('settings', () => {
         s3: { bucket: 'b', region: 'r', accesskey: 'AKIA', secretkey: 'hush', regionendpoint: '' },
       },
     }
-    const seen = readSettings(text(JSON.stringify(store, null, 1)))
+    const seen = parseDtrSettings(text(JSON.stringify(store, null, 1)))
     expect(seen).toMatchObject({
       storage: { kind: 's3', bucket: 'b', region: 'r' },
       empty: false,
@@ -227,19 +227,19 @@ describe('settings', () => {
   })
 
   it('knows local, path and NFS', () => {
-    expect(readSettings(text('{"storage":{"filesystem":{}}}'))).toMatchObject({ storage: { kind: 'local' } })
+    expect(parseDtrSettings(text('{"storage":{"filesystem":{}}}'))).toMatchObject({ storage: { kind: 'local' } })
     expect(
-      readSettings(text('{"storage":{}}').replace('"storageVolume":""', '"storageVolume":"/mnt/images"')),
+      parseDtrSettings(text('{"storage":{}}').replace('"storageVolume":""', '"storageVolume":"/mnt/images"')),
     ).toMatchObject({ storage: { kind: 'path', path: '/mnt/images' } })
     expect(
-      readSettings(text('{"storage":{}}').replace('"nfsHost":""', '"nfsHost":"n","nfsPath":"/x"')),
+      parseDtrSettings(text('{"storage":{}}').replace('"nfsHost":""', '"nfsHost":"n","nfsPath":"/x"')),
     ).toMatchObject({ storage: { kind: 'nfs', url: 'nfs://n/x' } })
   })
 
   it('tells a refusal from noise', () => {
-    expect(readSettings(text('{}').replaceAll('200', '403'))).toEqual({ code: 403 })
-    expect(readSettings(text('not json'))).toBeUndefined()
-    expect(readSettings(text('{}').replace('end\n', ''))).toBeUndefined()
+    expect(parseDtrSettings(text('{}').replaceAll('200', '403'))).toEqual({ code: 403 })
+    expect(parseDtrSettings(text('not json'))).toBeUndefined()
+    expect(parseDtrSettings(text('{}').replace('end\n', ''))).toBeUndefined()
   })
 })
 
@@ -247,11 +247,11 @@ describe('any noise', () => {
   it('is never an answer that throws, nor one that is not JSON', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 300 }), fc.constantFrom(0, 1, 2, 22, 124, 255), (noise, code) => {
-        for (const fact of facts) {
+        for (const fact of dtrFacts) {
           const seen: Json | undefined = fact.parse(exit(code, noise, noise), { port: 443 })
           if (seen !== undefined) expect(JSON.parse(JSON.stringify(seen))).toEqual(seen)
         }
-        expect(ca.parse(exit(0, noise), {})).toBeUndefined()
+        expect(caFact.parse(exit(0, noise), {})).toBeUndefined()
       }),
     )
   })
@@ -285,6 +285,6 @@ describe('the bootstrapper’s log', () => {
       )
     expect(install).toEqual(expect.arrayContaining(final(texts('install-2.7.log'))))
     expect(join).toEqual(expect.arrayContaining(final(texts('join-2.7.log'))))
-    expect(fixture('unhealthy.log')).toContain(unhealthyText(['1f40f1e2b1a7']))
+    expect(fixture('unhealthy.log')).toContain(unhealthyReplicasError(['1f40f1e2b1a7']))
   })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { readParts } from '../../../src/catalog/dtr/containers.ts'
-import { replica } from '../../../src/catalog/dtr/facts.ts'
-import { replicaScript, runScript, startScript } from '../../../src/catalog/dtr/scripts.ts'
+import { parseHostContainers } from '../../../src/catalog/dtr/containers.ts'
+import { replicaFact } from '../../../src/catalog/dtr/facts.ts'
+import { listReplicasScript, guardedRunScript, startScript } from '../../../src/catalog/dtr/scripts.ts'
 import { bench } from '../sh.ts'
 
 const ID = '0123456789ab'
@@ -22,7 +22,7 @@ function host(id: string) {
   const one = bench({ docker, bootstrapper })
   const sh = (script: string) => one.run(script, [one.dir])
   // The mark lies under /run on a host; here under the test's own folder.
-  const script = runScript.replaceAll('/run/runbook-dtr-', `${one.dir}/mark-`)
+  const script = guardedRunScript.replaceAll('/run/runbook-dtr-', `${one.dir}/mark-`)
   return { ...one, sh, script, go: () => one.run(script, [id, 'bootstrapper']) }
 }
 
@@ -107,8 +107,8 @@ describe('the listing of a host', () => {
     await one.sh(
       `mkdir $1/containers $1/volumes; for n in api garant jobrunner nginx notary-server notary-signer registry rethinkdb scanningstore; do touch $1/containers/dtr-$n-${ID}; done; touch $1/volumes/dtr-ca-${ID}`,
     )
-    const { stdout } = await one.run(replicaScript, [])
-    expect(readParts(stdout)).toEqual({
+    const { stdout } = await one.run(listReplicasScript, [])
+    expect(parseHostContainers(stdout)).toEqual({
       replicas: { [ID]: { version: '2.7.6', running: true, containers: 9, up: 9, volumes: 1 } },
       helper: 'none',
     })
@@ -117,8 +117,8 @@ describe('the listing of a host', () => {
 
   it.each(['ps', 'volume'])('cannot be told where docker %s fails', async verb => {
     const one = bench({ docker: `[ "$1" != ${verb} ] || { echo 'no answer' >&2; exit 1; }` })
-    const { code, ...said } = await one.run(replicaScript, [])
-    expect(replica.parse({ code: code ?? undefined, ...said }, undefined)).toBeUndefined()
+    const { code, ...said } = await one.run(listReplicasScript, [])
+    expect(replicaFact.parse({ code: code ?? undefined, ...said }, undefined)).toBeUndefined()
     one.done()
   })
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { storeKey, storeKeyScript } from '../../../src/catalog/dtr/storeKey.ts'
+import { storeKeyFact, storeKeyScript } from '../../../src/catalog/dtr/storeKey.ts'
 import { bench } from '../sh.ts'
 
 const ask = async (key: string, accesskey: string) => {
@@ -8,7 +8,7 @@ const ask = async (key: string, accesskey: string) => {
   const said = await one.run(storeKeyScript, ['443'], `${key}\nuser = "admin:pw"\n`)
   one.done()
   expect(said.stdout).not.toMatch(/AKIA|"/)
-  return storeKey.parse({ ...said, code: said.code ?? undefined }, undefined)
+  return storeKeyFact.parse({ ...said, code: said.code ?? undefined }, undefined)
 }
 
 it('tells whether the registry has this access key, and prints neither', async () => {
@@ -23,6 +23,6 @@ it('says nothing where the registry hides it, or where JSON may write it in anot
 })
 
 it('takes a registry that does not answer for no answer', () => {
-  expect(storeKey.parse({ code: 7, stdout: '', stderr: '' }, undefined)).toBeNull()
-  expect(storeKey.parse({ code: 22, stdout: '', stderr: 'curl: (22)' }, undefined)).toBeUndefined()
+  expect(storeKeyFact.parse({ code: 7, stdout: '', stderr: '' }, undefined)).toBeNull()
+  expect(storeKeyFact.parse({ code: 22, stdout: '', stderr: 'curl: (22)' }, undefined)).toBeUndefined()
 })

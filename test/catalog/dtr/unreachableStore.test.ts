@@ -1,32 +1,32 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { steadyScript } from '../../../src/catalog/dtr/scripts.ts'
+import { awaitStableHealthScript } from '../../../src/catalog/dtr/scripts.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { margins } from '../../../src/plan/quorum.ts'
+import { computeMargins } from '../../../src/plan/quorum.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { type Performance, play } from '../../../src/twin/play.ts'
+import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
 import { bench } from '../sh.ts'
 import { example, look, planOf, stageOf } from './onTwin.ts'
 
 const right = example('dtr-5-s3')
 const TYPO = 'https://s4.example.com:9000'
 const wrong = { ...right, storage: { ...right.storage, endpoint: TYPO } } as Topology
-const failures = ({ run }: Performance) =>
+const failures = ({ run }: SimulatedRun) =>
   [...run.steps].flatMap(([id, step]) => (step.failure ? [[id, step.failure] as const] : []))
 
 /** The hosts reach it, and containers do not: a typo, no DNS there, a firewall. */
 describe('an object store that the registry cannot reach', () => {
   let plan: Plan
-  let broken: Performance
+  let broken: SimulatedRun
   beforeAll(async () => {
     const stage = stageOf(wrong)
     stage.estate.shared['unreachable'] = [TYPO]
     plan = planOf(wrong, await look(wrong, stage))
-    broken = await play(plan, stage, { guardProbes: true })
+    broken = await simulateRun(plan, stage, { guardProbes: true })
   })
 
   it('fails the step that sets it, with the reason, before anybody joins', () => {
@@ -41,14 +41,14 @@ describe('an object store that the registry cannot reach', () => {
     for (const host of Object.values(estate.hosts)) host.jobs = {}
     const stage = stageOf(right, estate)
     const facts = await look(right, stage)
-    const codes = findings(right, products, facts)
+    const codes = collectFindings(right, products, facts)
       .filter(one => one.severity === 'error')
       .map(one => one.code)
     expect(codes).toEqual([])
     const next = planOf(right, facts)
     // Its database is well, and is not told as lost.
-    expect(margins(next.quorums, facts)['DTR database']).toMatchObject({ members: 1, up: 1 })
-    const done = await play(next, stage, { guardProbes: true })
+    expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 1, up: 1 })
+    const done = await simulateRun(next, stage, { guardProbes: true })
     expect(failures(done)).toEqual([])
     expect(Object.keys(twinDtr(done.estate)?.members ?? {})).toHaveLength(5)
     expect(done.events.some(one => one.kind === 'op-started' && one.step === 'dtr.install@d1')).toBe(false)
@@ -61,7 +61,7 @@ it('is waited for until a registry has had the time to notice', async () => {
     `echo >>$BENCH/asked; n=$(wc -l <$BENCH/asked); ! { [ "$n" -gt 3 ] && [ "$n" -le ${ill} ]; }`
   const asked = async (ill: string): Promise<number> => {
     const one = bench({ curl: replica(ill), sleep: '' })
-    expect(await one.run(steadyScript, ['443'])).toMatchObject({ code: 0, stderr: '' })
+    expect(await one.run(awaitStableHealthScript, ['443'])).toMatchObject({ code: 0, stderr: '' })
     const lines = readFileSync(join(one.dir, 'asked'), 'utf8').length
     one.done()
     return lines

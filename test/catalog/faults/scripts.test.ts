@@ -13,8 +13,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { faults } from '../../../src/catalog/faults/facts.ts'
-import { giveUpScript, lookScript, strikeScript, undoScript } from '../../../src/catalog/faults/scripts.ts'
+import { drillFaultsFact } from '../../../src/catalog/faults/facts.ts'
+import { giveUpScript, listFaultsScript, injectFaultScript, undoScript } from '../../../src/catalog/faults/scripts.ts'
 
 /** The real shell texts, with programs of the host that only write down what they were told. */
 let folder: string
@@ -53,15 +53,15 @@ function run(
 
 const told = (): string => (existsSync(join(folder, 'log')) ? readFileSync(join(folder, 'log'), 'utf8') : '')
 const state = (id: string): unknown => {
-  const { code, out, err } = run(lookScript)
-  const seen = faults.parse({ code: code ?? undefined, stdout: out, stderr: err }, undefined)
+  const { code, out, err } = run(listFaultsScript)
+  const seen = drillFaultsFact.parse({ code: code ?? undefined, stdout: out, stderr: err }, undefined)
   return (seen as { readonly [id: string]: unknown } | null)?.[id]
 }
 
 describe('faults as shell', () => {
   it('stops what it noted, and starts the same again', () => {
     program('docker', 'case $1 in ps) printf "dtr-nginx-1\\ndtr-api-1\\nucp-proxy\\n" ;; esac')
-    expect(run(strikeScript, 'f1', '600', 'stop-containers', 'dtr-')).toMatchObject({ code: 0, err: '' })
+    expect(run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')).toMatchObject({ code: 0, err: '' })
     expect(state('f1')).toEqual({ state: 'on' })
     expect(told()).toContain('docker stop -t 2 dtr-nginx-1 dtr-api-1')
     expect(run(undoScript, 'f1', 'stop').code).toBe(0)
@@ -69,12 +69,12 @@ describe('faults as shell', () => {
     expect(told()).toContain('docker start dtr-api-1')
     expect(told()).not.toContain('ucp-proxy')
     // Neither comes back, nor is undone twice.
-    expect(run(strikeScript, 'f1', '600', 'stop-containers', 'dtr-').code).toBe(4)
+    expect(run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-').code).toBe(4)
     expect(told().match(/docker start dtr-api-1/g)).toHaveLength(1)
   })
 
   it('stops a service that runs, and starts it again', () => {
-    expect(run(strikeScript, 'f1', '600', 'stop-service', 'docker-registry')).toMatchObject({
+    expect(run(injectFaultScript, 'f1', '600', 'stop-service', 'docker-registry')).toMatchObject({
       code: 0,
       err: '',
     })
@@ -82,7 +82,7 @@ describe('faults as shell', () => {
     expect(run(undoScript, 'f1', 'stop').code).toBe(0)
     expect(told()).toContain('systemctl start docker-registry\n')
     program('systemctl', '[ "$1" != is-active ]')
-    expect(run(strikeScript, 'f2', '600', 'stop-service', 'docker-registry').err).toContain(
+    expect(run(injectFaultScript, 'f2', '600', 'stop-service', 'docker-registry').err).toContain(
       'docker-registry does not run here',
     )
     expect(state('f2')).toBeUndefined()
@@ -106,7 +106,7 @@ describe('faults as shell', () => {
     })
 
     it('keeps its images alone, and has all of it again', () => {
-      expect(run(strikeScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
+      expect(run(injectFaultScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
       expect(all().filter(path => !path.startsWith('runbook-fault-f9'))).toEqual(['image'])
       expect(told()).toMatch(/systemctl stop docker\nsystemctl start docker\n$/)
       expect(run(undoScript, 'f9', 'stop')).toMatchObject({ code: 0, err: '' })
@@ -120,7 +120,7 @@ describe('faults as shell', () => {
       const lines = ids.map(id => `nas:/${id} ${join(root(), 'volumes', id, '_data')} nfs4 rw 0 0\n`)
       writeFileSync(join(folder, 'mounts'), lines.join(''))
       program('umount', `left=$(grep -v " $1 " "${folder}/mounts"); echo "$left" >"${folder}/mounts"`)
-      expect(run(strikeScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
+      expect(run(injectFaultScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
       expect(told().match(/^umount /gm)).toHaveLength(ids.length)
     })
 
@@ -128,16 +128,16 @@ describe('faults as shell', () => {
       const at = join(root(), 'volumes', 'dtr-registry-nfs-1', '_data')
       writeFileSync(join(folder, 'mounts'), `proc /proc proc rw 0 0\nnas:/dtr ${at} nfs4 rw 0 0\n`)
       program('umount', ':')
-      expect(run(strikeScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
+      expect(run(injectFaultScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
       expect(told()).toContain(`umount ${at}\n`)
       expect(run(undoScript, 'f9', 'stop').code).toBe(0)
       program('umount', 'exit 32')
-      expect(run(strikeScript, 'f10', '600', 'lose-data').code).not.toBe(0)
+      expect(run(injectFaultScript, 'f10', '600', 'lose-data').code).not.toBe(0)
       expect(state('f10')).toEqual({ state: 'undone', by: 'failed' })
     })
 
     it('is left alone once something else stands in its place', () => {
-      expect(run(strikeScript, 'f9', '600', 'lose-data').code).toBe(0)
+      expect(run(injectFaultScript, 'f9', '600', 'lose-data').code).toBe(0)
       mkdirSync(join(root(), 'swarm', 'certificates'), { recursive: true })
       const now = all()
       writeFileSync(join(folder, 'log'), '')
@@ -152,7 +152,7 @@ describe('faults as shell', () => {
         'systemctl',
         `[ "$*" != "start docker" ] || [ -e "${folder}/again" ] || { : >"${folder}/again"; exit 1; }`,
       )
-      expect(run(strikeScript, 'f9', '600', 'lose-data').code).toBe(1)
+      expect(run(injectFaultScript, 'f9', '600', 'lose-data').code).toBe(1)
       expect(all()).toEqual(before)
       expect(state('f9')).toEqual({ state: 'undone', by: 'failed' })
     })
@@ -161,7 +161,7 @@ describe('faults as shell', () => {
   describe('a registry that loses its images', () => {
     const at = (): string => join(folder, 'images')
     const layer = (name: string): string => join(at(), 'docker/registry/v2/blobs', name)
-    const strike = () => run(strikeScript, 'f9', '600', 'lose-images', at(), String(process.getuid?.() ?? 0))
+    const strike = () => run(injectFaultScript, 'f9', '600', 'lose-images', at(), String(process.getuid?.() ?? 0))
     beforeEach(() => {
       mkdirSync(join(at(), 'docker/registry/v2/repositories/app'), { recursive: true })
       mkdirSync(layer('old'), { recursive: true })
@@ -200,7 +200,7 @@ describe('faults as shell', () => {
       ['stop-containers', ['dtr-'], 'docker start dtr-api-1'],
     ])('%s stays so, whoever undoes it', (kind, words, back) => {
       program('systemctl', '[ "$1" != is-active ]')
-      expect(run(strikeScript, 'f8', '600', kind, ...words)).toMatchObject({ code: 0, err: '' })
+      expect(run(injectFaultScript, 'f8', '600', kind, ...words)).toMatchObject({ code: 0, err: '' })
       expect(run(giveUpScript, 'f8')).toMatchObject({ code: 0, err: '' })
       expect(state('f8')).toEqual({ state: 'on' })
       expect(ring('f8')).toBe(0)
@@ -211,7 +211,7 @@ describe('faults as shell', () => {
     })
 
     it('is told as back where somebody has taken it in again', () => {
-      expect(run(strikeScript, 'f8', '600', 'stop-engine').code).toBe(0)
+      expect(run(injectFaultScript, 'f8', '600', 'stop-engine').code).toBe(0)
       expect(run(giveUpScript, 'f8').code).toBe(0)
       expect(ring('f8')).toBe(0)
       expect(state('f8')).toEqual({ state: 'undone', by: 'timer' })
@@ -222,7 +222,7 @@ describe('faults as shell', () => {
       for (const path of ['containers/c1', 'swarm/certificates', 'volumes/v1'])
         mkdirSync(join(root, path), { recursive: true })
       program('docker', `echo "${root}"`)
-      expect(run(strikeScript, 'f8', '600', 'lose-data').code).toBe(0)
+      expect(run(injectFaultScript, 'f8', '600', 'lose-data').code).toBe(0)
       expect(run(giveUpScript, 'f8').code).toBe(0)
       expect(ring('f8')).toBe(0)
       expect(state('f8')).toEqual(off)
@@ -233,7 +233,7 @@ describe('faults as shell', () => {
     })
 
     it('stops the members behind a partition before that falls: they were at work all the time', () => {
-      expect(run(strikeScript, 'f8', '600', 'partition', '10.0.0.1', '22').code).toBe(0)
+      expect(run(injectFaultScript, 'f8', '600', 'partition', '10.0.0.1', '22').code).toBe(0)
       expect(run(giveUpScript, 'f8').code).toBe(0)
       expect(told()).not.toContain('systemctl stop docker')
       expect(ring('f8')).toBe(0)
@@ -242,7 +242,7 @@ describe('faults as shell', () => {
     })
 
     it('is refused where the fault was undone before: its members are back', () => {
-      expect(run(strikeScript, 'f8', '600', 'stop-engine').code).toBe(0)
+      expect(run(injectFaultScript, 'f8', '600', 'stop-engine').code).toBe(0)
       expect(run(undoScript, 'f8', 'stop').code).toBe(0)
       expect(run(giveUpScript, 'f8')).toMatchObject({ code: 4 })
     })
@@ -257,7 +257,7 @@ describe('faults as shell', () => {
           return false
         }
       }).length
-    expect(run(strikeScript, 'f3', '3', 'stop-engine')).toMatchObject({ code: 0 })
+    expect(run(injectFaultScript, 'f3', '3', 'stop-engine')).toMatchObject({ code: 0 })
     expect(timers()).toBe(1)
     rmSync(join(folder, 'faults'), { recursive: true })
     await expect.poll(timers, { timeout: 10_000 }).toBe(0)
@@ -265,7 +265,7 @@ describe('faults as shell', () => {
 
   it('arms the timer before it strikes, and the timer needs nobody', async () => {
     program('systemctl', `grep -q armed "${folder}/faults/f2/state" && echo "was armed" >>"${folder}/log"; :`)
-    expect(run(strikeScript, 'f2', '1', 'stop-engine').code).toBe(0)
+    expect(run(injectFaultScript, 'f2', '1', 'stop-engine').code).toBe(0)
     expect(told()).toMatch(/systemctl stop docker\nwas armed/)
     const isUndone = (): boolean => existsSync(join(folder, 'faults', 'f2', 'undone'))
     for (let tries = 0; tries < 100 && !isUndone(); tries += 1) await sleep(50)
@@ -275,7 +275,7 @@ describe('faults as shell', () => {
 
   it('a strike that fails is undone at once', () => {
     program('systemctl', '[ "$1 $2" != "stop docker" ]')
-    expect(run(strikeScript, 'f3', '600', 'stop-engine').code).toBe(1)
+    expect(run(injectFaultScript, 'f3', '600', 'stop-engine').code).toBe(1)
     expect(state('f3')).toEqual({ state: 'undone', by: 'failed' })
   })
 
@@ -286,14 +286,14 @@ describe('faults as shell', () => {
     ['cut-storage', ['/'], 'is on no other host'],
     ['lose-images', ['/nowhere', '0'], "there are no images in a folder '/nowhere'"],
   ])('%s that cannot be is refused, and leaves nothing', (kind, words, said) => {
-    const seen = run(strikeScript, 'f4', '600', kind, ...words)
+    const seen = run(injectFaultScript, 'f4', '600', kind, ...words)
     expect(seen.code).toBe(4)
     expect(seen.err).toContain(said)
     expect(state('f4')).toBeUndefined()
   })
 
   it('a partition keeps the way in for administrators open, before it drops anything', () => {
-    expect(run(strikeScript, 'f5', '600', 'partition', '10.0.0.1,10.0.0.2', '2222')).toMatchObject({
+    expect(run(injectFaultScript, 'f5', '600', 'partition', '10.0.0.1,10.0.0.2', '2222')).toMatchObject({
       code: 0,
       err: '',
     })
@@ -310,7 +310,7 @@ describe('faults as shell', () => {
 
   it('a disk is filled up to what shall stay, and emptied again', () => {
     program('df', `printf 'Filesystem 1M-blocks Used Available Capacity Mounted\\nx 100 0 60 0%% /\\n'`)
-    expect(run(strikeScript, 'f6', '600', 'fill-disk', folder, '58').code).toBe(0)
+    expect(run(injectFaultScript, 'f6', '600', 'fill-disk', folder, '58').code).toBe(0)
     const file = join(folder, '.runbook-fault-f6')
     expect(readFileSync(file).length).toBe(2 * 1024 * 1024)
     expect(run(undoScript, 'f6', 'drill').code).toBe(0)
@@ -319,7 +319,7 @@ describe('faults as shell', () => {
 
   it('a clock comes back to the right second by the time since the host was started', () => {
     program('date', 'case $1 in +%s) echo 1000000 ;; esac')
-    expect(run(strikeScript, 'f7', '600', 'skew-clock', '600').code).toBe(0)
+    expect(run(injectFaultScript, 'f7', '600', 'skew-clock', '600').code).toBe(0)
     expect(told()).toContain('date -s @1000600')
     expect(run(undoScript, 'f7', 'drill').code).toBe(0)
     expect(told()).toMatch(/date -s @100000[0-9]\n/)
@@ -330,7 +330,7 @@ describe('faults as shell', () => {
     mkdirSync(certificates)
     writeFileSync(join(certificates, 'cert.pem'), 'the certificate')
     writeFileSync(join(certificates, 'key.pem'), 'the key')
-    expect(run(strikeScript, 'f8', '600', 'expire-certificate', certificates, 'true')).toMatchObject({
+    expect(run(injectFaultScript, 'f8', '600', 'expire-certificate', certificates, 'true')).toMatchObject({
       code: 0,
     })
     const shown = spawnSync(
@@ -350,7 +350,7 @@ describe('faults as shell', () => {
     writeFileSync(join(certificates, 'cert.pem'), 'the certificate')
     writeFileSync(join(certificates, 'key.pem'), 'the key')
     const strike = (restart: string) =>
-      run(strikeScript, 'f8', '600', 'expire-certificate', certificates, restart)
+      run(injectFaultScript, 'f8', '600', 'expire-certificate', certificates, restart)
     expect(strike(`[ -e ${folder}/killed ] || { : >${folder}/killed; kill -9 $PPID; }`).code).toBeNull()
     expect(readFileSync(join(certificates, 'cert.pem'), 'utf8')).not.toBe('the certificate')
     expect(strike('true')).toMatchObject({ code: 4 })
@@ -365,16 +365,16 @@ describe('faults as shell', () => {
       `[ -s "${folder}/faults/f1/undo" ] && case "$*" in *f1/undo.sh*) echo safe >>"${folder}/log" ;; esac`,
     )
     program('docker', 'case $1 in ps) echo dtr-api-1 ;; esac')
-    run(strikeScript, 'f1', '600', 'stop-containers', 'dtr-')
+    run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')
     expect(told()).toMatch(/\nsafe\ndocker stop/)
   })
 
   it('where the loss of power took the word for its state, it is undone and not begun again', () => {
     program('docker', 'case $1 in ps) echo dtr-api-1 ;; esac')
-    run(strikeScript, 'f1', '600', 'stop-containers', 'dtr-')
+    run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')
     writeFileSync(join(folder, 'faults/f1/state'), '')
     expect(state('f1')).toEqual({ state: 'armed' })
-    expect(run(strikeScript, 'f1', '600', 'stop-containers', 'dtr-').code).toBe(4)
+    expect(run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-').code).toBe(4)
     expect(state('f1')).toEqual({ state: 'undone', by: 'failed' })
   })
 
@@ -382,7 +382,7 @@ describe('faults as shell', () => {
     mkdirSync(join(folder, 'faults/f1'), { recursive: true })
     for (const name of ['undo', 'undo.sh', 'state']) writeFileSync(join(folder, 'faults/f1', name), '')
     expect(run(undoScript, 'f1', 'stop').code).toBe(0)
-    expect(run(lookScript).out).toBe('end\n')
+    expect(run(listFaultsScript).out).toBe('end\n')
   })
 
   it('what is undone while it strikes does not stay broken', () => {
@@ -393,7 +393,7 @@ describe('faults as shell', () => {
   stop) RUNBOOK_FAULTS="${folder}/faults" sh -c '${undoScript.replaceAll("'", `'\\''`)}' x f1 stop; echo docker stopped >>"${folder}/log" ;;
 esac`,
     )
-    run(strikeScript, 'f1', '600', 'stop-containers', 'dtr-')
+    run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')
     expect(state('f1')).toEqual({ state: 'undone', by: 'stop' })
     const last = told()
       .split('\n')

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { afterEach, describe, expect, it } from 'vitest'
-import { listed } from '../../../src/catalog/images/facts.ts'
+import { releaseImagesFact } from '../../../src/catalog/images/facts.ts'
 import { listScript, pullScript } from '../../../src/catalog/images/scripts.ts'
 import { type Bench, bench } from '../sh.ts'
 
@@ -47,7 +47,7 @@ describe('images on a host', () => {
     readFileSync(`${made.dir}/pulled`, 'utf8').split('\n').filter(Boolean).sort()
   const ask = async (made: Bench) => {
     const { code, ...said } = await made.run(home(made, listScript), ['docker/ucp:1'])
-    return listed.parse({ code: code ?? undefined, ...said }, { image: 'docker/ucp:1' })
+    return releaseImagesFact.parse({ code: code ?? undefined, ...said }, { image: 'docker/ucp:1' })
   }
   const list = ['docker', 'run', '--rm', 'docker/ucp:1', 'images']
 
@@ -114,8 +114,8 @@ describe('images.listed', () => {
   it('cannot tell when the engine does not answer', () => {
     const stderr =
       'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
-    expect(listed.parse({ code: 123, stdout: 'listed=3\n', stderr }, args)).toBeUndefined()
-    expect(listed.parse({ code: 0, stdout: 'listed=3\nthere\n', stderr: '' }, args)).toBeUndefined()
-    expect(listed.parse({ code: undefined, stdout: '', stderr: '' }, args)).toBeUndefined()
+    expect(releaseImagesFact.parse({ code: 123, stdout: 'listed=3\n', stderr }, args)).toBeUndefined()
+    expect(releaseImagesFact.parse({ code: 0, stdout: 'listed=3\nthere\n', stderr: '' }, args)).toBeUndefined()
+    expect(releaseImagesFact.parse({ code: undefined, stdout: '', stderr: '' }, args)).toBeUndefined()
   })
 })

@@ -1,23 +1,23 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { readIni } from '../../../src/catalog/import/ansible/ini.ts'
-import { expand } from '../../../src/catalog/import/ansible/inventory.ts'
-import { readYaml } from '../../../src/catalog/import/ansible/yamlValues.ts'
-import type { Imported } from '../../../src/catalog/import/launchpad.ts'
-import { playbookRules } from '../../../src/catalog/rules.ts'
-import { inventoryOf, isInventory } from '../../../src/cli/verbs/importInventory.ts'
+import { parseIniInventory } from '../../../src/catalog/import/ansible/ini.ts'
+import { expandHostPattern } from '../../../src/catalog/import/ansible/inventory.ts'
+import { parseAnsibleYaml } from '../../../src/catalog/import/ansible/yamlValues.ts'
+import type { ImportResult } from '../../../src/catalog/import/launchpad.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { importInventoryFile, isInventory } from '../../../src/cli/verbs/importInventory.ts'
 import type { Json } from '../../../src/plan/step.ts'
-import { draftText } from '../../../src/playbook/draft.ts'
+import { renderDraft } from '../../../src/playbook/draft.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 
 const folder = fileURLToPath(new URL('../../fixtures/ansible/', import.meta.url))
 const textOf = (name: string): string => readFileSync(`${folder}${name}`, 'utf8')
 
-function topologyOf(made: Imported) {
+function topologyOf(made: ImportResult) {
   if ('message' in made) throw new Error(`${made.line}: ${made.message}`)
-  const text = draftText(made.draft, 'x.json')
-  const { topology, diagnostics } = readPlaybook(text, 'x.yml', () => 'missing', playbookRules)
+  const text = renderDraft(made.draft, 'x.json')
+  const { topology, diagnostics } = readPlaybook(text, 'x.yml', () => 'missing', checkPlaybookRules)
   expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([])
   if (topology === undefined) throw new Error('no topology')
   return { topology, text }
@@ -40,7 +40,7 @@ function asWritten(value: Json): Json {
 }
 
 describe.each(['inventory.ini', 'exported.yml'])('the inventory %s', name => {
-  const made = inventoryOf(textOf(name), `${folder}${name}`, 'From a test.')
+  const made = importInventoryFile(textOf(name), `${folder}${name}`, 'From a test.')
   const { topology, text } = topologyOf(made)
 
   it('gives each host the values that Ansible gives it', () => {
@@ -79,7 +79,7 @@ it.each([
   ['a[1:999999999]', undefined],
   ['a[x:9]', undefined],
 ])('%s means %j', (pattern, hosts) => {
-  expect(expand(pattern)).toEqual(hosts)
+  expect(expandHostPattern(pattern)).toEqual(hosts)
 })
 
 it.each([
@@ -89,13 +89,13 @@ it.each([
   ['[web:all]', 1, '[web:all] is not a valid section'],
   ['[web:vars]\nport', 2, 'does not have the form NAME=VALUE'],
 ])('%j is refused at its line', (text, line, message) => {
-  const read = readIni(text)
+  const read = parseIniInventory(text)
   expect(read).toMatchObject({ line })
   expect('message' in read && read.message).toContain(message)
 })
 
 it('reads YAML as Ansible does', () => {
-  expect(readYaml('a: yes\nb: 0644\nc: !unsafe "{{ x }}"\nd: 2024-01-02\n')).toMatchObject({
+  expect(parseAnsibleYaml('a: yes\nb: 0644\nc: !unsafe "{{ x }}"\nd: 2024-01-02\n')).toMatchObject({
     value: { a: true, b: 420, c: '{{ x }}', d: '2024-01-02' },
   })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { type ImportedPlays, importPlays } from '../../../src/catalog/import/ansible/plays.ts'
-import type { Beside } from '../../../src/catalog/import/ansible/task.ts'
-import { draftText } from '../../../src/playbook/draft.ts'
+import type { PlaybookFiles } from '../../../src/catalog/import/ansible/task.ts'
+import { renderDraft } from '../../../src/playbook/draft.ts'
 import type { OwnStep } from '../../../src/playbook/schema.gen.ts'
 
 const files: { readonly [path: string]: string } = {
@@ -20,7 +20,7 @@ const files: { readonly [path: string]: string } = {
   'tasks/self.yml': '- import_tasks: self.yml\n',
 }
 
-const beside: Beside = {
+const beside: PlaybookFiles = {
   find(name, kind) {
     const path = [`${kind}/${name.replace(/\/$/, '')}`, name].find(one => Object.hasOwn(files, one))
     return path === undefined ? undefined : { path, isFolder: path === 'files/site', mode: '0644' }
@@ -223,7 +223,7 @@ it('shows beside it what was written, without secrets', () => {
       6231336539
     login: user=root password=hunter2
     other: user={{ base }} password={{ db_password }} priv=all`)
-  expect(draftText(all.draft, 'x.json')).toContain(`  # TODO not translated: the module 'mysql_user'
+  expect(renderDraft(all.draft, 'x.json')).toContain(`  # TODO not translated: the module 'mysql_user'
   #   name: Account of the database
   #   mysql_user:
   #     name: app   # the program

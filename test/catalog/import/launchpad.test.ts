@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { importLaunchpad } from '../../../src/catalog/import/launchpad.ts'
-import type { Said } from '../../../src/catalog/import/outcome.ts'
-import { playbookRules } from '../../../src/catalog/rules.ts'
-import { type Draft, draftText } from '../../../src/playbook/draft.ts'
-import { publicRepository } from '../../../src/playbook/images.ts'
+import type { ImportReportEntry } from '../../../src/catalog/import/outcome.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { type Draft, renderDraft } from '../../../src/playbook/draft.ts'
+import { getPublicRepository } from '../../../src/playbook/images.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 
 const folder = fileURLToPath(new URL('../../fixtures/launchpad/', import.meta.url))
@@ -15,8 +15,8 @@ const files = readdirSync(folder).filter(name => name.endsWith('.yaml'))
 function imported(
   text: string,
   env: { readonly [name: string]: string } = {},
-): { readonly draft: Draft; readonly said: readonly Said[] } {
-  const made = importLaunchpad(text, { env: name => env[name], publicRepository, head: ['From a test.'] })
+): { readonly draft: Draft; readonly said: readonly ImportReportEntry[] } {
+  const made = importLaunchpad(text, { env: name => env[name], publicRepository: getPublicRepository, head: ['From a test.'] })
   if ('message' in made) throw new Error(`${made.line}: ${made.message}`)
   return made
 }
@@ -42,7 +42,7 @@ describe.each(files)('%s', name => {
   })
 
   it('copies no password, neither into the playbook nor into what is said', () => {
-    const all = `${draftText(draft, 'x.json')}${JSON.stringify(said)}`
+    const all = `${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`
     for (const password of ['orcaorcaorca', 'miradmin']) expect(all).not.toContain(password)
     expect(all).toContain('env:UCP_ADMIN_PASSWORD')
   })
@@ -51,7 +51,7 @@ describe.each(files)('%s', name => {
     // The test of a migration names no roles, so nobody is left to be a manager.
     const isPart = name.startsWith('v1.3')
     const { draft: filled } = imported(text, { MANAGER_IP: '10.0.0.1', WORKER_IP: '10.0.0.2' })
-    const { diagnostics } = readPlaybook(draftText(filled, 'x.json'), 'x.yml', () => 'missing', playbookRules)
+    const { diagnostics } = readPlaybook(renderDraft(filled, 'x.json'), 'x.yml', () => 'missing', checkPlaybookRules)
     const codes = diagnostics.filter(one => /^RB01/.test(one.code)).map(one => one.code)
     expect(codes).toEqual(isPart ? ['RB0127', 'RB0127'] : [])
   })
@@ -85,7 +85,7 @@ describe('secrets', () => {
     ['with one dash', `    installFlags: [-admin-username root -admin-password hunter2 -san a.example.com]`],
   ])('finds a password among flags: %s', (_, flags) => {
     const { draft, said } = imported(withMke(flags))
-    expect(`${draftText(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
+    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
     expect(draft.playbook.ucp).toMatchObject({ adminUsername: 'root', sans: ['a.example.com'] })
     expect(draft.playbook.ucp).not.toHaveProperty('extraFlags')
   })
@@ -101,7 +101,7 @@ describe('secrets', () => {
     `colour: { adminPass: hunter2 }`,
   ])('does not copy %s', line => {
     const { draft, said } = imported(withMke(`    ${line}`))
-    expect(`${draftText(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
+    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
   })
 
   it('takes plain settings of a configuration with their remarks, and only names the others', () => {
@@ -135,7 +135,7 @@ describe('secrets', () => {
     })
     const told = said.filter(({ at }) => at === 'spec.mke.configData').map(({ text }) => text)
     expect(told.join()).toMatch(/auth\.ldap\.reader_password.*log_configuration\.client_secret/)
-    expect(`${draftText(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
+    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
   })
 })
 
@@ -155,7 +155,7 @@ spec:
       - --nfs-storage-url nfs://fs-0123abcd.efs.us-west-2.amazonaws.com/
       - --dtr-external-url https://dtr.example.com/
 `)
-    const { diagnostics } = readPlaybook(draftText(draft, 'x.json'), 'x.yml', () => 'missing', playbookRules)
+    const { diagnostics } = readPlaybook(renderDraft(draft, 'x.json'), 'x.yml', () => 'missing', checkPlaybookRules)
     expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([])
     // Amazon's speaks only version 4, and the registry's installer mounts version 3 by itself.
     expect(diagnostics.map(({ code }) => code)).toContain('RB0511')
@@ -209,7 +209,7 @@ spec:
       storage: { kind: 'nfs', url: 'nfs://nfs.example.com/' },
     })
     expect(draft.playbook.ucp).not.toHaveProperty('repository')
-    const { diagnostics } = readPlaybook(draftText(draft, 'x.json'), 'x.yml', () => 'missing', playbookRules)
+    const { diagnostics } = readPlaybook(renderDraft(draft, 'x.json'), 'x.yml', () => 'missing', checkPlaybookRules)
     expect(diagnostics.filter(one => one.severity === 'error')).toEqual([])
     expect(said.filter(one => one.became === 'left').map(one => `${one.line} ${one.at}`)).toEqual([
       '17 spec.mcr.channel',
@@ -258,13 +258,13 @@ spec:
     ['a: [\n', 1, /./],
     ['', 1, /no apiVersion/],
   ])('refuses %j at its line', (text, line, message) => {
-    const made = importLaunchpad(text, { env: () => undefined, publicRepository, head: [] })
+    const made = importLaunchpad(text, { env: () => undefined, publicRepository: getPublicRepository, head: [] })
     expect(made).toMatchObject({ line, message: expect.stringMatching(message) as string })
   })
 
   it('takes an empty key for none, and says so', () => {
     const { draft, said } = imported(withMke('    adminUsername:\n    licenseFilePath:\n    imageRepo:\n'))
-    expect(draftText(draft, 'x.json')).not.toContain('null')
+    expect(renderDraft(draft, 'x.json')).not.toContain('null')
     expect(said.filter(({ text }) => text === 'it is empty')).toHaveLength(3)
   })
 

@@ -1,25 +1,25 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { config, holding, leads, network, others } from '../../../src/catalog/loadBalancer/address/facts.ts'
-import { keepalivedConfig, paths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { placesOf } from '../../../src/catalog/loadBalancer/address/plan.ts'
-import { activate } from '../../../src/catalog/loadBalancer/address/scripts.ts'
-import { holdersOf, reached, settle } from '../../../src/catalog/loadBalancer/address/state.ts'
-import { findings, productSteps } from '../../../src/catalog/compile.ts'
+import { keepalivedFact, holdsAddressFact, resolvedNameFact, networkFact, networkSurveyFact } from '../../../src/catalog/loadBalancer/address/facts.ts'
+import { renderKeepalivedConfig, keepalivedPaths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
+import { activateKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
+import { listAddressHolders, listReachableBalancers, updateAddressHeldSince } from '../../../src/catalog/loadBalancer/address/state.ts'
+import { collectFindings, buildProductSteps } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { loadBalancer } from '../../../src/catalog/loadBalancer/index.ts'
-import { rules } from '../../../src/catalog/loadBalancer/address/rules.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { addressRules } from '../../../src/catalog/loadBalancer/address/rules.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { resetProducts } from '../../../src/catalog/reset/index.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json, Plan } from '../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../src/playbook/schema.gen.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { resolveAddress } from '../../../src/playbook/virtualAddress.ts'
+import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { bench } from '../sh.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 
@@ -35,7 +35,7 @@ function sharing(address: VirtualAddress | undefined, balancers = ['lb1', 'lb2']
     lb3: { ...lb1, name: 'lb3', address: '198.51.100.7' },
   }
   const hosts = { ...topology.hosts, ...more }
-  const shared = address === undefined ? {} : { address: resolveAddress(address, balancers, hosts) }
+  const shared = address === undefined ? {} : { address: resolveVirtualAddress(address, balancers, hosts) }
   return {
     ...topology,
     hosts,
@@ -45,14 +45,14 @@ function sharing(address: VirtualAddress | undefined, balancers = ['lb1', 'lb2']
 }
 
 const due = (plan: Plan, facts: Facts) =>
-  preview(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
+  forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
 const ofBalancers = (ids: readonly string[]) => ids.filter(id => id.startsWith('loadBalancer.'))
 
 async function applied(topology: Topology, estate?: Estate) {
   const stage = stageOf(topology, estate)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
-  const done = await play(plan, stage, {})
+  const done = await simulateRun(plan, stage, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
   for (const host of Object.values(done.estate.hosts)) host.jobs = {}
   return { plan, facts, estate: done.estate }
@@ -66,10 +66,10 @@ describe('an address that balancers share', () => {
   })
 
   it('is held by the first, and then nothing is left to do', async () => {
-    expect(holdersOf(whole, IP)).toEqual(['lb1'])
+    expect(listAddressHolders(whole, IP)).toEqual(['lb1'])
     const facts = await look(topology, stageOf(topology, whole))
     expect(due(planOf(topology, facts), facts)).toEqual([])
-    expect(findings(topology, [loadBalancer], facts).map(({ code }) => code)).toEqual([])
+    expect(collectFindings(topology, [loadBalancer], facts).map(({ code }) => code)).toEqual([])
     expect(loadBalancer.status(topology, facts)[0]).toEqual({
       item: `load balancer: ${IP}`,
       host: 'lb1',
@@ -80,21 +80,21 @@ describe('an address that balancers share', () => {
 
   it('moves when its balancer stops, and does not move back', async () => {
     const estate = structuredClone(whole)
-    const { haproxy } = osOf(estate, 'lb1').services
+    const { haproxy } = getOsState(estate, 'lb1').services
     if (!haproxy) throw new Error('lb1 has no HAProxy')
     haproxy.active = false
-    settle(estate)
-    expect(holdersOf(estate, IP)).toEqual(['lb2'])
-    expect(reached(estate, ['lb1', 'lb2'])).toEqual(['lb2'])
+    updateAddressHeldSince(estate)
+    expect(listAddressHolders(estate, IP)).toEqual(['lb2'])
+    expect(listReachableBalancers(estate, ['lb1', 'lb2'])).toEqual(['lb2'])
     haproxy.active = true
-    settle(estate)
-    expect(holdersOf(estate, IP)).toEqual(['lb2'])
+    updateAddressHeldSince(estate)
+    expect(listAddressHolders(estate, IP)).toEqual(['lb2'])
     // A change begins where no client is.
     const { dtr } = topology
     if (!dtr) throw new Error('the example has no registry')
     const changed = { ...topology, dtr: { ...dtr, replicas: dtr.replicas.slice(1) } }
     const facts = await look(changed, stageOf(changed, estate))
-    const steps = productSteps(changed, [loadBalancer], facts).flatMap(one => one.steps)
+    const steps = buildProductSteps(changed, [loadBalancer], facts).flatMap(one => one.steps)
     const needs = (id: string) => steps.find(step => step.id === id)?.needs
     expect(needs('loadBalancer.configure@lb2')).toContain('loadBalancer.address@lb1')
     expect(needs('loadBalancer.configure@lb1')).toEqual(['loadBalancer.install@lb1'])
@@ -110,7 +110,7 @@ describe('an address that balancers share', () => {
       detail: 'lb1 and lb2 have it at once: they do not hear each other (VRRP, IP protocol 112)',
     })
     for (const host of ['lb1', 'lb2'])
-      Object.assign(osOf(estate, host).services['haproxy'] ?? {}, { active: false })
+      Object.assign(getOsState(estate, host).services['haproxy'] ?? {}, { active: false })
     expect(await seen()).toMatchObject({ state: 'degraded', detail: 'no balancer has it' })
   })
 
@@ -120,8 +120,8 @@ describe('an address that balancers share', () => {
       Object.assign(estate.hosts[host]?.state ?? {}, {
         drill: { x: { kind: 'break-health-check', state: 'on' } },
       })
-      settle(estate)
-      return holdersOf(estate, IP)
+      updateAddressHeldSince(estate)
+      return listAddressHolders(estate, IP)
     }
     expect([cutOff('lb1'), cutOff('lb2')]).toEqual([['lb2'], ['lb2']])
   })
@@ -129,7 +129,7 @@ describe('an address that balancers share', () => {
   it('is tried from the other balancer, by the first apply and by every later plan', async () => {
     const stage = stageOf(topology)
     stage.estate.shared['dropsSharedAddress'] = true
-    const { run, estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const { run, estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [id] : []))).toEqual([
       'loadBalancer.address@lb2',
     ])
@@ -145,8 +145,8 @@ describe('an address that balancers share', () => {
   it('stays while NGINX takes the place of HAProxy, which answers on the same loopback port', async () => {
     const changed = { ...topology, loadBalancer: { ...topology.loadBalancer, kind: 'nginx' } } as Topology
     const { estate } = await applied(changed, structuredClone(whole))
-    expect(holdersOf(estate, IP)).toHaveLength(1)
-    expect(osOf(estate, 'lb1').services['haproxy']?.active).toBe(false)
+    expect(listAddressHolders(estate, IP)).toHaveLength(1)
+    expect(getOsState(estate, 'lb1').services['haproxy']?.active).toBe(false)
   })
 
   it('speaks to a newcomer before that one starts', async () => {
@@ -167,21 +167,21 @@ describe('an address that balancers share', () => {
     const { plan, estate } = await applied(sharing('198.51.100.6'), structuredClone(whole))
     const stops = { exec: { argv: ['systemctl', 'stop', 'keepalived'] }, timeoutSeconds: 60, on: 'lb2' }
     expect(plan.steps.find(({ id }) => id === 'loadBalancer.address@lb1')?.run).toContainEqual(stops)
-    expect([holdersOf(estate, IP), holdersOf(estate, '198.51.100.6')]).toEqual([[], ['lb1']])
+    expect([listAddressHolders(estate, IP), listAddressHolders(estate, '198.51.100.6')]).toEqual([[], ['lb1']])
   })
 
   it('is not left with a host that is no balancer any more', async () => {
     const shrunk = sharing(IP, ['lb2'])
     const facts = await look(shrunk, stageOf(shrunk, whole))
-    expect(findings(shrunk, [loadBalancer], facts).map(({ code }) => code)).toEqual([
+    expect(collectFindings(shrunk, [loadBalancer], facts).map(({ code }) => code)).toEqual([
       'RB0632',
       'RB0615',
       'RB0639',
     ])
     const { plan, estate } = await applied({ ...shrunk, prune: true }, structuredClone(whole))
     expect(plan.steps.map(({ id }) => id)).toContain('loadBalancer.addressGone@lb1')
-    expect(holdersOf(estate, IP)).toEqual(['lb2'])
-    expect(Object.keys(estate.hosts['lb1']?.files ?? {})).not.toContain(paths.config)
+    expect(listAddressHolders(estate, IP)).toEqual(['lb2'])
+    expect(Object.keys(estate.hosts['lb1']?.files ?? {})).not.toContain(keepalivedPaths.config)
   })
 
   it('stays when it has left the playbook, and goes with --prune', async () => {
@@ -189,7 +189,7 @@ describe('an address that balancers share', () => {
     const kept = await look(without, stageOf(without, whole))
     expect(planOf(without, kept).steps.map(({ kind }) => kind)).not.toContain('loadBalancer.addressGone')
     const { estate, plan, facts } = await applied({ ...without, prune: true }, structuredClone(whole))
-    expect(holdersOf(estate, IP)).toEqual([])
+    expect(listAddressHolders(estate, IP)).toEqual([])
     // Its holder is last, or it would move once more.
     expect(ofBalancers(due(plan, facts)).filter(id => id.includes('Gone'))).toEqual([
       'loadBalancer.addressGone@lb2',
@@ -200,14 +200,14 @@ describe('an address that balancers share', () => {
   it('goes with a reset', async () => {
     const stage = stageOf(topology, structuredClone(whole))
     const known = await look(topology, stage)
-    const steps = productSteps(topology, resetProducts, known).flatMap(one => one.steps)
+    const steps = buildProductSteps(topology, resetProducts, known).flatMap(one => one.steps)
     expect(ofBalancers(steps.map(({ id }) => id))).toEqual([
       'loadBalancer.addressGone@lb2',
       'loadBalancer.addressGone@lb1',
     ])
     const plain = sharing(undefined)
     expect(
-      ofBalancers(productSteps(plain, resetProducts, known).flatMap(one => one.steps.map(({ id }) => id))),
+      ofBalancers(buildProductSteps(plain, resetProducts, known).flatMap(one => one.steps.map(({ id }) => id))),
     ).toEqual([])
   })
 })
@@ -220,7 +220,7 @@ describe('what speaks against an address', () => {
   ) => {
     const topology = sharing(address, hosts)
     const changed = { ...topology.loadBalancer, ...more } as Topology['loadBalancer'] & object
-    return rules({ ...topology, loadBalancer: changed }).map(({ code, message }) => `${code} ${message}`)
+    return addressRules({ ...topology, loadBalancer: changed }).map(({ code, message }) => `${code} ${message}`)
   }
   it('in the playbook', () => {
     expect(codes(IP)).toEqual([])
@@ -279,7 +279,7 @@ describe('what speaks against an address', () => {
       [factKey({ fact: 'loadBalancer.keepalived', host: 'lb2' }), foreign],
       [factKey({ fact: 'loadBalancer.holding', host: 'lb2', args: { ip: IP } }), { holds: true }],
     ])
-    const steps = productSteps(topology, products, facts).flatMap(one => one.steps)
+    const steps = buildProductSteps(topology, products, facts).flatMap(one => one.steps)
     const first = steps.find(({ id }) => id === 'loadBalancer.address@lb2')
     expect(first?.run).toContainEqual({
       exec: { argv: ['systemctl', 'stop', 'keepalived'] },
@@ -302,31 +302,31 @@ const shown = `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever
 const ended = (stdout: string, code = 0) => ({ code, stdout, stderr: '' })
 
 it('reads where a host is and whether it has the address', () => {
-  const at = (args: Json) => network.parse(ended(shown), args)
+  const at = (args: Json) => networkFact.parse(ended(shown), args)
   expect(at({ ip: '192.0.2.10' })).toEqual({ interface: 'eth0', ip: '192.0.2.11' })
   expect(at({ ip: '2001:db8::10' })).toEqual({ interface: 'eth0', ip: '2001:db8::11' })
   expect(at({ ip: '203.0.113.1' })).toBeNull()
   expect(at({ ip: '203.0.113.1', interface: 'eth0' })).toEqual({ interface: 'eth0', ip: '192.0.2.11' })
   expect(at({ ip: '192.0.2.10', interface: 'eth1' })).toBeNull()
-  expect(holding.parse(ended(shown), { ip: '192.0.2.10' })).toEqual({ holds: true })
-  expect(holding.parse(ended(shown), { ip: '192.0.2.1' })).toEqual({ holds: false })
-  expect(holding.parse(ended('', 127), { ip: '192.0.2.1' })).toBeUndefined()
+  expect(holdsAddressFact.parse(ended(shown), { ip: '192.0.2.10' })).toEqual({ holds: true })
+  expect(holdsAddressFact.parse(ended(shown), { ip: '192.0.2.1' })).toEqual({ holds: false })
+  expect(holdsAddressFact.parse(ended('', 127), { ip: '192.0.2.1' })).toBeUndefined()
 })
 
 it('reads its own configuration back, and knows another', () => {
   const topology = sharing({ ip: IP, routerId: 51 })
   const spec = topology.loadBalancer
   if (spec?.kind !== 'haproxy' || !spec.address) throw new Error('no address')
-  const text = keepalivedConfig('x', spec.address, 'lb1', placesOf(spec.address, new Map()), ['dtr'])
-  expect(config.parse(ended(text), undefined)).toEqual({
+  const text = renderKeepalivedConfig('x', spec.address, 'lb1', locateBalancers(spec.address, new Map()), ['dtr'])
+  expect(keepalivedFact.parse(ended(text), undefined)).toEqual({
     ours: true,
     ip: IP,
     routerId: 51,
     peers: ['lb2'],
     holds: false,
   })
-  expect(config.parse(ended('! Configuration File\n'), undefined)).toMatchObject({ ours: false, peers: [] })
-  expect(config.parse(ended('', 3), undefined)).toBeNull()
+  expect(keepalivedFact.parse(ended('! Configuration File\n'), undefined)).toMatchObject({ ours: false, peers: [] })
+  expect(keepalivedFact.parse(ended('', 3), undefined)).toBeNull()
 })
 
 describe('before keepalived first starts on a host', () => {
@@ -345,7 +345,7 @@ describe('before keepalived first starts on a host', () => {
       ip: `case $* in *neigh*) echo '${ip} dev eth0 ${has}' ;; esac`,
       systemctl: `echo "$*" >>$BENCH/did; [ "$1" != is-active ]`,
     })
-    const script = activate.replaceAll('/etc/keepalived', one.dir)
+    const script = activateKeepalivedScript.replaceAll('/etc/keepalived', one.dir)
     const { code, stderr } = await one.run(script, [ip, ip, String(routerId), 'eth0'])
     const did = existsSync(join(one.dir, 'did')) ? readFileSync(join(one.dir, 'did'), 'utf8') : ''
     one.done()
@@ -371,7 +371,7 @@ describe('before keepalived first starts on a host', () => {
 })
 
 it('takes silence for an answer only where somebody listened', () => {
-  const said = (text: string) => others.parse(ended(text), { ip: IP })
+  const said = (text: string) => networkSurveyFact.parse(ended(text), { ip: IP })
   expect(said('ours\n')).toEqual({})
   expect(said('machine QEMU \nused no\nlistened\n')).toEqual({ machine: 'QEMU', used: false, routers: [] })
   expect(said('machine QEMU \nused \n')).toEqual({ machine: 'QEMU' })
@@ -385,13 +385,13 @@ it('reads where a name leads', () => {
   const args = { name: 'dtr.example.com', ip: IP }
   // Recorded on Debian 12.
   const text = '127.0.0.1       STREAM localhost\n127.0.0.1       DGRAM  \n127.0.0.1       RAW    \n'
-  expect(leads.parse(ended(text), args)).toEqual(['127.0.0.1'])
-  expect(leads.parse(ended('', 2), args)).toBeNull()
-  expect(leads.parse(ended('', 127), args)).toBeUndefined()
+  expect(resolvedNameFact.parse(ended(text), args)).toEqual(['127.0.0.1'])
+  expect(resolvedNameFact.parse(ended('', 2), args)).toBeNull()
+  expect(resolvedNameFact.parse(ended('', 127), args)).toBeUndefined()
 })
 
 it('makes the same number of the same address, however it is written', () => {
-  const id = (ip: string) => resolveAddress(ip, [], {}).routerId
+  const id = (ip: string) => resolveVirtualAddress(ip, [], {}).routerId
   expect(id('2001:DB8:0::10')).toBe(id('2001:db8::10/64'))
   expect(id('192.0.2.10')).not.toBe(id('192.0.2.11'))
 })

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { drain, enable } from '../../../src/catalog/loadBalancer/bracket.ts'
+import { drainHostOps, enableHostOps } from '../../../src/catalog/loadBalancer/bracket.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { nginxPaths } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
-import { serverState } from '../../../src/catalog/loadBalancer/model.ts'
-import { peekBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { bareEstate, type BareHostOptions } from '../../../src/catalog/os/bareHost.ts'
+import { simulateServerStatus } from '../../../src/catalog/loadBalancer/model.ts'
+import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
+import { createBareEstate, type BareHostOptions } from '../../../src/catalog/os/bareHost.ts'
 import { stopReplica } from '../../../src/catalog/dtr/state.ts'
-import { findings } from '../../../src/catalog/compile.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { plain } from '../../../src/catalog/os/steps.ts'
+import { stepDefaults } from '../../../src/catalog/os/steps.ts'
 import type { Op, Plan, Step } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 
 /** A plan of one step with these ops, run on the estate. */
@@ -23,7 +23,7 @@ async function doing(topology: Topology, estate: Estate, run: readonly Op[]) {
   for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
   const plan = planOf(topology, await look(topology, stage))
   const step: Step = {
-    ...plain,
+    ...stepDefaults,
     id: 'x',
     kind: 'x',
     title: 'x',
@@ -35,12 +35,12 @@ async function doing(topology: Topology, estate: Estate, run: readonly Op[]) {
     withinSeconds: 1,
     takes: { p50Seconds: 1, p90Seconds: 1 },
   }
-  const done = await play({ ...plan, steps: [step] } satisfies Plan, stage, {})
+  const done = await simulateRun({ ...plan, steps: [step] } satisfies Plan, stage, {})
   return { estate: done.estate, failure: done.run.steps.get('x')?.failure }
 }
 const built = async (topology: Topology) => {
   const stage = stageOf(topology)
-  const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+  const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
   return done.estate
 }
@@ -53,15 +53,15 @@ describe('a balancer of ours', () => {
     whole = await built(topology)
   })
   const stateOf = (estate: Estate, host: string) =>
-    serverState(estate, 'lb1', 'dtr_https', { host, port: 443 })
+    simulateServerStatus(estate, 'lb1', 'dtr_https', { host, port: 443 })
 
   it('drains a host in all its pools and no other, and takes it back', async () => {
-    const out = await doing(topology, whole, drain(topology, 'd2'))
+    const out = await doing(topology, whole, drainHostOps(topology, 'd2'))
     expect(out.failure).toBeUndefined()
     expect(['d1', 'd2', 'd3'].map(host => stateOf(out.estate, host))).toEqual(['UP', 'DRAIN', 'UP'])
     const seen = await look(topology, stageOf(topology, out.estate))
-    expect(findings(topology, products, seen).map(one => one.code)).toContain('RB0875')
-    const back = await doing(topology, out.estate, enable(topology, 'd2'))
+    expect(collectFindings(topology, products, seen).map(one => one.code)).toContain('RB0875')
+    const back = await doing(topology, out.estate, enableHostOps(topology, 'd2'))
     expect(back.failure).toBeUndefined()
     expect(stateOf(back.estate, 'd2')).toBe('UP')
   })
@@ -69,7 +69,7 @@ describe('a balancer of ours', () => {
   it('cuts no client off from a registry that only left the playbook', async () => {
     const { dtr: _, ...without } = topology
     const refused = async (one: Topology) =>
-      findings(one, products, await look(one, stageOf(one, whole)))
+      collectFindings(one, products, await look(one, stageOf(one, whole)))
         .filter(({ severity }) => severity === 'error')
         .map(({ code }) => code)
     expect(await refused(without)).toEqual(['RB0876'])
@@ -79,7 +79,7 @@ describe('a balancer of ours', () => {
   it('says beforehand which lines of others go with its configuration', async () => {
     const said = async (estate: Estate) => {
       const seen = await look(topology, stageOf(topology, estate))
-      return findings(topology, products, seen).filter(one => one.code === 'RB0873')
+      return collectFindings(topology, products, seen).filter(one => one.code === 'RB0873')
     }
     expect(await said(whole)).toEqual([])
     const edited = structuredClone(whole)
@@ -92,7 +92,7 @@ describe('a balancer of ours', () => {
   })
 
   it('has nothing to drain for a host in no pool', () => {
-    expect(drain(topology, 'w1')).toEqual([])
+    expect(drainHostOps(topology, 'w1')).toEqual([])
   })
 
   it('follows the replicas: one that has stopped is down', () => {
@@ -110,7 +110,7 @@ describe('a balancer of ours', () => {
     files[haproxyPaths.config] = old
     const stage = stageOf(topology, estate)
     const plan = planOf(topology, await look(topology, stage))
-    const good = await play(plan, stage, {})
+    const good = await simulateRun(plan, stage, {})
     expect(good.estate.hosts['lb1']?.files[`${haproxyPaths.config}.before-runbook`]).toEqual(old)
     const broken = {
       ...plan,
@@ -123,16 +123,16 @@ describe('a balancer of ours', () => {
         ),
       })),
     }
-    const bad = await play(broken, stage, {})
+    const bad = await simulateRun(broken, stage, {})
     expect(bad.run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit', op: 1 })
     expect(bad.estate.hosts['lb1']?.files[haproxyPaths.config]).toEqual(old)
   })
 
   it('starts on every release that a distribution brings, and takes a text of earlier versions along', async () => {
     for (const version of ['2.0.33-0ubuntu0.1', '2.8.5-1ubuntu3', '3.0.11-1+deb13u4']) {
-      const bare = bareEstate(topology, { lb1: { archive: { haproxy: { version, unit: 'haproxy' } } } })
+      const bare = createBareEstate(topology, { lb1: { archive: { haproxy: { version, unit: 'haproxy' } } } })
       const stage = stageOf(topology, bare)
-      const { run } = await play(planOf(topology, await look(topology, stage)), stage, {})
+      const { run } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
       expect([...run.steps].filter(([, step]) => step.failure)).toEqual([])
     }
     const older = structuredClone(whole)
@@ -146,14 +146,14 @@ describe('a balancer of ours', () => {
         )
     const lb = older.hosts['lb1']
     const file = lb?.files[haproxyPaths.config]
-    const running = peekBalancer(older, 'lb1')
+    const running = getSimulatedBalancer(older, 'lb1')
     if (!file || !running) throw new Error('lb1 has a balancer')
     file.content = earlier(file.content)
     running.config = file.content
     const stage = stageOf(topology, older)
     const facts = await look(topology, stage)
-    expect(findings(topology, products, facts).map(one => one.code)).not.toContain('RB0873')
-    const { run, estate } = await play(planOf(topology, facts), stage, {})
+    expect(collectFindings(topology, products, facts).map(one => one.code)).not.toContain('RB0873')
+    const { run, estate } = await simulateRun(planOf(topology, facts), stage, {})
     expect([...run.steps].filter(([, { touched }]) => touched).map(([id]) => id)).toEqual([
       'loadBalancer.configure@lb1',
     ])
@@ -162,8 +162,8 @@ describe('a balancer of ours', () => {
 
   it('is refused beforehand where HAProxy is too old for the configuration, installed or to be installed', async () => {
     const said = async (lb1: BareHostOptions, one: Topology = topology) => {
-      const seen = await look(one, stageOf(one, bareEstate(one, { lb1 })))
-      return findings(one, products, seen).filter(({ code }) => code === 'RB0816')
+      const seen = await look(one, stageOf(one, createBareEstate(one, { lb1 })))
+      return collectFindings(one, products, seen).filter(({ code }) => code === 'RB0816')
     }
     expect(await said({ packages: { haproxy: '1.5.18-9.el7_9.1' } })).toMatchObject([
       { severity: 'error', host: 'lb1', message: expect.stringMatching(/HAProxy 1\.5\.18.* 1\.8/) as string },
@@ -179,10 +179,10 @@ describe('a balancer of ours', () => {
   })
 
   it('puts a drained member back on the next apply', async () => {
-    const out = await doing(topology, whole, drain(topology, 'd3'))
+    const out = await doing(topology, whole, drainHostOps(topology, 'd3'))
     for (const host of Object.values(out.estate.hosts)) host.jobs = {}
     const stage = stageOf(topology, out.estate)
-    const again = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(again.run.outcome).toBe('done')
     expect(stateOf(again.estate, 'd3')).toBe('UP')
   })
@@ -200,11 +200,11 @@ describe('NGINX', () => {
     const out = await doing(
       { ...topology },
       whole,
-      drain(topology, replica).map(op => op),
+      drainHostOps(topology, replica).map(op => op),
     )
     expect(out.failure).toBeUndefined()
     expect(out.estate.hosts['lb1']?.files[nginxPaths.config]?.content).toMatch(/ down;/)
-    const back = await doing(topology, out.estate, enable(topology, replica))
+    const back = await doing(topology, out.estate, enableHostOps(topology, replica))
     expect(sum(back.estate)).toBe(sum(whole))
   })
 })
@@ -221,7 +221,7 @@ describe('somebody else’s balancer', () => {
     const out = await doing(
       { ...topology },
       whole,
-      drain(topology, host).map(op => ({ ...op })),
+      drainHostOps(topology, host).map(op => ({ ...op })),
     )
     expect((out.estate.shared['balancer'] as { dtr: string[] }).dtr).not.toContain(host)
   })

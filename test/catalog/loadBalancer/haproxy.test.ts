@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { haproxy, readHaproxy } from '../../../src/catalog/loadBalancer/haproxy.ts'
-import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { refusedLine } from '../../../src/catalog/loadBalancer/haproxyReleases.ts'
-import { nginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
-import { type ManagedSpec, pools } from '../../../src/catalog/loadBalancer/pools.ts'
-import { rendered } from '../../../src/catalog/loadBalancer/rendered.ts'
+import { haproxyFact, parseHaproxyState } from '../../../src/catalog/loadBalancer/haproxy.ts'
+import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
+import { findRejectedLine } from '../../../src/catalog/loadBalancer/haproxyReleases.ts'
+import { renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
+import { type ManagedSpec, listPools } from '../../../src/catalog/loadBalancer/pools.ts'
+import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/rendered.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { haproxySet } from '../../../src/catalog/loadBalancer/scripts.ts'
+import { haproxySetStateScript } from '../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
 import { example } from '../dtr/onTwin.ts'
 
@@ -20,11 +20,11 @@ const recorded = readFileSync(
   'utf8',
 )
 const has = (program: string) => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0
-const dtrHa = pools(example('dtr-ha'))
+const dtrHa = listPools(example('dtr-ha'))
 
 describe('what HAProxy 2.6 says on its socket', () => {
   it('is read: description and the state of every server', () => {
-    expect(readHaproxy(recorded)).toEqual({
+    expect(parseHaproxyState(recorded)).toEqual({
       description: 'runbook 3121cc07b7ca2190',
       servers: { dtr_https: { 'dtr-1': 'up', 'dtr-2': 'down' }, dtr_http: { 'dtr-1': 'up' } },
       endpoints: {
@@ -39,7 +39,7 @@ describe('what HAProxy 2.6 says on its socket', () => {
 
   it('knows every word for a state', () => {
     const said = (status: string) =>
-      readHaproxy(recorded.replace(',UP,1,1,0,1,1,6,', `,${status},1,1,0,1,1,6,`))
+      parseHaproxyState(recorded.replace(',UP,1,1,0,1,1,6,', `,${status},1,1,0,1,1,6,`))
     for (const [status, state] of [
       ['UP 1/3', 'up'],
       ['DOWN 1/2', 'down'],
@@ -54,20 +54,20 @@ describe('what HAProxy 2.6 says on its socket', () => {
   it('is no answer when it is cut short or noise', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: recorded.indexOf('# pxname') }), at => {
-        expect(readHaproxy(recorded.slice(0, at))).toBeUndefined()
+        expect(parseHaproxyState(recorded.slice(0, at))).toBeUndefined()
       }),
       { numRuns: 50 },
     )
-    expect(readHaproxy(recorded.slice(0, recorded.indexOf(',UP,1,1')))).toBeUndefined()
-    expect(haproxy.parse({ code: 3, stdout: '', stderr: '' }, undefined)).toBeNull()
-    expect(haproxy.parse({ code: 127, stdout: '', stderr: 'socat: not found' }, undefined)).toBeUndefined()
+    expect(parseHaproxyState(recorded.slice(0, recorded.indexOf(',UP,1,1')))).toBeUndefined()
+    expect(haproxyFact.parse({ code: 3, stdout: '', stderr: '' }, undefined)).toBeNull()
+    expect(haproxyFact.parse({ code: 127, stdout: '', stderr: 'socat: not found' }, undefined)).toBeUndefined()
   })
 })
 
 describe('setting a server by the socket', () => {
   it('fails on what the socket answers, as socat itself ends well', async () => {
     const one = bench({ socat: 'read line; case "$line" in *d9*) echo "No such server." ;; *) echo ;; esac' })
-    const script = haproxySet.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
+    const script = haproxySetStateScript.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
     writeFileSync(join(one.dir, 'haproxy.cfg'), '')
     expect(await one.run(script, ['drain', 'dtr_https/d1'])).toEqual({ code: 0, stdout: '', stderr: '' })
     const bad = await one.run(script, ['ready', 'dtr_https/d1', 'dtr_https/d9'])
@@ -80,7 +80,7 @@ describe('setting a server by the socket', () => {
 
 describe('the configuration', () => {
   it('passes TLS through, checks /_ping everywhere and keeps idle connections for an hour', () => {
-    const { text, description } = haproxyConfig('dtr-ha', dtrHa)
+    const { text, description } = renderHaproxyConfig('dtr-ha', dtrHa)
     expect(text).toContain(`    description ${description}\n`)
     expect(text).toContain('    timeout tunnel 1h\n')
     expect(text).toContain('level admin expose-fd listeners')
@@ -100,20 +100,20 @@ describe('the configuration', () => {
   })
 
   it('is the same text for every release from 1.8 on, so that it survives the upgrade of a distribution', () => {
-    const { text } = haproxyConfig('dtr-ha', dtrHa)
+    const { text } = renderHaproxyConfig('dtr-ha', dtrHa)
     for (const release of ['1.8.8-1ubuntu0.13', '2.0.13', '2.2.9', '2.6.12', '2.8.5', '3.0.11', '3.2.1'])
-      expect(refusedLine(text, release)).toBeUndefined()
-    expect(refusedLine(text, '1.5.18-9.el7')).toMatchObject({ why: /expose-fd/ })
+      expect(findRejectedLine(text, release)).toBeUndefined()
+    expect(findRejectedLine(text, '1.5.18-9.el7')).toMatchObject({ why: /expose-fd/ })
     // The two forms that each are refused by some.
     const hidden = '    option httpchk GET /_ping HTTP/1.1\\r\\nHost:\\ dtr.example.com'
     const sent =
       '    option httpchk\n    http-check send meth GET uri /_ping ver HTTP/1.1 hdr Host dtr.example.com'
-    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => refusedLine(hidden, one)?.number)).toEqual([
+    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => findRejectedLine(hidden, one)?.number)).toEqual([
       undefined,
       undefined,
       1,
     ])
-    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => refusedLine(sent, one)?.number)).toEqual([
+    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => findRejectedLine(sent, one)?.number)).toEqual([
       2,
       undefined,
       undefined,
@@ -127,7 +127,7 @@ describe('the configuration', () => {
     const topology = example('dtr-ha')
     const spec = { ...topology.loadBalancer, kind } as ManagedSpec
     const stickyPools = (storage: Topology['storage']) =>
-      [...rendered({ ...topology, storage }, spec).text.matchAll(pattern)].map(([, name]) => name)
+      [...renderBalancerConfig({ ...topology, storage }, spec).text.matchAll(pattern)].map(([, name]) => name)
     expect(stickyPools({ kind: 'path', path: '/srv/images' })).toEqual(['dtr_https', 'dtr_http'])
     expect(stickyPools(example('dtr-5-s3').storage)).toEqual([])
   })
@@ -136,13 +136,13 @@ describe('the configuration', () => {
     const topology = example('dtr-ha')
     const { ucp } = topology
     if (!ucp) throw new Error('dtr-ha has UCP')
-    const moved = pools({ ...topology, ucp: { ...ucp, extraFlags: ['--kube-apiserver-port=7443'] } })
+    const moved = listPools({ ...topology, ucp: { ...ucp, extraFlags: ['--kube-apiserver-port=7443'] } })
     const kube = moved.find(({ name }) => name === 'ucp_kube')
     expect([kube?.port, kube?.servers[0]?.port, kube?.servers[0]?.checkPort]).toEqual([7443, 7443, 443])
   })
 
   it('gives a refused connection to another server, and leaves one out within two seconds of its first failed check', () => {
-    const { text } = haproxyConfig('dtr-ha', dtrHa)
+    const { text } = renderHaproxyConfig('dtr-ha', dtrHa)
     expect(text).toMatch(/^defaults\n(?: {4}.*\n)* {4}option redispatch\n/m)
     expect(text).toMatch(/^ {4}retries [1-3]$/m)
     const checks = [...text.matchAll(/default-server inter (\d+)s fastinter (\d+)ms fall (\d+)/g)]
@@ -152,11 +152,11 @@ describe('the configuration', () => {
   })
 
   it('has another description when anything in it is another, and the same when nothing is', () => {
-    const one = haproxyConfig('dtr-ha', dtrHa)
-    expect(haproxyConfig('dtr-ha', pools(example('dtr-ha')))).toEqual(one)
-    expect(haproxyConfig('dtr-ha', dtrHa.slice(1)).description).not.toBe(one.description)
-    expect(nginxConfig('dtr-ha', dtrHa).description).not.toBe(
-      nginxConfig('dtr-ha', dtrHa, ['d1']).description,
+    const one = renderHaproxyConfig('dtr-ha', dtrHa)
+    expect(renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))).toEqual(one)
+    expect(renderHaproxyConfig('dtr-ha', dtrHa.slice(1)).description).not.toBe(one.description)
+    expect(renderNginxConfig('dtr-ha', dtrHa).description).not.toBe(
+      renderNginxConfig('dtr-ha', dtrHa, ['d1']).description,
     )
   })
 
@@ -174,7 +174,7 @@ describe('the configuration', () => {
   it.skipIf(!has('haproxy'))(
     'passes the test of a real HAProxy without a warning (skipped where haproxy is not installed)',
     () => {
-      const good = haproxyConfig('dtr-ha', free).text
+      const good = renderHaproxyConfig('dtr-ha', free).text
       const { status, stderr } = tested('h.cfg', good, path => ['haproxy', '-c', '-f', path])
       expect([status, /WARNING|ALERT/.test(stderr) ? stderr : '']).toEqual([0, ''])
       expect(
@@ -186,7 +186,7 @@ describe('the configuration', () => {
   it.skipIf(!has('nginx') || process.getuid?.() !== 0)(
     'passes the test of a real NGINX (skipped without nginx or root)',
     () => {
-      const good = nginxConfig('dtr-ha', free, ['d2']).text
+      const good = renderNginxConfig('dtr-ha', free, ['d2']).text
       expect(tested('n.conf', good, path => ['nginx', '-t', '-c', path])).toMatchObject({ status: 0 })
     },
   )

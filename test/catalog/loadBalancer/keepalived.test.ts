@@ -1,17 +1,17 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { holding } from '../../../src/catalog/loadBalancer/address/facts.ts'
-import { keepalivedConfig, paths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { checkScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
-import { placesOf } from '../../../src/catalog/loadBalancer/address/plan.ts'
+import { holdsAddressFact } from '../../../src/catalog/loadBalancer/address/facts.ts'
+import { renderKeepalivedConfig, keepalivedPaths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import { renderCheckScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
+import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { rendered } from '../../../src/catalog/loadBalancer/rendered.ts'
-import { activate, test } from '../../../src/catalog/loadBalancer/address/scripts.ts'
+import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/rendered.ts'
+import { activateKeepalivedScript, testKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import { resolveAddress } from '../../../src/playbook/virtualAddress.ts'
+import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
 
 /**
  * The real keepalived and HAProxy with the files that we write: two balancers and a client, each with network, mounts and processes of its own, which
@@ -116,7 +116,7 @@ exec sleep ${LONGEST_SECONDS}`
   }
 
   get holds(): boolean {
-    return this.ask(holding, { ip: IP })?.holds === true
+    return this.ask(holdsAddressFact, { ip: IP })?.holds === true
   }
 
   /** As a machine that loses its power: nobody says goodbye. */
@@ -139,23 +139,23 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
   const { topology } = loadPlaybook(new URL('../../../playbooks/dtr-ha.yml', import.meta.url).pathname)
   if (topology?.loadBalancer?.kind !== 'haproxy') throw new Error('the example has no HAProxy')
   const hosts = { lb1: { address: '192.0.2.11' }, lb2: { address: '192.0.2.12' } }
-  const address = resolveAddress(IP, ['lb1', 'lb2'], hosts)
+  const address = resolveVirtualAddress(IP, ['lb1', 'lb2'], hosts)
   const spec = { ...topology.loadBalancer, address }
   const machines = { lb1, lb2 }
 
   /** What the step does, with the same scripts. */
   function share(name: 'lb1' | 'lb2') {
     const on = machines[name]
-    on.put(paths.check, checkScript('haproxy'), '755')
+    on.put(keepalivedPaths.check, renderCheckScript('haproxy'), '755')
     on.put(
-      paths.candidate,
-      keepalivedConfig('x', address, name, placesOf(address, new Map()), ['ucp', 'dtr']),
+      keepalivedPaths.candidate,
+      renderKeepalivedConfig('x', address, name, locateBalancers(address, new Map()), ['ucp', 'dtr']),
     )
     // As on a real host it has a parent, which it takes for lost where it does not know it.
-    const tested = on.run(['sh', '-c', 'sh -c "$@"; exit $?', 'x', test, 'x', paths.candidate])
+    const tested = on.run(['sh', '-c', 'sh -c "$@"; exit $?', 'x', testKeepalivedScript, 'x', keepalivedPaths.candidate])
     expect(tested).toEqual({ code: 0, stdout: '', stderr: '' })
     // Here everybody speaks once a second.
-    const script = activate.replace('hear "$dev" 3', 'hear "$dev" 1.5')
+    const script = activateKeepalivedScript.replace('hear "$dev" 3', 'hear "$dev" 1.5')
     return on.run(['sh', '-c', script, 'x', IP, IP, String(address.routerId), 'eth0'])
   }
 
@@ -174,7 +174,7 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
       on.must(['ip', 'link', 'set', 'eth0', 'up'])
       on.must(['ip', 'address', 'add', `${hosts[name as 'lb1'].address}/24`, 'dev', 'eth0'])
       on.put(haproxyPaths.state, '1\n')
-      on.put(haproxyPaths.config, rendered(topology, spec).text)
+      on.put(haproxyPaths.config, renderBalancerConfig(topology, spec).text)
       serve(on)
     }
   }, 30_000)

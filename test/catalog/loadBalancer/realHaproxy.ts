@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readHaproxy } from '../../../src/catalog/loadBalancer/haproxy.ts'
-import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
+import { parseHaproxyState } from '../../../src/catalog/loadBalancer/haproxy.ts'
+import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import type { Pool } from '../../../src/catalog/loadBalancer/pools.ts'
 import { haproxyActivate } from '../../../src/catalog/loadBalancer/activation.ts'
-import { haproxySet, haproxyState } from '../../../src/catalog/loadBalancer/scripts.ts'
+import { haproxySetStateScript, haproxyStateScript } from '../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
 
 /** Why these tests cannot run here; undefined if they can. */
@@ -31,16 +31,16 @@ export function realHaproxy(programs: { readonly [name: string]: string } = {}) 
     dir: host.dir,
     run,
     activate(pools: readonly Pool[], more = '') {
-      const text = localize(haproxyConfig('test', pools, more).text).replaceAll(
+      const text = localize(renderHaproxyConfig('test', pools, more).text).replaceAll(
         /^ {4}(user|group|log) .*\n/gm,
         '',
       )
       writeFileSync(join(host.dir, 'haproxy.cfg.runbook'), text)
       return run(haproxyActivate)
     },
-    set: (state: string, server: string) => run(haproxySet, state, server),
+    set: (state: string, server: string) => run(haproxySetStateScript, state, server),
     restart: () => run('systemctl stop; systemctl restart'),
-    read: async () => readHaproxy((await run(haproxyState)).stdout),
+    read: async () => parseHaproxyState((await run(haproxyStateScript)).stdout),
     log: () => readFileSync(join(host.dir, 'log'), 'utf8'),
     async remove() {
       if (existsSync(join(host.dir, 'pid'))) await run('systemctl stop')

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { haproxySteerEnd, haproxyWatch } from '../../../src/catalog/loadBalancer/haproxySteering.ts'
-import { steer } from '../../../src/catalog/loadBalancer/steer.ts'
+import { stopSteeringScript, steeringLoopScript } from '../../../src/catalog/loadBalancer/haproxySteering.ts'
+import { steerDtrTraffic } from '../../../src/catalog/loadBalancer/steer.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import { example } from '../dtr/onTwin.ts'
 import { bench } from '../sh.ts'
@@ -41,7 +41,7 @@ esac`,
     writeFileSync(join(one.dir, `look.${String(i)}`), stat(states))
   })
   writeFileSync(join(one.dir, 'last'), stat(looks.at(-1) ?? ''))
-  const end = await one.run(haproxyWatch, [String(Math.ceil(looks.length / 4) + 1), first, ...words])
+  const end = await one.run(steeringLoopScript, [String(Math.ceil(looks.length / 4) + 1), first, ...words])
   const told = readFileSync(join(one.dir, 'said'), 'utf8').split('\n').filter(Boolean)
   one.done()
   expect(end.stderr).toBe('')
@@ -116,7 +116,7 @@ describe('steering while members are renewed one by one', () => {
       socat: 'read -r line; echo "$line" >> "$BENCH/said"; echo',
     })
     writeFileSync(join(one.dir, 'haproxy.cfg'), '')
-    const script = haproxySteerEnd.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
+    const script = stopSteeringScript.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
     expect((await one.run(script, servers)).code).toBe(0)
     expect(readFileSync(join(one.dir, 'said'), 'utf8')).toBe(
       // HAProxy takes nothing behind a last semicolon.
@@ -137,9 +137,9 @@ describe('the ops', () => {
     ])
 
   it('take the servers that are up, on the balancer, and end with them ready', () => {
-    const { begin, end } = steer(topology, seen({ d1: 'up', d2: 'drain', d3: 'up' }), 'd3', 900)
+    const { begin, end } = steerDtrTraffic(topology, seen({ d1: 'up', d2: 'drain', d3: 'up' }), 'd3', 900)
     expect(begin).toHaveLength(1)
-    expect(begin[0]).toMatchObject({ on: 'lb1', exec: { stdin: haproxyWatch } })
+    expect(begin[0]).toMatchObject({ on: 'lb1', exec: { stdin: steeringLoopScript } })
     const words = (begin[0] as { readonly exec: { readonly argv: readonly string[] } }).exec.argv.slice(3)
     expect(words).toEqual([
       'runbook-haproxy-steer',
@@ -148,14 +148,14 @@ describe('the ops', () => {
     expect(end).toHaveLength(1)
     expect(end[0]).toMatchObject({
       on: 'lb1',
-      exec: { argv: ['sh', '-c', haproxySteerEnd, 'runbook-haproxy-steer-end', ...words.slice(3)] },
+      exec: { argv: ['sh', '-c', stopSteeringScript, 'runbook-haproxy-steer-end', ...words.slice(3)] },
     })
   })
 
   it('are none without a second server, without the first one, and where the balancer does not run', () => {
     const none = { begin: [], end: [] }
-    expect(steer(topology, seen({ d1: 'down', d3: 'up' }), 'd3', 9)).toEqual(none)
-    expect(steer(topology, seen({ d1: 'up', d2: 'up', d3: 'down' }), 'd3', 9)).toEqual(none)
-    expect(steer(topology, new Map(), 'd3', 9)).toEqual(none)
+    expect(steerDtrTraffic(topology, seen({ d1: 'down', d3: 'up' }), 'd3', 9)).toEqual(none)
+    expect(steerDtrTraffic(topology, seen({ d1: 'up', d2: 'up', d3: 'down' }), 'd3', 9)).toEqual(none)
+    expect(steerDtrTraffic(topology, new Map(), 'd3', 9)).toEqual(none)
   })
 })

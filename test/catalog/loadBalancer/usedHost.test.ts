@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { nginxActivate } from '../../../src/catalog/loadBalancer/activation.ts'
 import { deliveryScript } from '../../../src/catalog/loadBalancer/address/delivery.ts'
-import { haproxy } from '../../../src/catalog/loadBalancer/haproxy.ts'
+import { haproxyFact } from '../../../src/catalog/loadBalancer/haproxy.ts'
 import { loadBalancer } from '../../../src/catalog/loadBalancer/index.ts'
-import { nginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
+import { renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { resolveNamesScript } from '../../../src/catalog/loadBalancer/nginxNames.ts'
-import { pools } from '../../../src/catalog/loadBalancer/pools.ts'
-import { haproxyState } from '../../../src/catalog/loadBalancer/scripts.ts'
+import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
+import { haproxyStateScript } from '../../../src/catalog/loadBalancer/scripts.ts'
 import { type Listener, occupyPort } from '../../../src/catalog/os/listener.ts'
 import { example, look, stageOf } from '../dtr/onTwin.ts'
 import { bench } from '../sh.ts'
@@ -70,19 +70,19 @@ it.skipIf(!existsSync('/proc/uptime')).each([
   const host = hostWith({
     systemctl: `echo NRestarts=${restarts}; echo ActiveEnterTimestampMonotonic=${since}`,
   })
-  const { code, ...said } = await host.run(haproxyState)
-  expect(haproxy.parse({ ...said, code: code ?? -1 }, undefined)).toEqual(answer)
+  const { code, ...said } = await host.run(haproxyStateScript)
+  expect(haproxyFact.parse({ ...said, code: code ?? -1 }, undefined)).toEqual(answer)
 })
 
 it('gives NGINX the last addresses of a name while DNS is away, and refuses a name that it never knew', async () => {
   const host = hostWith({ getent: 'cat $BENCH/dns' })
   const byName = (port: number) =>
-    pools(example('registry-ha')).map(pool => ({
+    listPools(example('registry-ha')).map(pool => ({
       ...pool,
       servers: [{ host: 'r1', address: 'r1.example.com', port, checkPort: port }],
     }))
   const resolve = (port: number, down: readonly string[] = []) => {
-    writeFileSync(host.at('nginx.conf'), nginxConfig('x', byName(port), down).text)
+    writeFileSync(host.at('nginx.conf'), renderNginxConfig('x', byName(port), down).text)
     return host.run(resolveNamesScript, host.at('nginx.conf'))
   }
   expect(await resolve(5000)).toMatchObject({

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { exit } from '../../../src/catalog/os/model.ts'
-import { paths } from '../../../src/catalog/registry/paths.ts'
-import { wayBack } from '../../../src/run/undo.ts'
-import type { Estate, Model } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { registryPaths } from '../../../src/catalog/registry/paths.ts'
+import { planRollback } from '../../../src/run/undo.ts'
+import type { Estate, CommandModel } from '../../../src/twin/estate.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
-import { drawFaults } from '../../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { example } from '../../sweep/examples.ts'
 
 const members = ['r1', 'r2', 'r3']
@@ -14,7 +14,7 @@ const haproxy = (estate: Estate): string =>
 const dtrRefuses = (estate: Estate): boolean =>
   (estate.shared['dtr'] as { readonly readOnly?: boolean } | undefined)?.readOnly === true
 const memberRefuses = (estate: Estate, host: string): boolean =>
-  estate.hosts[host]?.files[paths.config]?.content.includes('readonly: { enabled: true }') === true
+  estate.hosts[host]?.files[registryPaths.config]?.content.includes('readonly: { enabled: true }') === true
 
 describe('over to the open registry', () => {
   it('copies, closes DTR, copies the last images, leads clients over, and opens DTR again', async () => {
@@ -31,7 +31,7 @@ describe('over to the open registry', () => {
       'loadBalancer.finish@lb1',
       'dtr.open@d1',
     ])
-    const { run, estate } = await play(plan, stage, {})
+    const { run, estate } = await simulateRun(plan, stage, {})
     expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
     expect(haproxy(estate)).toMatch(/backend moved_https[\s\S]*server r1 198\.51\.100\.21:5000/)
     expect(haproxy(estate)).not.toContain('backend dtr_https')
@@ -43,13 +43,13 @@ describe('over to the open registry', () => {
     const { plan, stage } = await example('cutover dtr-ha')
     const copies = plan.steps.filter(({ kind }) => kind === 'registry.copy')
     expect(copies).toHaveLength(2)
-    const failing: Model = line =>
+    const failing: CommandModel = line =>
       line.argv[3] === 'runbook-haproxy-activate'
         ? exit(1, '', 'Job for haproxy.service failed.\n')
         : undefined
-    const { run, events, estate } = await play(plan, { ...stage, models: [failing, ...stage.models] }, {})
+    const { run, events, estate } = await simulateRun(plan, { ...stage, models: [failing, ...stage.models] }, {})
     expect(run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit' })
-    expect(wayBack(plan, run, events).noReturn?.id).toBe('loadBalancer.configure@lb1')
+    expect(planRollback(plan, run, events).noReturn?.id).toBe('loadBalancer.configure@lb1')
     expect(dtrRefuses(estate)).toBe(true)
 
     // One step earlier.
@@ -59,11 +59,11 @@ describe('over to the open registry', () => {
       ...plan,
       steps: kept.map(step => ({ ...step, needs: step.needs.filter(id => ids.has(id)) })),
     }
-    const closed = await play(before, stage, {})
+    const closed = await simulateRun(before, stage, {})
     expect(dtrRefuses(closed.estate)).toBe(true)
-    const back = wayBack(before, closed.run, closed.events)
+    const back = planRollback(before, closed.run, closed.events)
     expect(back.noReturn).toBeUndefined()
-    const undone = await play(back.plan, { ...stage, estate: closed.estate }, {})
+    const undone = await simulateRun(back.plan, { ...stage, estate: closed.estate }, {})
     expect(dtrRefuses(undone.estate)).toBe(false)
   })
 })
@@ -81,12 +81,12 @@ it('goes back by closing every member, and opens them at the end', async () => {
     ...members.map(host => `registry.member@${host}`),
   ])
   const seen: boolean[] = []
-  const watching: Model = (line, _, estate) => {
+  const watching: CommandModel = (line, _, estate) => {
     if (line.argv[3] === 'runbook-haproxy-activate')
       seen.push(...members.map(host => memberRefuses(estate, host)))
     return undefined
   }
-  const { run, estate } = await play(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  const { run, estate } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(seen).toEqual([true, true, true])
   expect(haproxy(estate)).toContain('backend dtr_https')
@@ -96,7 +96,7 @@ it('goes back by closing every member, and opens them at the end', async () => {
 
 it.each(['cutover dtr-ha', 'back dtr-ha'])('%s comes through failures of its calls', async name => {
   const { plan, stage } = await example(name)
-  const { cases, stuck, diverged } = await rehearse(plan, stage, drawFaults(20, 1))
+  const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(20, 1))
   expect(cases).toBeGreaterThan(15)
   expect([stuck, diverged]).toEqual([[], []])
 })

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { facts } from '../../../src/catalog/os/facts.ts'
+import { osFacts } from '../../../src/catalog/os/facts.ts'
 import { allRecorded, answer } from './recorded.ts'
 
-const of = (name: string) => answer(facts, 'os', name)
+const of = (name: string) => answer(osFacts, 'os', name)
 
 describe('facts of a machine, on recordings', () => {
   it('tells what the machine is', () => {
@@ -39,7 +39,7 @@ describe('facts of a machine, on recordings', () => {
 
   it('reads listening ports from the kernel', () => {
     expect(of('listening')).toEqual({ listening: true })
-    const found = facts.find(({ name }) => name === 'os.listening')
+    const found = osFacts.find(({ name }) => name === 'os.listening')
     const recording = allRecorded('os').find(([name]) => name === 'listening')?.[1]
     if (!found || !recording) throw new Error('the recording is gone')
     expect(found.parse(recording.exit, { port: 9 })).toEqual({ listening: false })
@@ -48,7 +48,7 @@ describe('facts of a machine, on recordings', () => {
 
 describe('facts of a machine, on what cannot be told', () => {
   it('never takes silence, noise or a lost link for an answer', () => {
-    for (const fact of facts) {
+    for (const fact of osFacts) {
       const args = { path: '/x', name: 'x', port: 1 }
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(fact.parse({ code: 0, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
@@ -65,7 +65,7 @@ describe('facts of a machine, on what cannot be told', () => {
 
   it('never gives half an answer to half an output', () => {
     for (const [name, { args, exit, fact }] of allRecorded('os')) {
-      const found = facts.find(one => one.name === fact)
+      const found = osFacts.find(one => one.name === fact)
       if (
         !found ||
         exit.code !== 0 ||

@@ -3,13 +3,13 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { expect, it } from 'vitest'
-import { listener, listenerScript } from '../../../src/catalog/os/listener.ts'
+import { listenerFact, listenerScript } from '../../../src/catalog/os/listener.ts'
 
 function findListener(port: number) {
   const { status, stdout, stderr } = spawnSync('sh', ['-c', listenerScript, 'x', String(port)], {
     encoding: 'utf8',
   })
-  return listener.parse({ code: status ?? undefined, stdout, stderr }, { port })
+  return listenerFact.parse({ code: status ?? undefined, stdout, stderr }, { port })
 }
 
 const isLinux = process.platform === 'linux'
@@ -25,5 +25,5 @@ it.skipIf(!isLinux)('names the program that listens on a port, and tells a free 
 })
 
 it('does not take a port for free when the host could not tell', () => {
-  expect(listener.parse({ code: 1, stdout: '', stderr: '' }, { port: 1 })).toBeUndefined()
+  expect(listenerFact.parse({ code: 1, stdout: '', stderr: '' }, { port: 1 })).toBeUndefined()
 })

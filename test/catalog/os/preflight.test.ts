@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { clock } from '../../../src/catalog/os/facts.ts'
-import { clocksOff } from '../../../src/catalog/os/preflight.ts'
+import { clockFact } from '../../../src/catalog/os/facts.ts'
+import { findSkewedClocks } from '../../../src/catalog/os/preflight.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 
@@ -14,11 +14,11 @@ function off(seen: {
     Object.entries(seen).map(([host, { shows, asked, answered }]): [string, Json] => {
       const exit = { code: 0, stdout: `${START + shows}\n`, stderr: '' }
       const asking = { askedMs: (asked ?? 0) * 1000, answeredMs: (answered ?? 0) * 1000 }
-      const told = clock.parse(answered === undefined ? exit : { ...exit, asking }, {})
+      const told = clockFact.parse(answered === undefined ? exit : { ...exit, asking }, {})
       return [factKey({ fact: 'os.clock', host }), told ?? null]
     }),
   )
-  return clocksOff(Object.keys(seen), facts, 1).map(({ host, seconds }) => `${host} ${seconds}`)
+  return findSkewedClocks(Object.keys(seen), facts, 1).map(({ host, seconds }) => `${host} ${seconds}`)
 }
 
 it('does not take a slow answer for a slow clock', () => {

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
-import { recipeNamed } from '../../../src/catalog/recover/index.ts'
+import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import type { RecipeName } from '../../../src/catalog/recover/recipe.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors } from './onTwin.ts'
 
 /** Somebody has written newer versions into the playbook, or an upgrade broke off, and then something is lost. */
@@ -16,26 +16,26 @@ beforeAll(async () => {
 })
 
 const rebuild = (estate: Estate, ...hosts: readonly string[]): void => {
-  const bare = bareEstate(cluster.topology)
+  const bare = createBareEstate(cluster.topology)
   for (const host of hosts) Object.assign(estate.hosts, { [host]: structuredClone(bare.hosts[host]) })
 }
 const engineOff = (estate: Estate, host: string): void => {
-  const unit = osOf(estate, host).services['docker']
+  const unit = getOsState(estate, host).services['docker']
   if (unit) unit.active = false
 }
 const oldEngines = (estate: Estate): void => {
   for (const host of cluster.topology.docker.hosts)
-    osOf(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
 }
 const registryAt = (estate: Estate, version: string, ...hosts: readonly string[]): void => {
   for (const host of hosts)
-    for (const { labels } of Object.values(engineState(estate, host).containers))
+    for (const { labels } of Object.values(ensureEngineState(estate, host).containers))
       if (labels['com.docker.dtr.version'] !== undefined) labels['com.docker.dtr.version'] = version
 }
 const idOn = (estate: Estate, host: string): string =>
   Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
 const destroy = (estate: Estate, host: string): void => {
-  const { containers, volumes } = engineState(estate, host)
+  const { containers, volumes } = ensureEngineState(estate, host)
   for (const parts of [containers, volumes])
     for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
 }
@@ -47,12 +47,12 @@ async function recover(
 ): Promise<{ readonly refused: readonly string[]; readonly outcome?: string | undefined }> {
   const estate = structuredClone(cluster.stage.estate)
   change(estate)
-  const recipe = recipeNamed(name)
+  const recipe = findRecipeByName(name)
   if (!recipe) throw new Error(`no recipe ${name}`)
   const seen = await cluster.look(estate, recipe.products([]), [], { ...cluster.topology, ...more })
   const refused = errors(seen)
   if (refused.length > 0) return { refused }
-  const { run } = await play(seen.plan, { ...cluster.stage, estate }, { guardProbes: true })
+  const { run } = await simulateRun(seen.plan, { ...cluster.stage, estate }, { guardProbes: true })
   return { refused, outcome: run.outcome }
 }
 const done = { refused: [], outcome: 'done' }
@@ -125,7 +125,7 @@ describe('a recovery of a registry of two versions', () => {
       registryAt(estate, '2.7.3', 'd2', 'd3')
       for (const host of ['d2', 'd3']) {
         stopReplica(estate, idOn(estate, host))
-        Reflect.deleteProperty(engineState(estate, host).volumes, `dtr-rethink-${idOn(estate, host)}`)
+        Reflect.deleteProperty(ensureEngineState(estate, host).volumes, `dtr-rethink-${idOn(estate, host)}`)
       }
     }
     const accepts = [{ code: 'RB0863', reason: 'their databases are gone' }]
@@ -149,7 +149,7 @@ describe('a recovery of a registry of two versions', () => {
 })
 
 it('founds no swarm anew that has a leader, also where its list of nodes could not be told', async () => {
-  const recipe = recipeNamed('ucp-quorum-loss')
+  const recipe = findRecipeByName('ucp-quorum-loss')
   const seen = await cluster.look(cluster.stage.estate, recipe?.products([]) ?? [])
   const facts = new Map([...seen.facts].filter(([key]) => !key.startsWith('docker.nodes@')))
   const codes = recipe?.applies({ topology: cluster.topology, facts, lost: [] }).map(({ code }) => code)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { listed, noneListed, raft } from '../../../src/catalog/docker/refound.ts'
-import { data, works } from '../../../src/catalog/dtr/lossFacts.ts'
-import { etcd } from '../../../src/catalog/ucp/repair.ts'
+import { nodeCountFact, nodesRemovedCheck, raftSnapshotFact } from '../../../src/catalog/docker/refound.ts'
+import { lastWriteFact, databaseWorksFact } from '../../../src/catalog/dtr/lossFacts.ts'
+import { etcdHealthFact } from '../../../src/catalog/ucp/repair.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 
 const exit = (code: number, stdout = '', stderr = ''): Exit => ({ code, stdout, stderr })
@@ -14,7 +14,7 @@ describe('what recoveries ask', () => {
     })
     const told = (document: object): Exit => exit(0, `1700000000\n${JSON.stringify(document)}\n200\n`)
     const unwell = { '0123456789ab': 'storage is not reachable' }
-    const ask = (of: Exit) => works.parse(of, undefined)
+    const ask = (of: Exit) => databaseWorksFact.parse(of, undefined)
     expect(ask(told({ replica_health: unwell, rethink_system_tables: tables(true) }))).toEqual({
       works: true,
     })
@@ -28,7 +28,7 @@ describe('what recoveries ask', () => {
   })
 
   it('dtr.data: the minute of the last write, none, or no answer', () => {
-    const ask = (of: Exit) => data.parse(of, undefined)
+    const ask = (of: Exit) => lastWriteFact.parse(of, undefined)
     expect(ask(exit(0, 'written=1700000059\nend=1\n'))).toEqual({ writtenSeconds: 1_700_000_040 })
     expect(ask(exit(0, 'none=1\nend=1\n'))).toBeNull()
     expect(ask(exit(0, 'written=1700000059\n'))).toBeUndefined()
@@ -42,12 +42,12 @@ describe('what recoveries ask', () => {
     const cluster = (SnapshotInterval: number) => ({
       Cluster: { ID: 'c', Spec: { Raft: { SnapshotInterval } } },
     })
-    expect(raft.parse(info({ ...manager, ...cluster(10_000) }), undefined)).toEqual({ eager: false })
-    expect(raft.parse(info({ ...manager, ...cluster(1) }), undefined)).toEqual({ eager: true })
-    expect(raft.parse(info({ ...manager, Error: 'no leader' }), undefined)).toBeNull()
-    expect(raft.parse(info({ LocalNodeState: 'inactive' }), undefined)).toBeNull()
-    expect(raft.parse(info(manager), undefined)).toBeUndefined()
-    expect(raft.parse(exit(1, '', 'Cannot connect to the Docker daemon'), undefined)).toBeUndefined()
+    expect(raftSnapshotFact.parse(info({ ...manager, ...cluster(10_000) }), undefined)).toEqual({ eager: false })
+    expect(raftSnapshotFact.parse(info({ ...manager, ...cluster(1) }), undefined)).toEqual({ eager: true })
+    expect(raftSnapshotFact.parse(info({ ...manager, Error: 'no leader' }), undefined)).toBeNull()
+    expect(raftSnapshotFact.parse(info({ LocalNodeState: 'inactive' }), undefined)).toBeNull()
+    expect(raftSnapshotFact.parse(info(manager), undefined)).toBeUndefined()
+    expect(raftSnapshotFact.parse(exit(1, '', 'Cannot connect to the Docker daemon'), undefined)).toBeUndefined()
   })
 
   it('docker.listed: names by the whole name', () => {
@@ -60,14 +60,14 @@ describe('what recoveries ask', () => {
         Availability: 'Active',
       })
     const list = exit(0, ['m1', 'm11', 'x.m1'].map(line).join('\n'))
-    const { args } = noneListed('m3', ['m1', 'x.m1'])
-    expect(listed.parse(list, args)).toEqual({ count: 2 })
-    expect(listed.parse(list, noneListed('m3', ['m2', 'xym1']).args)).toEqual({ count: 0 })
-    expect(listed.parse(exit(1, '', 'The swarm does not have a leader.'), args)).toBeUndefined()
+    const { args } = nodesRemovedCheck('m3', ['m1', 'x.m1'])
+    expect(nodeCountFact.parse(list, args)).toEqual({ count: 2 })
+    expect(nodeCountFact.parse(list, nodesRemovedCheck('m3', ['m2', 'xym1']).args)).toEqual({ count: 0 })
+    expect(nodeCountFact.parse(exit(1, '', 'The swarm does not have a leader.'), args)).toBeUndefined()
   })
 
   it('ucp.etcd: by the last word of its own tool, none where it does not run', () => {
-    const ask = (of: Exit) => etcd.parse(of, undefined)
+    const ask = (of: Exit) => etcdHealthFact.parse(of, undefined)
     expect(ask(exit(0, 'member 8e9e is healthy: got healthy result\ncluster is healthy\n'))).toEqual({
       healthy: true,
     })

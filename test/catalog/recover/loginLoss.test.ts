@@ -1,18 +1,18 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { health } from '../../../src/catalog/dtr/health.ts'
+import { dtrHealth } from '../../../src/catalog/dtr/health.ts'
 import { reachesUcp } from '../../../src/catalog/dtr/modelTrust.ts'
 import { askPing, askReplica } from '../../../src/catalog/dtr/questions.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { loginLoss } from '../../../src/catalog/recover/loginLoss.ts'
 import { majorityLoss } from '../../../src/catalog/recover/majorityLoss.ts'
 import { managerLoss } from '../../../src/catalog/recover/managerLoss.ts'
 import { siteLoss } from '../../../src/catalog/recover/siteLoss.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
 let cluster: Built
@@ -34,13 +34,13 @@ describe('the manager that checks the logins of DTR is away', () => {
   it('is named, and the database is not called lost', async () => {
     const { topology } = cluster
     const { facts, findings } = await cluster.look(powerOff('m1'), products, ['m1'])
-    expect(health(topology, facts)).toMatchObject({
+    expect(dtrHealth(topology, facts)).toMatchObject({
       state: 'degraded',
       verdict: ['logins fail'],
       recipe: expect.stringContaining('UCP is not healthy on m1') as string,
     })
     expect(findings.map(({ code }) => code)).not.toContain('RB0891')
-    expect(fitting({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
+    expect(findMatchingRecipes({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
       'dtr-login-loss',
       'ucp-manager-loss',
     ])
@@ -50,7 +50,7 @@ describe('the manager that checks the logins of DTR is away', () => {
     const estate = powerOff('m1')
     const refused = await cluster.look(estate, majorityLoss.products(['m1']), ['m1'])
     expect(errors(refused).join()).toMatch(/RB0862.*the database has its majority/)
-    const { run, estate: after } = await play(refused.plan, { ...cluster.stage, estate }, {})
+    const { run, estate: after } = await simulateRun(refused.plan, { ...cluster.stage, estate }, {})
     expect(run.steps.get('dtr.repair@d1')?.failure).toMatchObject({ why: 'diverged' })
     expect(memberHosts(after)).toEqual(['d1', 'd2', 'd3'])
   })
@@ -75,10 +75,10 @@ describe('the manager that checks the logins of DTR is away', () => {
 
   it('apply starts its engine and leaves the registry as it is', async () => {
     const estate = powerOff()
-    Object.assign(osOf(estate, 'm1').services['docker'] ?? {}, { active: false })
+    Object.assign(getOsState(estate, 'm1').services['docker'] ?? {}, { active: false })
     const seen = await cluster.look(estate, products)
     expect(errors(seen)).toEqual([])
-    const { run, estate: after } = await play(seen.plan, { ...cluster.stage, estate }, {})
+    const { run, estate: after } = await simulateRun(seen.plan, { ...cluster.stage, estate }, {})
     expect(run.outcome).toBe('done')
     expect(twinDtr(after)?.asks).toEqual(twinDtr(estate)?.asks)
   })
@@ -88,12 +88,12 @@ it('takes a registry container that has not started for no loss of the storage',
   const { topology } = cluster
   const facts = new Map((await cluster.look(powerOff(), products)).facts)
   const replica = topology.dtr?.replicas[0] ?? expect.fail()
-  const fits = (): readonly string[] => fitting({ topology, facts, lost: [] }).map(({ name }) => name)
+  const fits = (): readonly string[] => findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   const error = 'storage: registry is unhealthy'
   facts.set(factKey(askPing(replica)), { code: 503, healthy: false, database: true, error })
   expect(fits()).toEqual(['storage-loss'])
   const part = { version: '2.7.6', running: false, containers: 9, up: 8, volumes: 5 }
   facts.set(factKey(askReplica(replica)), { [replica.id]: part })
   expect(fits()).toEqual(['dtr-replica-loss'])
-  expect(health(topology, facts).recipe).not.toContain('storage')
+  expect(dtrHealth(topology, facts).recipe).not.toContain('storage')
 })

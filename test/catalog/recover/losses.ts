@@ -1,7 +1,7 @@
-import { engineState, swarmOf } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { keepBalancer, peekBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { RecipeName } from '../../../src/catalog/recover/recipe.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { canary } from '../../sweep/canary.ts'
@@ -10,7 +10,7 @@ import { LOCKED } from '../ucp/onTwin.ts'
 const memberOn = (estate: Estate, host: string): string =>
   Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
 const wipe = (estate: Estate, host: string): void => {
-  const engine = engineState(estate, host)
+  const engine = ensureEngineState(estate, host)
   for (const kind of [engine.containers, engine.volumes])
     for (const name of Object.keys(kind)) if (name.startsWith('dtr-')) Reflect.deleteProperty(kind, name)
 }
@@ -25,9 +25,9 @@ const rebuilt = (estate: Estate, bare: Estate, host: string): void => {
 
 /** Autolock is on, and the engines of these managers were restarted. */
 const lock = (estate: Estate, key: string, ...hosts: readonly string[]): void => {
-  const swarm = swarmOf(estate, 'm1')?.swarm
+  const swarm = findSwarmOfHost(estate, 'm1')?.swarm
   if (swarm) swarm.unlockKey = key
-  for (const host of hosts) engineState(estate, host).halted = { state: 'locked', said: LOCKED }
+  for (const host of hosts) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
   estate.clockMs += 60_000
 }
 
@@ -103,7 +103,7 @@ export const losses: readonly Loss[] = [
     change: estate => {
       for (const host of ['m1', 'm2']) {
         Object.assign(estate.hosts[host] ?? {}, { up: true })
-        const unit = osOf(estate, host).services['docker']
+        const unit = getOsState(estate, host).services['docker']
         if (unit) unit.active = false
       }
     },
@@ -171,7 +171,7 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'ucp-manager-loss',
     change: estate => {
-      const unit = osOf(estate, 'm3').services['docker']
+      const unit = getOsState(estate, 'm3').services['docker']
       if (unit) unit.active = false
     },
     does: ['docker.start@m3', 'ucp.joinManager@m3'],
@@ -190,8 +190,8 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'lb-loss',
     change: estate => {
-      const found = peekBalancer(estate, 'lb1')
-      if (found) keepBalancer(estate, 'lb1', { ...found, admin: { 'dtr_https/d1': 'drain' } })
+      const found = getSimulatedBalancer(estate, 'lb1')
+      if (found) setSimulatedBalancer(estate, 'lb1', { ...found, admin: { 'dtr_https/d1': 'drain' } })
     },
     does: ['loadBalancer.configure@lb1'],
   },
@@ -289,7 +289,7 @@ export const losses: readonly Loss[] = [
     change: estate => {
       for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) {
         Object.assign(estate.hosts[host] ?? {}, { up: true })
-        const unit = osOf(estate, host).services['docker']
+        const unit = getOsState(estate, host).services['docker']
         if (unit) unit.active = false
       }
     },
@@ -312,7 +312,7 @@ export const losses: readonly Loss[] = [
     from: 'registry-ha',
     recipe: 'registry-member-loss',
     change: estate => {
-      const unit = osOf(estate, 'r2').services['docker-registry']
+      const unit = getOsState(estate, 'r2').services['docker-registry']
       if (unit) unit.active = false
     },
     does: ['registry.member@r2'],

@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr, type TwinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { majorityLoss } from '../../../src/catalog/recover/majorityLoss.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
 let cluster: Built
@@ -25,7 +25,7 @@ const idOn = (estate: Estate, host: string): string =>
 /** Containers go, with what they hold or without. */
 const destroy = (estate: Estate, host: string, volumesToo: boolean): void => {
   const id = idOn(estate, host)
-  const engine = engineState(estate, host)
+  const engine = ensureEngineState(estate, host)
   stopReplica(estate, id)
   for (const kind of volumesToo ? [engine.containers, engine.volumes] : [engine.containers])
     for (const name of Object.keys(kind)) if (name.endsWith(`-${id}`)) Reflect.deleteProperty(kind, name)
@@ -60,9 +60,9 @@ describe('the registry has lost its majority', () => {
     ).toEqual(['d1', 'd2', 'd3'])
     const again = await cluster.look(after, products)
     expect(errors(again)).toEqual([])
-    expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+    expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     const scene = { topology: cluster.topology, facts: seen.facts, lost: [] }
-    expect(fitting(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
+    expect(findMatchingRecipes(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
   })
 
   it('is not repaired where it is well, and asked at ports that it has not got yet', async () => {
@@ -134,7 +134,7 @@ describe('the registry has lost its majority', () => {
     expect(
       await refusal(e => {
         for (const host of ['d1', 'd2']) {
-          const unit = osOf(e, host).services['docker']
+          const unit = getOsState(e, host).services['docker']
           if (unit) unit.active = false
         }
       }),
@@ -170,7 +170,7 @@ describe('the registry has lost its majority', () => {
       severity: 'note',
       message: expect.stringContaining('their disks are broken') as string,
     })
-    const { run, estate: after } = await play(seen.plan, { ...cluster.stage, estate }, {})
+    const { run, estate: after } = await simulateRun(seen.plan, { ...cluster.stage, estate }, {})
     expect(run.outcome).toBe('done')
     expect(Object.keys(dtrOf(after).members)).toHaveLength(3)
   })
@@ -182,7 +182,7 @@ describe('the registry has lost its majority', () => {
     })
     const { plan } = await cluster.look(estate, majorityLoss.products([]))
     const whole = structuredClone(cluster.stage.estate)
-    const { run, argv } = await play(plan, { ...cluster.stage, estate: whole }, {})
+    const { run, argv } = await simulateRun(plan, { ...cluster.stage, estate: whole }, {})
     expect(run.outcome).toBe('done')
     expect(argv.filter(line => line.includes('emergency-repair'))).toEqual([])
   })

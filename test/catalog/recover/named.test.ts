@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { changesOf } from '../../../src/catalog/dtr/changes.ts'
-import { forbidden } from '../../../src/catalog/dtr/outlook.ts'
-import { wantedOf } from '../../../src/catalog/dtr/questions.ts'
+import { computeDtrChanges } from '../../../src/catalog/dtr/changes.ts'
+import { findForbiddenSteps } from '../../../src/catalog/dtr/outlook.ts'
+import { asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { swarmOf } from '../../../src/catalog/docker/estate.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { fitting, recipeNamed, recipes } from '../../../src/catalog/recover/index.ts'
+import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes, findRecipeByName, recipes } from '../../../src/catalog/recover/index.ts'
 import type { Recipe } from '../../../src/catalog/recover/recipe.ts'
-import { keepStore, storeOf } from '../../../src/catalog/storage/state.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
@@ -25,13 +25,13 @@ beforeAll(async () => {
   plain = await built('swarm-ha')
   open = await built('registry-ha')
   // Somebody has pushed to it: without any image it looks like one that lost them all.
-  const store = storeOf(open.stage.estate, EXPORT)
+  const store = getStore(open.stage.estate, EXPORT)
   const files = { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` }
-  keepStore(open.stage.estate, EXPORT, { ...store, files })
+  setStore(open.stage.estate, EXPORT, { ...store, files })
 })
 
 const named = (name: string): Recipe => {
-  const found = recipeNamed(name)
+  const found = findRecipeByName(name)
   if (!found) throw new Error(`no recipe ${name}`)
   return found
 }
@@ -42,26 +42,26 @@ describe('recipes', () => {
     async ({ from, recipe, lost = [], change, does }) => {
       const own = from === 'swarm-ha' ? plain : from === 'registry-ha' ? open : cluster
       const estate = structuredClone(own.stage.estate)
-      change(estate, bareEstate(own.topology))
+      change(estate, createBareEstate(own.topology))
       const { seen, run, estate: after } = await recovered(own, estate, named(recipe), lost)
       expect(errors(seen)).toEqual([])
       const will = new Set(
-        preview(seen.plan, seen.facts).flatMap(one => (one.will === 'hold' ? [] : [one.step])),
+        forecastPlan(seen.plan, seen.facts).flatMap(one => (one.will === 'hold' ? [] : [one.step])),
       )
       expect(
         seen.plan.steps.filter(step => will.has(step.id)).map(({ kind, host }) => `${kind}@${host}`),
       ).toEqual(does)
       expect(run.outcome).toBe('done')
       // Each of its operations is allowed by the verdict at its place in the plan.
-      const wanted = wantedOf(own.topology)
-      expect(wanted ? forbidden(seen.plan.steps, changesOf(wanted, seen.facts), seen.facts) : []).toEqual([])
+      const wanted = asDtrTopology(own.topology)
+      expect(wanted ? findForbiddenSteps(seen.plan.steps, computeDtrChanges(wanted, seen.facts), seen.facts) : []).toEqual([])
       // Of all recipes it is the only one that the hosts point to.
       const scene = { topology: own.topology, facts: seen.facts, lost }
-      expect(fitting(scene).map(({ name }) => name)).toEqual([recipe])
+      expect(findMatchingRecipes(scene).map(({ name }) => name)).toEqual([recipe])
       // What it leaves is what apply would have left: nothing is to be done but for hosts that are gone.
       const again = await own.look(after, products, lost)
       expect(errors(again)).toEqual([])
-      expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+      expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     },
   )
 
@@ -85,7 +85,7 @@ describe('recipes', () => {
     const estate = structuredClone(cluster.stage.estate)
     const host = estate.hosts[lost]
     if (host) host.up = false
-    const node = Object.values(swarmOf(estate, 'm1')?.swarm.nodes ?? {}).find(one => one.hostname === lost)
+    const node = Object.values(findSwarmOfHost(estate, 'm1')?.swarm.nodes ?? {}).find(one => one.hostname === lost)
     if (node) node.silentMs = estate.clockMs
     const seen = await cluster.look(estate, named(recipe).products([lost]), [lost], change(cluster.topology))
     expect(errors(seen)).toEqual([])
@@ -105,16 +105,16 @@ describe('recipes', () => {
     const estate = structuredClone(cluster.stage.estate)
     losses
       .find(({ what }) => what === 'a registry host on a new machine')
-      ?.change(estate, bareEstate(cluster.topology))
+      ?.change(estate, createBareEstate(cluster.topology))
     const { facts } = await cluster.look(estate, products)
-    expect(fitting({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name)).toEqual([
+    expect(findMatchingRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name)).toEqual([
       'dtr-node-loss',
     ])
   })
 
   it('points to none where no cluster was ever made', async () => {
-    const { facts } = await cluster.look(bareEstate(cluster.topology), products)
-    expect(fitting({ topology: cluster.topology, facts, lost: [] })).toEqual([])
+    const { facts } = await cluster.look(createBareEstate(cluster.topology), products)
+    expect(findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
   })
 
   it.each<[string, { managers?: readonly string[]; replicas?: readonly string[] }]>([
@@ -144,10 +144,10 @@ describe('recipes', () => {
       },
     }
     const estate = structuredClone(cluster.stage.estate)
-    const bare = bareEstate(topology)
+    const bare = createBareEstate(topology)
     for (const host of ['n1', 'n2']) Object.assign(estate.hosts, { [host]: bare.hosts[host] })
     const { facts } = await cluster.look(estate, products, [], topology)
-    expect(fitting({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
+    expect(findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
   })
 
   it('says of a whole cluster that it is none of them', async () => {

@@ -4,20 +4,20 @@ import type { HostName } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { type Performance, play, type Stage } from '../../../src/twin/play.ts'
-import { leaveOut } from '../../../src/workflow/reach/leaveOut.ts'
+import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
+import { excludeHosts } from '../../../src/workflow/reach/leaveOut.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
-import { type Survey, survey } from '../../../src/workflow/reach/survey.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { type Survey, surveyHosts } from '../../../src/workflow/reach/survey.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { example } from '../../sweep/examples.ts'
 
 /** A cluster that stands as its playbook says, and what planning for it sees. */
 export interface Built {
   readonly topology: Topology
-  readonly stage: Stage
+  readonly stage: SimulationSetup
   /** What these products see of an estate, and their plan for it. */
   readonly look: (
     estate: Estate,
@@ -29,20 +29,20 @@ export interface Built {
 
 export async function built(name: string): Promise<Built> {
   const { plan, stage } = await example(name)
-  const { topology: whole, digest } = await checkPlaybook(`${packageRoot()}/playbooks/${name}.yml`)
+  const { topology: whole, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
   if (!whole || digest === undefined) throw new Error(`${name} is no good playbook`)
-  const { estate } = await play(plan, stage, {})
+  const { estate } = await simulateRun(plan, stage, {})
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   return {
     topology: whole,
     stage: { ...stage, estate },
     async look(seen, of, lost = [], topology = whole) {
-      const clock = virtualClock(seen.clockMs)
+      const clock = createVirtualClock(seen.clockMs)
       const connect = connectTwin(structuredClone(seen), stage.models, clock, { guardProbes: true })
       const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
       const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
       const sessions = openSessions(topology.hosts, connect)
-      return leaveOut(await survey(topology, digest, of, world, sessions, lost), lost)
+      return excludeHosts(await surveyHosts(topology, digest, of, world, sessions, lost), lost)
     },
   }
 }
@@ -53,10 +53,10 @@ export async function recovered(
   estate: Estate,
   recipe: Recipe,
   lost: readonly HostName[] = [],
-): Promise<Performance & { readonly seen: Survey; readonly stage: Stage }> {
+): Promise<SimulatedRun & { readonly seen: Survey; readonly stage: SimulationSetup }> {
   const seen = await look(estate, recipe.products(lost), lost)
   const own = { ...stage, estate }
-  const done = await play(seen.plan, own, { guardProbes: true })
+  const done = await simulateRun(seen.plan, own, { guardProbes: true })
   for (const host of Object.values(done.estate.hosts)) host.jobs = {}
   return { ...done, seen, stage: own }
 }

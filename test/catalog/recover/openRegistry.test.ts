@@ -1,13 +1,13 @@
 import { beforeAll, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
-import { fitting, recipesFor } from '../../../src/catalog/recover/index.ts'
+import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes, recipesForTopology } from '../../../src/catalog/recover/index.ts'
 import { memberLoss, openStorageLoss } from '../../../src/catalog/recover/openRegistry.ts'
 import { openTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
-import { keepStore, storeOf } from '../../../src/catalog/storage/state.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
-import { drawFaults } from '../../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { example } from '../../sweep/examples.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
@@ -20,7 +20,7 @@ beforeAll(async () => {
 })
 
 it('offers a playbook its own recipes', async () => {
-  const names = (of: Built): readonly string[] => recipesFor(of.topology).map(({ name }) => name)
+  const names = (of: Built): readonly string[] => recipesForTopology(of.topology).map(({ name }) => name)
   expect(names(open)).toEqual([
     'lb-loss',
     'registry-member-loss',
@@ -32,10 +32,10 @@ it('offers a playbook its own recipes', async () => {
 
 it('stops at the storage with what hosts were told while it is away, and takes no member for lost', async () => {
   const estate = structuredClone(open.stage.estate)
-  keepStore(estate, EXPORT, { ...storeOf(estate, EXPORT), down: true })
+  setStore(estate, EXPORT, { ...getStore(estate, EXPORT), down: true })
   const { seen, run } = await recovered(open, estate, openStorageLoss)
   expect(errors(seen)).toEqual([])
-  expect(fitting({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([openStorageLoss])
+  expect(findMatchingRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([openStorageLoss])
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
   expect(failed.map(([id]) => id)).toEqual(['storage.mark@r1', 'storage.mark@r2', 'storage.mark@r3'])
   expect(JSON.stringify(failed)).toContain('Connection refused')
@@ -50,8 +50,8 @@ it('restores a backup where no image is left, and only there', async () => {
     'RB0866 registry-total-loss restores a backup',
   ])
   const estate = structuredClone(open.stage.estate)
-  const store = storeOf(estate, EXPORT)
-  keepStore(estate, EXPORT, { ...store, files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` } })
+  const store = getStore(estate, EXPORT)
+  setStore(estate, EXPORT, { ...store, files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` } })
   expect(errors(await open.look(estate, of)).join('\n')).toMatch(/RB0862 .*r1 sees images in the storage/)
 })
 
@@ -72,15 +72,15 @@ it('takes a member that the playbook adds for none that is lost', async () => {
     registry: { ...registry, hosts: [...registry.hosts, 'r4'] },
   }
   const estate = structuredClone(open.stage.estate)
-  Object.assign(estate.hosts, { r4: bareEstate(more).hosts['r4'] })
+  Object.assign(estate.hosts, { r4: createBareEstate(more).hosts['r4'] })
   const { facts } = await open.look(estate, products, [], more)
-  expect(fitting({ topology: more, facts, lost: [] })).toEqual([])
+  expect(findMatchingRecipes({ topology: more, facts, lost: [] })).toEqual([])
 })
 
 it('points to none where the registry was never installed, and leaves that to apply', async () => {
-  const bare = bareEstate(open.topology)
+  const bare = createBareEstate(open.topology)
   const { facts } = await open.look(bare, products)
-  expect(fitting({ topology: open.topology, facts, lost: [] })).toEqual([])
+  expect(findMatchingRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
   expect(errors(await open.look(bare, memberLoss.products([]))).join('\n')).toContain(
     'runbook apply installs it',
   )
@@ -91,11 +91,11 @@ it('changes no member but the lost one', async () => {
   const { registry } = topology
   if (!registry) throw new Error('registry-ha has a registry')
   const estate = structuredClone(open.stage.estate)
-  const unit = osOf(estate, 'r2').services['docker-registry']
+  const unit = getOsState(estate, 'r2').services['docker-registry']
   if (unit) unit.active = false
   const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
   const { plan, facts } = await open.look(estate, memberLoss.products([]), [], other)
-  const does = preview(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.step]))
+  const does = forecastPlan(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.step]))
   expect(does).toEqual(['registry.member@r2'])
 })
 
@@ -103,7 +103,7 @@ it.each(losses.filter(({ from }) => from === 'registry-ha'))(
   'is whole after any single failure while it recovers, and a resume: $what',
   async ({ what, recipe }) => {
     const { plan, stage } = await example(`${recipe}: ${what}`)
-    const seen = await rehearse(plan, stage, drawFaults(30, 1))
+    const seen = await rehearse(plan, stage, createFaultSampler(30, 1))
     expect(seen.cases).toBeGreaterThan(20)
     expect(seen).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], leaks: [] })
   },
@@ -112,7 +112,7 @@ it.each(losses.filter(({ from }) => from === 'registry-ha'))(
 
 it('leaves no member drained when the secret has changed in the playbook of a repair', async () => {
   const estate = structuredClone(open.stage.estate)
-  osOf(estate, 'r2').services['docker-registry'] = { active: false, enabled: true }
+  getOsState(estate, 'r2').services['docker-registry'] = { active: false, enabled: true }
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, secret: { secret: 'env:NEW' } } }
@@ -129,5 +129,5 @@ it('takes no member for lost that is to listen on another port', async () => {
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
   const { facts } = await open.look(open.stage.estate, products, [], topology)
-  expect(fitting({ topology, facts, lost: [] })).toEqual([])
+  expect(findMatchingRecipes({ topology, facts, lost: [] })).toEqual([])
 })

@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { asleep } from '../../../src/catalog/docker/asleep.ts'
-import { cluster as clusterFact } from '../../../src/catalog/dtr/facts.ts'
+import { stoppedEngineFact } from '../../../src/catalog/docker/asleep.ts'
+import { clusterFact } from '../../../src/catalog/dtr/facts.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { powerCut } from '../../../src/catalog/recover/powerCut.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors } from './onTwin.ts'
 
 let cluster: Built
@@ -18,7 +18,7 @@ beforeAll(async () => {
 function stopEngines(from: Estate): Estate {
   const estate = structuredClone(from)
   for (const host of Object.keys(estate.hosts))
-    Object.assign(osOf(estate, host).services['docker'] ?? {}, { active: false })
+    Object.assign(getOsState(estate, host).services['docker'] ?? {}, { active: false })
   return estate
 }
 
@@ -62,7 +62,7 @@ describe('every engine is off', () => {
       expect(errors(refused).join('\n')).toMatch(new RegExp(`RB1101 .*, and ${difference}`))
       const waking = await cluster.look(estate, powerCut.products([]), [], topology)
       expect(errors(waking)).toEqual([])
-      const { run, estate: after } = await play(waking.plan, { ...cluster.stage, estate }, {})
+      const { run, estate: after } = await simulateRun(waking.plan, { ...cluster.stage, estate }, {})
       expect(run.outcome).toBe('done')
       expect(twinDtr(after)).toEqual(twinDtr(estate))
       expect(errors(await cluster.look(after, products))).toEqual([])
@@ -70,17 +70,17 @@ describe('every engine is off', () => {
   )
 
   it('says nothing of engines that never were in a swarm', async () => {
-    const estate = bareEstate(cluster.topology)
+    const estate = createBareEstate(cluster.topology)
     const { plan } = await cluster.look(estate, products)
     const steps = plan.steps.slice(0, plan.steps.findLastIndex(({ kind }) => kind === 'docker.install') + 1)
-    const installed = await play({ ...plan, steps }, { ...cluster.stage, estate }, {})
+    const installed = await simulateRun({ ...plan, steps }, { ...cluster.stage, estate }, {})
     const seen = await cluster.look(stopEngines(installed.estate), products)
     expect(seen.findings.filter(({ code }) => code.startsWith('RB110'))).toEqual([])
   })
 })
 
 it('takes a data folder that was not read to its end for one that may hold anything', () => {
-  const read = (stdout: string) => asleep.parse({ code: 0, stdout, stderr: '' }, undefined)
+  const read = (stdout: string) => stoppedEngineFact.parse({ code: 0, stdout, stderr: '' }, undefined)
   expect(read('member\ncontainer dtr-nginx-0123456789ab mirror:5000/dtr-nginx:2.7.6 4443\nend\n')).toEqual({
     readable: true,
     member: true,

@@ -1,16 +1,16 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { engineState, nodeOf, swarmOf } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { fitting, recipeNamed } from '../../../src/catalog/recover/index.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes, findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import { lockedManagers } from '../../../src/catalog/recover/lockedManagers.ts'
-import { quorumLoss, refoundManagers } from '../../../src/catalog/recover/quorumLoss.ts'
+import { quorumLoss, planNewManagerCluster } from '../../../src/catalog/recover/quorumLoss.ts'
 import { replicaLoss } from '../../../src/catalog/recover/registryMembers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { LOCKED } from '../ucp/onTwin.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
@@ -28,22 +28,22 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
   ({ from, recipe: name, lost = [], change }) => {
     it('is gone on with by a new plan, wherever an earlier run of it ended', async () => {
       const own = from === 'swarm-ha' ? plain : cluster
-      const recipe = recipeNamed(name)
+      const recipe = findRecipeByName(name)
       if (!recipe) throw new Error(`there is no recipe ${name}`)
       const estate = structuredClone(own.stage.estate)
-      change(estate, bareEstate(own.topology))
+      change(estate, createBareEstate(own.topology))
       const { plan } = await own.look(estate, recipe.products(lost), lost)
       const founded = plan.steps.findIndex(step => step.kind === 'docker.refound')
       // Logins work again without their step once their manager has rejoined.
       const last = plan.steps.findLastIndex(step => step.kind !== 'dtr.login')
       for (let ended = founded + 1; ended <= last; ended += 1) {
         const part = { ...plan, steps: plan.steps.slice(0, ended) }
-        const cut = await play(part, { ...own.stage, estate }, {})
+        const cut = await simulateRun(part, { ...own.stage, estate }, {})
         expect(cut.run.outcome).toBe('done')
         for (const host of Object.values(cut.estate.hosts)) host.jobs = {}
         const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
         const { facts } = await own.look(cut.estate, products, lost)
-        const [fits, ...others] = fitting({ topology: own.topology, facts, lost }).filter(
+        const [fits, ...others] = findMatchingRecipes({ topology: own.topology, facts, lost }).filter(
           one => one.name !== 'dtr-login-loss',
         )
         expect(others, behind).toEqual([])
@@ -59,7 +59,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
         const again = await own.look(after, products, lost)
         expect(errors(again), behind).toEqual([])
         expect(
-          preview(again.plan, again.facts).filter(one => one.will !== 'hold'),
+          forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold'),
           behind,
         ).toEqual([])
       }
@@ -73,20 +73,20 @@ it('keeps the manager that leads already, also while its databases are off: anot
     [factKey({ fact: 'docker.swarm', host }), { state: 'active', manager: true, quorum }] as const
   const off = [factKey({ fact: 'docker.containers', host: 'm3', args: { prefix: 'ucp-' } }), {}] as const
   const half = new Map([...facts, swarm('m1', false), swarm('m2', false), swarm('m3', true), off])
-  const steps = refoundManagers([])({ topology: cluster.topology, facts: half, after: [] })
+  const steps = planNewManagerCluster([])({ topology: cluster.topology, facts: half, after: [] })
   expect(steps[0]).toMatchObject({ kind: 'docker.refound', host: 'm3' })
 })
 
 it('waits for a manager that has joined and is not well yet, when it is gone on with', async () => {
   const estate: Estate = structuredClone(cluster.stage.estate)
-  const bare = bareEstate(cluster.topology)
+  const bare = createBareEstate(cluster.topology)
   for (const host of ['m1', 'm2']) Object.assign(estate.hosts, { [host]: structuredClone(bare.hosts[host]) })
   const { run, seen, estate: after } = await recovered(cluster, estate, quorumLoss)
   expect(run.outcome).toBe('done')
-  const joined = nodeOf(after, 'm1')
+  const joined = findNodeOfHost(after, 'm1')
   if (joined) joined.node.joinedMs = after.clockMs
   const steps = seen.plan.steps.filter(({ id }) => id === 'ucp.rejoin@m1').map(one => ({ ...one, needs: [] }))
-  const again = await play(
+  const again = await simulateRun(
     { ...seen.plan, steps },
     { ...cluster.stage, estate: after },
     { guardProbes: true },
@@ -96,10 +96,10 @@ it('waits for a manager that has joined and is not well yet, when it is gone on 
 
 it('wipes no manager that is only locked, whatever recipe is named: only who is given up by name', async () => {
   const estate: Estate = structuredClone(cluster.stage.estate)
-  for (const host of ['m2', 'm3']) engineState(estate, host).halted = { state: 'locked', said: LOCKED }
+  for (const host of ['m2', 'm3']) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
   estate.clockMs += 60_000
   for (const name of ['ucp-quorum-loss', 'ucp-manager-loss', 'ucp-total-loss']) {
-    const recipe = recipeNamed(name)
+    const recipe = findRecipeByName(name)
     if (!recipe) throw new Error(`there is no recipe ${name}`)
     const seen = await cluster.look(estate, recipe.products([]))
     expect(errors(seen).length, name).toBeGreaterThan(0)
@@ -112,12 +112,12 @@ it('wipes no manager that is only locked, whatever recipe is named: only who is 
 
 it('brings a registry replica back while a manager is locked', async () => {
   const estate: Estate = structuredClone(cluster.stage.estate)
-  engineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
+  ensureEngineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
   const member = Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === 'd2')?.[0]
   stopReplica(estate, member ?? '')
   estate.clockMs += 60_000
   const { facts } = await cluster.look(estate, products)
-  const fits = fitting({ topology: cluster.topology, facts, lost: [] })
+  const fits = findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })
   expect(fits.map(({ name }) => name)).toEqual(['ucp-locked', 'dtr-replica-loss'])
   const { seen, run } = await recovered(cluster, estate, replicaLoss)
   expect(errors(seen)).toEqual([])
@@ -126,16 +126,16 @@ it('brings a registry replica back while a manager is locked', async () => {
 
 it('leaves a locked manager that the others do not list to a person, who knows whose swarm it holds', async () => {
   const estate: Estate = structuredClone(cluster.stage.estate)
-  const [own, swarm] = [nodeOf(estate, 'm2')?.id ?? '', swarmOf(estate, 'm2')?.swarm]
-  engineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
+  const [own, swarm] = [findNodeOfHost(estate, 'm2')?.id ?? '', findSwarmOfHost(estate, 'm2')?.swarm]
+  ensureEngineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
   Reflect.deleteProperty(swarm?.nodes ?? {}, own)
   estate.clockMs += 60_000
   const seen = await cluster.look(estate, products)
   expect(errors(seen)).toEqual([
     expect.stringMatching(/^RB0840 the swarm on m2 is locked, and that of m1 has no/),
   ])
-  expect(fitting({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
-  const steps = preview(seen.plan, seen.facts).filter(one => one.will !== 'hold')
+  expect(findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
+  const steps = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
   expect(steps.filter(one => one.step.startsWith('ucp.'))).toEqual([])
 })
 
@@ -150,20 +150,20 @@ describe('the last of three managers', () => {
 
   it('goes on alone also where its engine was restarted meanwhile, and stays unlocked with autolock on', async () => {
     const estate = alone(one => {
-      engineState(one, 'm1').startedAlone = true
-      const swarm = swarmOf(one, 'm1')?.swarm
+      ensureEngineState(one, 'm1').startedAlone = true
+      const swarm = findSwarmOfHost(one, 'm1')?.swarm
       if (swarm) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
     })
     const { seen, run, estate: after } = await recovered(cluster, estate, quorumLoss, ['m2', 'm3'])
     expect(seen.facts.get(factKey({ fact: 'docker.swarm', host: 'm1' }))).toMatchObject({ state: 'pending' })
     expect(errors(seen)).toEqual([])
     expect(run.outcome).toBe('done')
-    expect(engineState(after, 'm1').halted).toBeUndefined()
+    expect(ensureEngineState(after, 'm1').halted).toBeUndefined()
   })
 
   it('is not founded anew where UCP could not go on from it', async () => {
     const estate = alone(one => {
-      const swarm = swarmOf(one, 'm1')?.swarm
+      const swarm = findSwarmOfHost(one, 'm1')?.swarm
       if (swarm) swarm.agents = swarm.agents.filter(({ name }) => name !== 'ucp-auth-store')
     })
     const seen = await cluster.look(estate, quorumLoss.products(['m2', 'm3']), ['m2', 'm3'])
@@ -179,10 +179,10 @@ describe('the last of three managers', () => {
 
 it('counts each manager that is unlocked as one that votes again', async () => {
   const estate: Estate = structuredClone(cluster.stage.estate)
-  for (const host of ['m1', 'm2', 'm3']) engineState(estate, host).halted = { state: 'locked', said: LOCKED }
+  for (const host of ['m1', 'm2', 'm3']) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
   estate.clockMs += 60_000
   const { plan, facts } = await cluster.look(estate, lockedManagers.products([]))
-  const raft = preview(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.margins['swarm raft']]))
+  const raft = forecastPlan(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.margins['swarm raft']]))
   expect(raft.map(margin => [margin?.up, margin?.members])).toEqual([
     [1, 3],
     [2, 3],

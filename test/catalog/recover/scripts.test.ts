@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { FORGET, REFOUND, refoundCommands } from '../../../src/catalog/docker/refound.ts'
-import { dataScript, wipeScript } from '../../../src/catalog/dtr/scripts.ts'
-import { AUTH_ALONE, benign, CLEAR, ETCD_ALONE, repairCommands } from '../../../src/catalog/ucp/repair.ts'
+import { REMOVE_DEAD_NODES_SCRIPT, FORCE_NEW_CLUSTER_SCRIPT, quorumRecoveryCommands } from '../../../src/catalog/docker/refound.ts'
+import { lastWriteScript, wipeScript } from '../../../src/catalog/dtr/scripts.ts'
+import { REPAIR_AUTH_STORE_SCRIPT, retryableErrors, CLEAR_MANAGER_SCRIPT, REBUILD_ETCD_SCRIPT, repairCommands } from '../../../src/catalog/ucp/repair.ts'
 import { type Bench, bench } from '../sh.ts'
 
 /** The shell texts of recoveries, run by this machine's sh with a pretend docker that writes down what it is asked. */
@@ -37,7 +37,7 @@ describe('founding the swarm anew', () => {
 
   it('waits for a leader, then founds once, forces a snapshot and puts the interval back; no token is shown', async () => {
     const one = host(answers)
-    const { code, stdout, stderr } = await one.run(REFOUND, ['198.51.100.13'])
+    const { code, stdout, stderr } = await one.run(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13'])
     expect({ code, said: stdout + stderr }).toEqual({ code: 0, said: '' })
     expect(await one.calls(/sleep 5/)).toHaveLength(3)
     expect(await one.calls(/swarm|network/)).toEqual([
@@ -53,7 +53,7 @@ describe('founding the swarm anew', () => {
   it('founds nothing where there is a leader', async () => {
     const one = host(answers)
     await one.sh('touch $1/leader')
-    expect((await one.run(REFOUND, ['198.51.100.13'])).code).toBe(0)
+    expect((await one.run(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13'])).code).toBe(0)
     expect(await one.calls(/swarm init/)).toEqual([])
     expect((await one.calls(/snapshot-interval/)).at(-1)).toBe('docker swarm update --snapshot-interval 5000')
   })
@@ -61,14 +61,14 @@ describe('founding the swarm anew', () => {
   it('puts the interval back and fails where no network could be made', async () => {
     const one = host(answers)
     await one.sh('touch $1/leader $1/full')
-    expect((await one.run(REFOUND, ['198.51.100.13'])).code).toBe(1)
+    expect((await one.run(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13'])).code).toBe(1)
     expect((await one.calls(/snapshot-interval/)).at(-1)).toBe('docker swarm update --snapshot-interval 5000')
   })
 
   it('strikes off what is not ready under that very name', async () => {
     const one = host(`
   "node ls"*) printf '%s\\n' 'a1 m1 Down' 'a2 m1 Ready' 'a3 m11 Down' 'a4 m1 Unknown' ;;`)
-    expect((await one.run(FORGET, ['m1'])).code).toBe(0)
+    expect((await one.run(REMOVE_DEAD_NODES_SCRIPT, ['m1'])).code).toBe(0)
     expect(await one.calls(/node rm/)).toEqual(['docker node rm --force a1', 'docker node rm --force a4'])
   })
 })
@@ -85,7 +85,7 @@ describe("UCP's databases alone", () => {
   it('etcd: paused, stopped, its extra arguments away, alone until ready; then started and let go on', async () => {
     const one = host(etcd)
     await one.sh('mkdir -p $1/kv/datav3; echo x > $1/kv/datav3/extra.args')
-    expect((await one.run(ETCD_ALONE, ['docker/ucp-etcd:3.2.6', benign.etcd])).code).toBe(0)
+    expect((await one.run(REBUILD_ETCD_SCRIPT, ['docker/ucp-etcd:3.2.6', retryableErrors.etcd])).code).toBe(0)
     const calls = (await one.calls(/label|ucp-kv|etcd/)).map(line => line.slice(7))
     expect(calls).toEqual([
       'node update --label-add com.docker.ucp.agent-pause=true n1',
@@ -105,7 +105,7 @@ describe("UCP's databases alone", () => {
   it('etcd: what is known to happen is answered by one restart of the engine', async () => {
     const one = host(etcd)
     await one.sh('mkdir -p $1/kv; touch $1/oci')
-    const { code, stdout } = await one.run(ETCD_ALONE, ['docker/ucp-etcd:3.2.6', benign.etcd])
+    const { code, stdout } = await one.run(REBUILD_ETCD_SCRIPT, ['docker/ucp-etcd:3.2.6', retryableErrors.etcd])
     expect({ code, stdout }).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('known to happen') as string,
@@ -116,8 +116,8 @@ describe("UCP's databases alone", () => {
   it('etcd: lets ucp-kv and its agent go on also when it never gets ready', async () => {
     const one = host(etcd)
     await one.sh('mkdir -p $1/kv; touch $1/never')
-    const soon = ETCD_ALONE.replace('-lt 180', '-lt 3')
-    const { code, stderr } = await one.run(soon, ['docker/ucp-etcd:3.2.6', benign.etcd])
+    const soon = REBUILD_ETCD_SCRIPT.replace('-lt 180', '-lt 3')
+    const { code, stderr } = await one.run(soon, ['docker/ucp-etcd:3.2.6', retryableErrors.etcd])
     expect({ code, stderr }).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('not ready after three minutes') as string,
@@ -129,10 +129,10 @@ describe("UCP's databases alone", () => {
   })
 
   it('auth store: restarted and asked again for what is known to happen, given up for anything else', async () => {
-    const words = ['docker/ucp-auth:3.2.6', '198.51.100.13', '1', benign.authStore]
+    const words = ['docker/ucp-auth:3.2.6', '198.51.100.13', '1', retryableErrors.authStore]
     const one = host(`
   *reconfigure-db*) [ -e $BENCH/again ] || { touch $BENCH/again; echo 'level=fatal msg="unable to connect to database cluster: read: connection reset by peer"'; exit 1; } ;;`)
-    expect((await one.run(AUTH_ALONE, words)).code).toBe(0)
+    expect((await one.run(REPAIR_AUTH_STORE_SCRIPT, words)).code).toBe(0)
     expect(await one.calls(/reconfigure-db|restart/)).toEqual([
       'docker container run --rm --volume ucp-auth-store-certs:/tls docker/ucp-auth:3.2.6 --db-addr=198.51.100.13:12383 --debug reconfigure-db --num-replicas 1 --emergency-repair',
       'docker restart ucp-auth-store',
@@ -140,7 +140,7 @@ describe("UCP's databases alone", () => {
     ])
     const other = host(`
   *reconfigure-db*) echo 'level=fatal msg="something else"'; exit 1 ;;`)
-    const { code, stderr } = await other.run(AUTH_ALONE, words)
+    const { code, stderr } = await other.run(REPAIR_AUTH_STORE_SCRIPT, words)
     expect({ code, stderr }).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('something else') as string,
@@ -158,7 +158,7 @@ describe('clearing an old manager', () => {
   it('leaves the swarm that only it believes in, then sweeps', async () => {
     const one = host(answers)
     await one.sh('echo active > $1/state')
-    expect((await one.run(CLEAR, [])).code).toBe(0)
+    expect((await one.run(CLEAR_MANAGER_SCRIPT, [])).code).toBe(0)
     const calls = await one.calls(/leave|ps --all|volume ls/)
     expect(calls[0]).toBe('docker swarm leave --force')
     expect(calls).toHaveLength(3)
@@ -170,7 +170,7 @@ describe('clearing an old manager', () => {
   "node ls") echo x >> $BENCH/looks; [ $(grep -c x $BENCH/looks) -lt 4 ] || exit 1 ;;
   "swarm leave"*) echo inactive > $BENCH/state ;;`)
     await one.sh('echo active > $1/state')
-    expect((await one.run(CLEAR, [])).code).toBe(0)
+    expect((await one.run(CLEAR_MANAGER_SCRIPT, [])).code).toBe(0)
     expect(await one.calls(/sleep/)).toHaveLength(3)
     expect(await one.calls(/leave/)).toEqual(['docker swarm leave --force'])
   })
@@ -178,7 +178,7 @@ describe('clearing an old manager', () => {
   it('touches nothing on a host whose swarm has a leader, and does not leave where there is nothing to leave', async () => {
     const leads = host(answers)
     await leads.sh('echo active > $1/state; touch $1/leader')
-    expect(await leads.run(CLEAR, [])).toMatchObject({
+    expect(await leads.run(CLEAR_MANAGER_SCRIPT, [])).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('nothing is cleared') as string,
     })
@@ -186,7 +186,7 @@ describe('clearing an old manager', () => {
     expect(await leads.calls(/sleep/)).toHaveLength(12)
     const outside = host(answers)
     await outside.sh('echo inactive > $1/state')
-    expect((await outside.run(CLEAR, [])).code).toBe(0)
+    expect((await outside.run(CLEAR_MANAGER_SCRIPT, [])).code).toBe(0)
     expect(await outside.calls(/leave/)).toEqual([])
   })
 })
@@ -198,11 +198,11 @@ describe("a replica's data", () => {
     const one = host(`
   "volume ls"*) [ ! -e $BENCH/data ] || echo dtr-rethink-${ID} ;;
   "volume inspect"*) echo $BENCH/data ;;`)
-    expect((await one.run(dataScript, [ID])).stdout).toBe('none=1\nend=1\n')
+    expect((await one.run(lastWriteScript, [ID])).stdout).toBe('none=1\nend=1\n')
     await one.sh('mkdir $1/data; touch -d @1700000000 $1/data/a; touch -d @1700000060 $1/data/b')
     // A member that was away for long writes these as soon as it is started.
     await one.sh('mkdir $1/data/tmp; touch $1/data/log_file $1/data/metadata $1/data/tmp/x')
-    expect((await one.run(dataScript, [ID])).stdout).toBe('written=1700000060\nend=1\n')
+    expect((await one.run(lastWriteScript, [ID])).stdout).toBe('written=1700000060\nend=1\n')
   })
 
   it('is wiped by its very id', async () => {
@@ -218,7 +218,7 @@ describe("a replica's data", () => {
 })
 
 it('names every command with its source and versions', () => {
-  for (const one of [...refoundCommands, ...repairCommands]) {
+  for (const one of [...quorumRecoveryCommands, ...repairCommands]) {
     expect(one.source).toMatch(/^(docker\/docs |dockerpac\/dr, )/)
     expect(one.versions).not.toBe('')
   }

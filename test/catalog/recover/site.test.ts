@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { engineIsUp, hasQuorum, nodeOf, swarmOf } from '../../../src/catalog/docker/estate.ts'
+import { isEngineUp, hasQuorum, findNodeOfHost, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { siteLoss } from '../../../src/catalog/recover/siteLoss.ts'
 import { siteRejoin } from '../../../src/catalog/recover/siteRejoin.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
 /** A site goes, the other one goes on, the site comes back: the public drill of a three-manager cluster, 2 + 1. */
@@ -27,7 +27,7 @@ beforeAll(async () => {
 })
 
 const engine = (estate: Estate, host: string, active: boolean): void => {
-  const unit = osOf(estate, host).services['docker']
+  const unit = getOsState(estate, host).services['docker']
   if (unit) unit.active = active
 }
 const powered = (engines: boolean): Estate => {
@@ -50,7 +50,7 @@ describe('a site that comes back', () => {
       const seen = await cluster.look(estate, siteRejoin.products([]))
       expect(errors(seen)).toEqual([])
       expect(
-        fitting({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(({ name }) => name),
+        findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(({ name }) => name),
       ).toEqual(['site-rejoin'])
       const kinds = seen.plan.steps
         .filter(step => ['ucp.rejoin', 'dtr.join'].includes(step.kind))
@@ -60,14 +60,14 @@ describe('a site that comes back', () => {
       expect(run.outcome).toBe('done')
       const again = await cluster.look(after, products)
       expect(errors(again)).toEqual([])
-      expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+      expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     },
   )
 
   it('has no two old managers at once from its first step on', async () => {
     const estate = powered(true)
     // The danger is there: two of three old managers have a majority of the group as it was.
-    const old = swarmOf(estate, 'm1')
+    const old = findSwarmOfHost(estate, 'm1')
     expect(old && hasQuorum(estate, old.swarm)).toBe(true)
     const seen = await cluster.look(estate, siteRejoin.products([]))
     expect(seen.findings.map(({ code, message }) => `${code} ${message}`)).toContainEqual(
@@ -77,7 +77,7 @@ describe('a site that comes back', () => {
     let cleared = 0
     const live = structuredClone(estate)
     let first = false
-    await play(
+    await simulateRun(
       plan,
       { ...cluster.stage, estate: live },
       {
@@ -106,18 +106,18 @@ describe('a site that comes back', () => {
 
   it('may be a single worker that was struck off, as the refusal of apply advises', async () => {
     const estate = structuredClone(cluster.stage.estate)
-    const own = nodeOf(estate, 'w2')
-    Reflect.deleteProperty(swarmOf(estate, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
+    const own = findNodeOfHost(estate, 'w2')
+    Reflect.deleteProperty(findSwarmOfHost(estate, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
     const { findings } = await cluster.look(estate, products)
     expect(findings.find(({ code }) => code === 'RB0840')?.help).toContain('recover site-rejoin')
     const { run, seen, estate: after } = await recovered(cluster, estate, siteRejoin)
     expect([run.outcome, errors(seen)]).toEqual(['done', []])
     const again = await cluster.look(after, products)
-    expect(preview(again.plan, again.facts).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(again.plan, again.facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('leaves workers their place, so that they come back by themselves', () => {
-    expect(nodeOf(halved, 'w1')?.node.role).toBe('worker')
-    expect(engineIsUp(halved, 'w1')).toBe(false)
+    expect(findNodeOfHost(halved, 'w1')?.node.role).toBe('worker')
+    expect(isEngineUp(halved, 'w1')).toBe(false)
   })
 })

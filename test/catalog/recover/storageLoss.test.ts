@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { recipeNamed } from '../../../src/catalog/recover/index.ts'
+import { findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import { storageLoss } from '../../../src/catalog/recover/storageLoss.ts'
-import { keepStore, storeOf } from '../../../src/catalog/storage/state.ts'
+import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import { built, errors, recovered } from './onTwin.ts'
 
 it('has the registry let go of a server before it gets one of another address, as the manual does', () => {
@@ -17,7 +17,7 @@ const URL = 'nfs://198.51.100.40/export/dtr'
 it('stops at the storage with what hosts were told while it is away, and removes nobody for it', async () => {
   const cluster = await built('dtr-ha')
   const estate = structuredClone(cluster.stage.estate)
-  keepStore(estate, URL, { ...storeOf(estate, URL), down: true })
+  setStore(estate, URL, { ...getStore(estate, URL), down: true })
   const { seen, run, argv } = await recovered(cluster, estate, storageLoss)
   expect(errors(seen)).toEqual([])
   expect(run.outcome).toBe('failed')
@@ -27,7 +27,7 @@ it('stops at the storage with what hosts were told while it is away, and removes
   expect(argv.join('\n')).not.toMatch(/emergency-repair|dtr:2\.7\.6 (remove|destroy|join)/)
   // Neither a member nor the majority is taken for lost.
   for (const name of ['dtr-replica-loss', 'dtr-majority-loss']) {
-    const recipe = recipeNamed(name)
+    const recipe = findRecipeByName(name)
     const refusal = errors(await cluster.look(estate, recipe?.products([]) ?? []))
     expect(refusal.join('\n'), name).toContain('RB0862')
   }

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { managersTotalLoss, registryTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { type Built, built, errors } from './onTwin.ts'
@@ -16,7 +16,7 @@ beforeAll(async () => {
 const wiped = (hosts: readonly string[], volumesToo: boolean): Estate => {
   const estate = structuredClone(cluster.stage.estate)
   for (const host of hosts) {
-    const { containers, volumes } = engineState(estate, host)
+    const { containers, volumes } = ensureEngineState(estate, host)
     for (const kind of volumesToo ? [containers, volumes] : [containers])
       for (const name of Object.keys(kind)) if (name.startsWith('dtr-')) Reflect.deleteProperty(kind, name)
   }
@@ -27,7 +27,7 @@ it('of the registry: when no host holds a database any more; the hosts alone poi
   const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], true), registryTotalLoss.products([]))
   expect(errors(seen)).toEqual(['RB0866 dtr-total-loss restores a backup'])
   expect(seen.plan.steps).toEqual([])
-  expect(fitting({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
+  expect(findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
 })
 
 it('of the registry: not while a disk still holds one', async () => {
@@ -37,7 +37,7 @@ it('of the registry: not while a disk still holds one', async () => {
 
 it('of the managers: when none is left, not while one stands', async () => {
   const estate = structuredClone(cluster.stage.estate)
-  const bare = bareEstate(cluster.topology)
+  const bare = createBareEstate(cluster.topology)
   const machines = (...hosts: readonly string[]): void => {
     for (const host of hosts) Object.assign(estate.hosts, { [host]: structuredClone(bare.hosts[host]) })
   }

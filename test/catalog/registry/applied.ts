@@ -1,9 +1,9 @@
 import { clientQuestions } from '../../../src/catalog/registry/client.ts'
-import { health, status } from '../../../src/catalog/registry/status.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { registryHealth, registryStatus } from '../../../src/catalog/registry/status.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { secret as canary, example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 
 /** The worked example as it is, and in containers on engines that the playbook installs. */
@@ -29,8 +29,8 @@ export async function apply(topology: Topology, before: Estate, secret = canary)
   for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
-  const outlooks = preview(plan, facts)
-  const done = await play(plan, stage, {})
+  const outlooks = forecastPlan(plan, facts)
+  const done = await simulateRun(plan, stage, {})
   return {
     plan,
     facts,
@@ -43,5 +43,5 @@ export async function apply(topology: Topology, before: Estate, secret = canary)
 /** The rows and the verdict that `status` gives of the registry. */
 export async function statusOf(topology: Topology, estate: Estate) {
   const facts = await look(topology, stageOf(topology, estate), seen => clientQuestions(topology, seen))
-  return { rows: status(topology, facts), health: health(topology, facts) }
+  return { rows: registryStatus(topology, facts), health: registryHealth(topology, facts) }
 }

@@ -4,9 +4,9 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readHaproxy } from '../../../src/catalog/loadBalancer/haproxy.ts'
-import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { pools } from '../../../src/catalog/loadBalancer/pools.ts'
+import { parseHaproxyState } from '../../../src/catalog/loadBalancer/haproxy.ts'
+import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
+import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { freePort, Members, missing as noRegistry, playbookOn } from './real.ts'
 
 const hasHaproxy = spawnSync('sh', ['-c', 'command -v haproxy']).status === 0
@@ -22,7 +22,7 @@ describe.skipIf(missing !== undefined)('a real HAProxy before real registries', 
   async function start(): Promise<void> {
     const { topology } = playbookOn(members.images)
     members.ports.set('front', await freePort())
-    const text = haproxyConfig(topology.name, pools(topology))
+    const text = renderHaproxyConfig(topology.name, listPools(topology))
       .text.replaceAll('/var/lib/haproxy', dir)
       .replace(/^ {4}(user|group|log) .*\n/gm, '')
       .replace('bind *:443', `bind 127.0.0.1:${String(members.ports.get('front'))}`)
@@ -44,7 +44,7 @@ describe.skipIf(missing !== undefined)('a real HAProxy before real registries', 
         resolve(undefined)
       })
       socket.on('end', () => {
-        resolve(readHaproxy(said)?.servers['registry'])
+        resolve(parseHaproxyState(said)?.servers['registry'])
       })
       socket.write('show info;show stat -1 4 -1\n')
     })

@@ -3,9 +3,9 @@ import { readdirSync } from 'node:fs'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { client, clientScript } from '../../../src/catalog/registry/client.ts'
+import { clientFact, clientScript } from '../../../src/catalog/registry/client.ts'
 import { testImage } from '../../../src/catalog/registry/image.ts'
-import { running, runningScript } from '../../../src/catalog/registry/running.ts'
+import { runningFact, runningScript } from '../../../src/catalog/registry/running.ts'
 import { pushScript } from '../../../src/catalog/registry/scripts.ts'
 import { bench } from '../sh.ts'
 import { Members, missing } from './real.ts'
@@ -32,7 +32,7 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
     const url = `https://127.0.0.1:${String((balancer.address() as AddressInfo).port)}`
     const args = [url, 'registry.example.com', image.digest, image.configDigest, 'yes']
     const exit = await sh.run(clientScript, args, stdin)
-    return client.parse({ ...exit, code: exit.code ?? undefined }, {})
+    return clientFact.parse({ ...exit, code: exit.code ?? undefined }, {})
   }
 
   beforeAll(async () => {
@@ -79,7 +79,7 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
     const read = async (host: string) => {
       const line = `REGISTRY_HTTP_SECRET=${JSON.stringify(JSON.stringify('shared by all'))}\n`
       const exit = await sh.run(members.on(host, runningScript), [], line)
-      return running.parse({ ...exit, code: exit.code ?? undefined }, {})
+      return runningFact.parse({ ...exit, code: exit.code ?? undefined }, {})
     }
     const storage = `rootdirectory "${members.images}"`
     expect(await read('r1')).toEqual({

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
-import { paths } from '../../../src/catalog/registry/paths.ts'
-import { asksFormer, formerMembers } from '../../../src/catalog/registry/former.ts'
+import { registryPaths } from '../../../src/catalog/registry/paths.ts'
+import { askStorageMarkers, findMembersBlockingCollection } from '../../../src/catalog/registry/former.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { exit } from '../../../src/catalog/os/model.ts'
-import { wayBack } from '../../../src/run/undo.ts'
-import { play } from '../../../src/twin/play.ts'
-import type { Model } from '../../../src/twin/estate.ts'
+import { planRollback } from '../../../src/run/undo.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
+import type { CommandModel } from '../../../src/twin/estate.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
-import { drawFaults } from '../../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { example } from '../../sweep/examples.ts'
 import { example as playbook } from '../dtr/onTwin.ts'
 
@@ -23,48 +23,48 @@ it('closes every member, collects once, and opens every member again', async () 
   ])
   const open: string[][] = []
   // Who would take a push while the collector runs.
-  const watching: Model = (line, _, estate) => {
+  const watching: CommandModel = (line, _, estate) => {
     if (line.argv[3] === 'runbook-registry-collect')
       open.push(
         members.filter(one => {
           const read = estate.hosts[one]?.state['registry'] as { [path: string]: string } | undefined
-          return read?.[paths.config]?.includes('readonly: { enabled: true }') !== true
+          return read?.[registryPaths.config]?.includes('readonly: { enabled: true }') !== true
         }),
       )
     return undefined
   }
-  const { run, estate } = await play(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  const { run, estate } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(open).toEqual([[]])
   for (const host of members)
-    expect(estate.hosts[host]?.files[paths.config]?.content).toContain('readonly: { enabled: false }')
+    expect(estate.hosts[host]?.files[registryPaths.config]?.content).toContain('readonly: { enabled: false }')
 })
 
 it('refuses while a former member may take pushes', () => {
   const topology = playbook('registry-ha')
-  const [ask] = asksFormer(topology)
+  const [ask] = askStorageMarkers(topology)
   if (!ask) throw new Error('NFS can be looked into')
-  const seen = (marks: object) => formerMembers(topology, new Map([[factKey(ask), { marks } as Json]]))
+  const seen = (marks: object) => findMembersBlockingCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
   expect(seen({ r1: 'x', r2: 'x' })).toEqual([])
   expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([{ code: 'RB1052', severity: 'error', message: /'r4'/ }])
 })
 
 it('has a way back to members that take pushes, wherever it fails', async () => {
   const { plan, stage } = await example('collect registry-ha')
-  const failing: Model = line =>
+  const failing: CommandModel = line =>
     line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
-  const { run, events, estate } = await play(plan, { ...stage, models: [failing, ...stage.models] }, {})
+  const { run, events, estate } = await simulateRun(plan, { ...stage, models: [failing, ...stage.models] }, {})
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })
-  const back = wayBack(plan, run, events)
+  const back = planRollback(plan, run, events)
   expect(back.noReturn).toBeUndefined()
-  const undone = await play(back.plan, { ...stage, estate }, {})
+  const undone = await simulateRun(back.plan, { ...stage, estate }, {})
   for (const host of members)
-    expect(undone.estate.hosts[host]?.files[paths.config]?.content).toContain('readonly: { enabled: false }')
+    expect(undone.estate.hosts[host]?.files[registryPaths.config]?.content).toContain('readonly: { enabled: false }')
 })
 
 it('comes through failures of its calls, and leaves no member closed', async () => {
   const { plan, stage } = await example('collect registry-ha')
-  const { cases, stuck, diverged } = await rehearse(plan, stage, drawFaults(25, 1))
+  const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(25, 1))
   expect(cases).toBeGreaterThan(20)
   expect([stuck, diverged]).toEqual([[], []])
 })

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { afterAll, describe, expect, it } from 'vitest'
-import { registryConfig } from '../../../src/catalog/registry/config.ts'
+import { renderRegistryConfig } from '../../../src/catalog/registry/config.ts'
 import type { RegistrySpec, StorageSpec } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { example } from '../dtr/onTwin.ts'
@@ -29,7 +29,7 @@ describe('the configuration for an object store', () => {
   } as const
   const own = { ...s3, endpoint: 'https://minio.example.com' }
   const configOf = (storage: StorageSpec, more: Partial<RegistrySpec> = {}): unknown =>
-    registry && registryConfig({ name: 'test', storage }, { ...registry, ...more })
+    registry && renderRegistryConfig({ name: 'test', storage }, { ...registry, ...more })
 
   it('redirects clients only to Amazon, unless the playbook decides', () => {
     const off = 'redirect: { disable: true }'

@@ -1,17 +1,17 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findings, questions } from '../../../src/catalog/compile.ts'
+import { collectFindings, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { registryConfig } from '../../../src/catalog/registry/config.ts'
-import { pulled } from '../../../src/catalog/registry/facts.ts'
-import { paths } from '../../../src/catalog/registry/paths.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { renderRegistryConfig } from '../../../src/catalog/registry/config.ts'
+import { pulledImageFact } from '../../../src/catalog/registry/facts.ts'
+import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { pulledScript, pullScript } from '../../../src/catalog/registry/scripts.ts'
-import { unitText } from '../../../src/catalog/registry/unit.ts'
+import { renderUnit } from '../../../src/catalog/registry/unit.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
-import { drawFaults } from '../../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { bench } from '../sh.ts'
 import { apply, contained, statusOf } from './applied.ts'
@@ -23,7 +23,7 @@ const members = registry.hosts.map(host => `registry.member@${host}`)
 describe('a registry in containers, on pretended hosts', () => {
   let whole: Estate
   beforeAll(async () => {
-    const { estate, failures } = await apply(inContainer, bareEstate(inContainer))
+    const { estate, failures } = await apply(inContainer, createBareEstate(inContainer))
     expect(failures).toEqual([])
     whole = estate
   })
@@ -50,7 +50,7 @@ describe('a registry in containers, on pretended hosts', () => {
 
   it('was a package before, and is one again, member by member', async () => {
     const engines = { ...inContainer, registry }
-    const before = await apply(engines, bareEstate(engines))
+    const before = await apply(engines, createBareEstate(engines))
     const there = await apply(inContainer, before.estate)
     expect(there.failures).toEqual([])
     expect(there.did.slice(-3)).toEqual(members)
@@ -62,19 +62,19 @@ describe('a registry in containers, on pretended hosts', () => {
   })
 
   it('comes through failures of its calls', async () => {
-    const stage = stageOf(inContainer, bareEstate(inContainer))
+    const stage = stageOf(inContainer, createBareEstate(inContainer))
     const plan = planOf(inContainer, await look(inContainer, stage))
-    const { cases, stuck, diverged } = await rehearse(plan, stage, drawFaults(15, 1))
+    const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(15, 1))
     expect(cases).toBeGreaterThan(10)
     expect([stuck, diverged]).toEqual([[], []])
   })
 
   it('needs an engine, and says where there is none', async () => {
     const alone = { ...inContainer, docker: asPackage.docker }
-    const stage = stageOf(alone, bareEstate(alone))
+    const stage = stageOf(alone, createBareEstate(alone))
     const facts = await look(alone, stage)
-    expect(questions(alone, products, planOf(alone, facts)).length).toBeGreaterThan(0)
-    expect(findings(alone, products, facts).filter(({ code }) => code === 'RB1053')).toMatchObject(
+    expect(listRequiredFacts(alone, products, planOf(alone, facts)).length).toBeGreaterThan(0)
+    expect(collectFindings(alone, products, facts).filter(({ code }) => code === 'RB1053')).toMatchObject(
       registry.hosts.map(host => ({ severity: 'error', host })),
     )
   })
@@ -96,7 +96,7 @@ esac`,
   const pull = (version: string) => sh.run(here(pullScript), ['registry:3', version, 'yes'])
   const seen = async (version: string) => {
     const exit = await sh.run(here(pulledScript), ['registry:3'])
-    return pulled.parse({ ...exit, code: exit.code ?? undefined }, { image: 'registry:3', version })
+    return pulledImageFact.parse({ ...exit, code: exit.code ?? undefined }, { image: 'registry:3', version })
   }
 
   it('is pulled where it is missing or too old, and only there', async () => {
@@ -117,21 +117,21 @@ esac`,
 })
 
 describe('what the engine is told of a registry', () => {
-  const unit = unitText(inContainer, { ...registry, image: 'registry:3' }, 'r1')
+  const unit = renderUnit(inContainer, { ...registry, image: 'registry:3' }, 'r1')
 
   it('has no secrets, which are in a file of its user', () => {
     expect(unit).not.toMatch(/EnvironmentFile|secrets/)
     expect(unit).toMatch(/--user 5000:5000 .* registry:3 serve \/run\/docker-registry\/config\.yml$/m)
-    expect(registryConfig(inContainer, { ...registry, image: 'registry:3' })).toMatchObject({
+    expect(renderRegistryConfig(inContainer, { ...registry, image: 'registry:3' })).toMatchObject({
       join: expect.arrayContaining([{ json: { secret: 'env:REGISTRY_SECRET' } }]) as unknown,
     })
-    expect(registryConfig(asPackage, registry)).toBeTypeOf('string')
+    expect(renderRegistryConfig(asPackage, registry)).toBeTypeOf('string')
   })
 
   it('has the folder of images, and of all others only that of its files', () => {
     expect([...unit.matchAll(/--volume (\S+)/g)].map(([, volume]) => volume)).toEqual([
       '/run/docker-registry:/run/docker-registry:ro',
-      `${paths.shared}:${paths.shared}`,
+      `${registryPaths.shared}:${registryPaths.shared}`,
     ])
   })
 })

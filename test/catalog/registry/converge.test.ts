@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { paths } from '../../../src/catalog/registry/paths.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { example, planOf } from '../dtr/onTwin.ts'
@@ -14,7 +14,7 @@ describe('the open registry on pretended hosts', () => {
   if (!registry) throw new Error('registry-ha has a registry')
   let whole: Estate
   beforeAll(async () => {
-    const { estate, failures } = await apply(topology, bareEstate(topology))
+    const { estate, failures } = await apply(topology, createBareEstate(topology))
     expect(failures).toEqual([])
     whole = estate
   })
@@ -52,7 +52,7 @@ describe('the open registry on pretended hosts', () => {
 
   it('keeps a member that has storage of its own out of the balancer', async () => {
     const path: Topology = { ...topology, storage: { kind: 'path', path: '/mnt/images' } }
-    const estate = bareEstate(path)
+    const estate = createBareEstate(path)
     const host = estate.hosts['r2']
     if (host) host.state['storage'] = { ownDisk: true }
     const { failures } = await apply(path, estate)
@@ -66,17 +66,17 @@ describe('the open registry on pretended hosts', () => {
   it('says that a member refuses pushes, and has it take them again', async () => {
     const estate = structuredClone(whole)
     for (const file of [
-      estate.hosts['r2']?.files[paths.config],
+      estate.hosts['r2']?.files[registryPaths.config],
       // As it has read it.
       estate.hosts['r2']?.state['registry'] as { [path: string]: string } | undefined,
     ]) {
-      const key = file && 'content' in file ? 'content' : paths.config
+      const key = file && 'content' in file ? 'content' : registryPaths.config
       const texts = file as { [key: string]: string } | undefined
       if (texts)
         texts[key] = (texts[key] ?? '').replace('readonly: { enabled: false }', 'readonly: { enabled: true }')
     }
     const { facts, did, estate: after } = await apply(topology, estate)
-    expect(findings(topology, products, facts)).toContainEqual(
+    expect(collectFindings(topology, products, facts)).toContainEqual(
       expect.objectContaining({ code: 'RB1051', host: 'r2' }),
     )
     expect(did).toEqual(['registry.member@r2'])

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { image, member, users } from '../../../src/catalog/registry/facts.ts'
+import { testImageFact, memberFact, usersFact } from '../../../src/catalog/registry/facts.ts'
 import { testImage } from '../../../src/catalog/registry/image.ts'
-import { paths } from '../../../src/catalog/registry/paths.ts'
+import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import {
   collectScript,
   memberScript,
@@ -40,7 +40,7 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
 
   const seen = async (host: string) => {
     const exit = await sh.run(members.on(host, memberScript), [port(host), 'https'])
-    return member.parse(
+    return memberFact.parse(
       { ...exit, code: exit.code ?? undefined },
       { port: 1, scheme: 'https', version: '2.8' },
     )
@@ -66,10 +66,10 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
   })
 
   it('know their users by bcrypt', async () => {
-    const file = members.on('r1', paths.users)
+    const file = members.on('r1', registryPaths.users)
     const same = async (names: readonly string[], passwords: string) => {
       const exit = await sh.run(usersScript, [file, ...names], passwords)
-      return users.parse({ ...exit, code: exit.code ?? undefined }, {})
+      return usersFact.parse({ ...exit, code: exit.code ?? undefined }, {})
     }
     expect(await same(['alice', 'ci'], 'al"ice $1\nci\n')).toBe('same')
     expect(await same(['alice', 'ci'], 'al"ice $1\nother\n')).toBe('other')
@@ -86,7 +86,7 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
         [port(host), 'https', digest, configDigest],
         login,
       )
-      return image.parse({ ...exit, code: exit.code ?? undefined }, {})
+      return testImageFact.parse({ ...exit, code: exit.code ?? undefined }, {})
     }
     expect(await looked('r2')).toBe('absent')
     const words = [port('r1'), 'https', tag, config, configDigest, manifest]

@@ -4,7 +4,7 @@ import {
   askUpstream,
   pullThroughMirror,
   requireUpstream,
-  upstream,
+  upstreamFact,
   upstreamFindings,
 } from '../../../src/catalog/registry/mirror.ts'
 import { mirrorRules } from '../../../src/catalog/registry/mirrorRules.ts'
@@ -81,7 +81,7 @@ describe.skipIf(missing !== undefined)('with real registries', () => {
       [`http://127.0.0.1:${await freePort()}`, 'unreachable', 3],
     ] as const
     for (const [url, auth, code] of upstreams) {
-      expect(upstream.parse(await run(upstream.probe({ url }).argv), { url })).toEqual({ auth })
+      expect(upstreamFact.parse(await run(upstreamFact.probe({ url }).argv), { url })).toEqual({ auth })
       expect(await runOp(requireUpstream({ ...open, mirrorOf: { url } }))).toMatchObject({ code })
     }
   })

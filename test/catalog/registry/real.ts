@@ -6,10 +6,10 @@ import { request } from 'node:https'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { registryConfig, registrySecrets } from '../../../src/catalog/registry/config.ts'
-import { paths } from '../../../src/catalog/registry/paths.ts'
+import { renderRegistryConfig, registrySecrets } from '../../../src/catalog/registry/config.ts'
+import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { setUsersScript } from '../../../src/catalog/registry/scripts.ts'
-import { unitText } from '../../../src/catalog/registry/unit.ts'
+import { renderUnit } from '../../../src/catalog/registry/unit.ts'
 import type { Value } from '../../../src/plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../src/playbook/topology.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
@@ -59,9 +59,9 @@ export class Members {
   on(host: string, text: string): string {
     const own = join(this.dir, host)
     return text
-      .replaceAll(dirname(paths.config), `${own}/etc`)
-      .replaceAll(dirname(paths.unit), `${own}/units`)
-      .replaceAll(paths.running, `${own}/run`)
+      .replaceAll(dirname(registryPaths.config), `${own}/etc`)
+      .replaceAll(dirname(registryPaths.unit), `${own}/units`)
+      .replaceAll(registryPaths.running, `${own}/run`)
       .replace("addr: ':5000'", `addr: '127.0.0.1:${String(this.ports.get(host))}'`)
   }
 
@@ -76,15 +76,15 @@ export class Members {
     const put = (path: string, text: string): void => {
       writeFileSync(this.on(host, path), this.on(host, text))
     }
-    put(paths.certificate, readFileSync(new URL('registry-cert.pem', files), 'utf8'))
-    put(paths.key, readFileSync(new URL('registry-key.pem', files), 'utf8'))
-    put(paths.secrets, said(registrySecrets(topology, spec), secret))
-    put(paths.config, said(registryConfig(topology, spec, isReadOnly), secret))
-    put(paths.tokenCertificates, ca.toString())
-    put(paths.image, 'sha256:0 2.8.2\n')
-    put(paths.unit, unitText(topology, spec, host))
+    put(registryPaths.certificate, readFileSync(new URL('registry-cert.pem', files), 'utf8'))
+    put(registryPaths.key, readFileSync(new URL('registry-key.pem', files), 'utf8'))
+    put(registryPaths.secrets, said(registrySecrets(topology, spec), secret))
+    put(registryPaths.config, said(renderRegistryConfig(topology, spec, isReadOnly), secret))
+    put(registryPaths.tokenCertificates, ca.toString())
+    put(registryPaths.image, 'sha256:0 2.8.2\n')
+    put(registryPaths.unit, renderUnit(topology, spec, host))
     writeFileSync(join(this.images, `.runbook-${topology.name}.${host}`), '')
-    const words = [this.on(host, paths.users), ...Object.keys(LOGIN)]
+    const words = [this.on(host, registryPaths.users), ...Object.keys(LOGIN)]
     execFileSync('sh', ['-c', setUsersScript, 'x', ...words], {
       input: Object.values(LOGIN)
         .map(one => `${one}\n`)
@@ -94,13 +94,13 @@ export class Members {
 
   /** Does what systemd does with its unit, and Docker with an image of the program that is here. */
   async start(host: string): Promise<void> {
-    const unit = readFileSync(this.on(host, paths.unit), 'utf8')
+    const unit = readFileSync(this.on(host, registryPaths.unit), 'utf8')
     for (const [, line = ''] of unit.matchAll(/^ExecStartPre=\+?(\/.*)$/gm)) execFileSync('sh', ['-c', line])
     const line = /^ExecStart=(.*)$/m
       .exec(unit)?.[1]
       ?.replace(/^\S+docker run .* (?=serve )/, 'docker-registry ')
     const [program = '', ...words] = line?.split(' ') ?? []
-    const secrets = readFileSync(this.on(host, paths.secrets), 'utf8').matchAll(/^(\w+)=(".*")$/gm)
+    const secrets = readFileSync(this.on(host, registryPaths.secrets), 'utf8').matchAll(/^(\w+)=(".*")$/gm)
     const isProgram = unit.includes('\nEnvironmentFile=')
     const env = Object.fromEntries(
       [...secrets].map(([, name = '', text = '']) => [name, String(JSON.parse(text))] as const),

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { ownFiles, paths } from '../../../src/catalog/registry/paths.ts'
+import { ownFiles, registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { removeScript } from '../../../src/catalog/registry/scripts.ts'
 import { bench } from '../sh.ts'
 
@@ -14,7 +14,7 @@ const remove = (name: string) => sh.run(removeScript.replaceAll('/etc/', `${sh.d
 const there = (): readonly string[] => ownFiles.filter(path => existsSync(at(path)))
 
 it('only a registry that the playbook has made is taken away, with all of its files', async () => {
-  const config = [paths.config, paths.users]
+  const config = [registryPaths.config, registryPaths.users]
   const put = (path: string, text: string): void => {
     mkdirSync(dirname(at(path)), { recursive: true })
     writeFileSync(at(path), text)
@@ -24,11 +24,11 @@ it('only a registry that the playbook has made is taken away, with all of its fi
   expect(await remove('site')).toMatchObject({ code: 0 })
   expect(there()).toEqual(config)
   put(
-    paths.unit,
+    registryPaths.unit,
     '# Written by runbook for site-b. Changes made here are replaced by the next apply.\n[Unit]\n',
   )
   expect(await remove('site')).toMatchObject({ code: 3, stderr: /is not that of site, and stays as it is/ })
-  expect(there()).toEqual([...config, paths.unit])
+  expect(there()).toEqual([...config, registryPaths.unit])
   expect(existsSync(at('log'))).toBe(false)
   expect(await remove('site-b')).toMatchObject({ code: 0 })
   expect(there()).toEqual([])

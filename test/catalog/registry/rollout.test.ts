@@ -1,20 +1,20 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { serversOf, serverState } from '../../../src/catalog/loadBalancer/model.ts'
-import { keepBalancer, peekBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
+import { parseConfiguredServers, simulateServerStatus } from '../../../src/catalog/loadBalancer/model.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
+import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { occupyPort } from '../../../src/catalog/os/listener.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
-import { paths, UNIT } from '../../../src/catalog/registry/paths.ts'
-import { FILLER, runningOn, storeAt } from '../../../src/catalog/registry/state.ts'
-import { pretend, pretended } from '../../../src/catalog/steps/pretend.ts'
-import { keepStore, storeOf } from '../../../src/catalog/storage/state.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { registryPaths, UNIT } from '../../../src/catalog/registry/paths.ts'
+import { FILLER, getLoadedFiles, resolveFolderStore } from '../../../src/catalog/registry/state.ts'
+import { editStepState, readStepState } from '../../../src/catalog/steps/pretend.ts'
+import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import type { Step } from '../../../src/plan/step.ts'
-import { goWithout } from '../../../src/plan/without.ts'
+import { planWithoutHosts } from '../../../src/plan/without.ts'
 import type { RegistrySpec, Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { apply, statusOf } from './applied.ts'
 
@@ -30,14 +30,14 @@ const members = ['registry.member@r1', 'registry.member@r2', 'registry.member@r3
 
 let whole: Estate
 beforeAll(async () => {
-  whole = (await apply(topology, bareEstate(topology))).estate
+  whole = (await apply(topology, createBareEstate(topology))).estate
 })
 
 /** The members to which lb1 sends clients, once its checks have run. */
 function inService(estate: Estate): readonly string[] {
   const later = { ...estate, clockMs: estate.clockMs + 5_000 }
-  return (serversOf(peekBalancer(later, 'lb1')?.config ?? '')['registry'] ?? [])
-    .filter(server => serverState(later, 'lb1', 'registry', server) === 'UP')
+  return (parseConfiguredServers(getSimulatedBalancer(later, 'lb1')?.config ?? '')['registry'] ?? [])
+    .filter(server => simulateServerStatus(later, 'lb1', 'registry', server) === 'UP')
     .map(server => server.host)
 }
 
@@ -50,13 +50,13 @@ async function applyEdited(
   const stage = stageOf(wanted, structuredClone(before))
   for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
   const plan = planOf(wanted, await look(wanted, stage))
-  return (await play({ ...plan, steps: edit(plan.steps) }, stage, {})).estate
+  return (await simulateRun({ ...plan, steps: edit(plan.steps) }, stage, {})).estate
 }
 
 function withFullStorage(): Estate {
   const estate = structuredClone(whole)
-  const store = storeAt(estate, 'r1', paths.shared)
-  keepStore(estate, store, { files: { ...storeOf(estate, store).files, [FILLER]: '' } })
+  const store = resolveFolderStore(estate, 'r1', registryPaths.shared)
+  setStore(estate, store, { files: { ...getStore(estate, store).files, [FILLER]: '' } })
   return estate
 }
 
@@ -65,7 +65,7 @@ const until = (id: string) => (steps: readonly Step[]) =>
 
 async function findingsOf(wanted: Topology, estate: Estate, code: string) {
   const facts = await look(wanted, stageOf(wanted, structuredClone(estate)))
-  return findings(wanted, products, facts).filter(finding => finding.code === code)
+  return collectFindings(wanted, products, facts).filter(finding => finding.code === code)
 }
 
 describe('a rolling change of the registry', () => {
@@ -126,7 +126,7 @@ describe('a rolling change of the registry', () => {
 
   it('repairs a stopped member before it stops a working one', async () => {
     const estate = structuredClone(whole)
-    osOf(estate, 'r3').services[UNIT] = { active: false, enabled: true }
+    getOsState(estate, 'r3').services[UNIT] = { active: false, enabled: true }
     const { did, failures } = await apply(changed({ port: 5001 }), estate)
     expect([did[0], failures]).toEqual(['registry.member@r3', []])
   })
@@ -137,10 +137,10 @@ describe('a rolling change of the registry', () => {
     for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
     const plan = planOf(wanted, await look(wanted, stage))
     for (const host of ['r2', 'r3'])
-      osOf(stage.estate, host).services[UNIT] = { active: false, enabled: true }
-    const { run, estate } = await play(plan, stage, {})
+      getOsState(stage.estate, host).services[UNIT] = { active: false, enabled: true }
+    const { run, estate } = await simulateRun(plan, stage, {})
     expect(run.steps.get('registry.member@r1')?.failure?.why).toBe('diverged')
-    expect(runningOn(estate, 'r1')).toEqual(runningOn(whole, 'r1'))
+    expect(getLoadedFiles(estate, 'r1')).toEqual(getLoadedFiles(whole, 'r1'))
   })
 
   it('sends no clients to a member that was switched off during a change', async () => {
@@ -149,7 +149,7 @@ describe('a rolling change of the registry', () => {
     for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
     if (r3) r3.up = false
     const facts = await look(newSecret, stage)
-    const { estate } = await play(goWithout(planOf(newSecret, facts), ['r3'], facts).plan, stage, {})
+    const { estate } = await simulateRun(planWithoutHosts(planOf(newSecret, facts), ['r3'], facts).plan, stage, {})
     if (estate.hosts['r3']) estate.hosts['r3'].up = true
     expect(inService(estate)).toEqual(['r1', 'r2'])
     expect(inService((await apply(newSecret, estate)).estate)).toEqual(['r1', 'r2', 'r3'])
@@ -163,17 +163,17 @@ describe('a rolling change of the registry', () => {
       did: members,
       failures: [],
     })
-    expect(pretended(estate, 'r3').mounts[paths.shared]?.options).toBe(options)
+    expect(readStepState(estate, 'r3').mounts[registryPaths.shared]?.options).toBe(options)
   })
 
   it('stops a former member with --prune, and warns of it without', async () => {
     const fewer = changed({ hosts: ['r1', 'r2'] })
     expect(await findingsOf(fewer, whole, 'RB1054')).toHaveLength(1)
     const { estate, failures } = await apply({ ...fewer, prune: true }, whole)
-    expect([failures, runningOn(estate, 'r3'), inService(estate)]).toEqual([[], undefined, ['r1', 'r2']])
+    expect([failures, getLoadedFiles(estate, 'r3'), inService(estate)]).toEqual([[], undefined, ['r1', 'r2']])
     expect(await findingsOf(fewer, estate, 'RB1054')).toEqual([])
     // Added again, it is a new member, and no lost one.
-    expect(fitting({ topology, facts: await look(topology, stageOf(topology, estate)), lost: [] })).toEqual(
+    expect(findMatchingRecipes({ topology, facts: await look(topology, stageOf(topology, estate)), lost: [] })).toEqual(
       [],
     )
   })
@@ -181,7 +181,7 @@ describe('a rolling change of the registry', () => {
 
 describe('hosts that had a life before', () => {
   it('refuses a port that another program has', async () => {
-    const estate = bareEstate(topology)
+    const estate = createBareEstate(topology)
     occupyPort(estate, 'r2', 5000, { program: 'docker-proxy', unit: 'docker' })
     expect(await findingsOf(topology, estate, 'RB1055')).toMatchObject([
       { severity: 'error', message: 'port 5000 on r2 is taken by docker-proxy (docker.service)' },
@@ -189,8 +189,8 @@ describe('hosts that had a life before', () => {
   })
 
   it("warns where the registry's uid is a person's", async () => {
-    const estate = bareEstate(topology)
-    pretend(estate, 'r1').users['ann'] = {
+    const estate = createBareEstate(topology)
+    editStepState(estate, 'r1').users['ann'] = {
       uid: 5000,
       group: 'ann',
       groups: [],
@@ -221,8 +221,8 @@ describe('the status of the registry', () => {
     const estate = structuredClone(whole)
     for (const host of ['lb1', 'lb2']) {
       const admin = { 'registry/r1': 'drain', 'registry/r2': 'drain', 'registry/r3': 'drain' }
-      const balancer = peekBalancer(estate, host)
-      if (balancer) keepBalancer(estate, host, { ...balancer, admin })
+      const balancer = getSimulatedBalancer(estate, host)
+      if (balancer) setSimulatedBalancer(estate, host, { ...balancer, admin })
     }
     const { rows, health } = await statusOf(topology, estate)
     expect(rows.at(-1)?.detail).toContain('pull fails')
@@ -237,7 +237,7 @@ describe('the status of the registry', () => {
   it('advises no recipe that would put outdated members back into the balancers', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
     const facts = await look(newSecret, stageOf(newSecret, begun))
-    expect(fitting({ topology: newSecret, facts, lost: [] })).toEqual([])
+    expect(findMatchingRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
   })
 
   it('names the members that run with another secret', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { playbookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { example } from '../dtr/onTwin.ts'
 
@@ -98,7 +98,7 @@ it.each<[string, Topology, string[]]>([
     ['error RB0602'],
   ],
 ])('finds %s', (_, playbook, codes) => {
-  const found = playbookRules(playbook).filter(({ code }) => !/^RB0[34]/.test(code))
+  const found = checkPlaybookRules(playbook).filter(({ code }) => !/^RB0[34]/.test(code))
   const own = found.filter(({ code }) => code.startsWith('RB10') || codes.some(one => one.endsWith(code)))
   expect(own.map(({ severity, code }) => `${severity} ${code}`)).toEqual(codes)
 })
@@ -113,5 +113,5 @@ it('leaves the ports of layer 7 routing free where there is no UCP', () => {
       registry: { bind: '*', name: 'registry.example.com', port: 8443 },
     },
   }
-  expect(playbookRules(playbook).map(({ code }) => code)).not.toContain('RB0602')
+  expect(checkPlaybookRules(playbook).map(({ code }) => code)).not.toContain('RB0602')
 })

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { loadSettingsReader, settings } from '../../../src/catalog/registry/settings.ts'
+import { loadSettingsReader, settingsFact } from '../../../src/catalog/registry/settings.ts'
 
 beforeAll(loadSettingsReader)
-const parse = (stdout: string, code = 0) => settings.parse({ code, stdout, stderr: '' }, undefined)
+const parse = (stdout: string, code = 0) => settingsFact.parse({ code, stdout, stderr: '' }, undefined)
 
 /** As Debian 12 installs it. */
 const DEBIAN = `version=2.8.2+ds1

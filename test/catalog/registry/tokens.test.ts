@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { image } from '../../../src/catalog/registry/facts.ts'
+import { testImageFact } from '../../../src/catalog/registry/facts.ts'
 import { testImage } from '../../../src/catalog/registry/image.ts'
 import { pushByTokenScript, readByTokenScript } from '../../../src/catalog/registry/scripts.ts'
 import { bench } from '../sh.ts'
@@ -38,7 +38,7 @@ describe.skipIf(missing !== undefined)('a real registry with a token server', ()
   const look = async (password: string, port = at[0] ?? '') => {
     const words = [port, 'https', digest, configDigest, server.spec.realm, server.spec.service]
     const exit = await sh.run(members.on('r1', readByTokenScript), words, login(password))
-    return image.parse({ ...exit, code: exit.code ?? undefined }, {})
+    return testImageFact.parse({ ...exit, code: exit.code ?? undefined }, {})
   }
 
   it('takes the test image from who has a token, and gives it back', async () => {

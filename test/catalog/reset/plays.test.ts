@@ -1,50 +1,50 @@
 import { describe, expect, it } from 'vitest'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { findings } from '../../../src/catalog/reset/findings.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { checkReset } from '../../../src/catalog/reset/findings.ts'
 import { resetProducts } from '../../../src/catalog/reset/index.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
-import { type Survey, survey } from '../../../src/workflow/reach/survey.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { type Survey, surveyHosts } from '../../../src/workflow/reach/survey.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { example } from '../../sweep/examples.ts'
 
 interface Built {
   readonly topology: Topology
-  readonly stage: Stage
+  readonly stage: SimulationSetup
   readonly look: (estate: Estate, of?: typeof products) => Promise<Survey>
 }
 
 /** The cluster of an example, as its installation leaves it. */
 async function built(name: string): Promise<Built> {
   const { plan, stage } = await example(name)
-  const { topology, digest } = await checkPlaybook(`${packageRoot()}/playbooks/${name}.yml`)
+  const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
   if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
-  const whole = (await play(plan, stage, {})).estate
+  const whole = (await simulateRun(plan, stage, {})).estate
   for (const host of Object.values(whole.hosts)) host.jobs = {}
   const look: Built['look'] = async (estate, of = resetProducts) => {
-    const clock = virtualClock(estate.clockMs)
+    const clock = createVirtualClock(estate.clockMs)
     const connect = connectTwin(structuredClone(estate), stage.models, clock, { guardProbes: true })
     const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
     const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    return await survey(topology, digest, of, world, openSessions(topology.hosts, connect))
+    return await surveyHosts(topology, digest, of, world, openSessions(topology.hosts, connect))
   }
   return { topology, stage: { ...stage, estate: whole }, look }
 }
 
 const remains = (estate: Estate): readonly string[] =>
   Object.keys(estate.hosts).flatMap(host => {
-    const { containers, volumes, swarm } = engineState(estate, host)
+    const { containers, volumes, swarm } = ensureEngineState(estate, host)
     return [
       ...Object.keys(containers),
       ...Object.keys(volumes),
@@ -62,16 +62,16 @@ describe('reset', () => {
       const kinds = plan.steps.map(step => step.kind)
       expect([...new Set(kinds)]).toEqual(['dtr.sweep', 'ucp.uninstall', 'docker.leave', 'ucp.sweep'])
       expect(plan.steps.every(step => step.risk === 'irreversible' && step.undo === undefined)).toBe(true)
-      expect(preview(plan, facts).some(one => one.will === 'run')).toBe(true)
-      const done = await play(plan, stage, { guardProbes: true })
+      expect(forecastPlan(plan, facts).some(one => one.will === 'run')).toBe(true)
+      const done = await simulateRun(plan, stage, { guardProbes: true })
       expect(done.run.outcome).toBe('done')
       expect(remains(done.estate)).toEqual([])
       for (const host of Object.values(done.estate.hosts)) host.jobs = {}
       const again = await look(done.estate)
-      expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+      expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
       const anew = await look(done.estate, products)
       expect(anew.findings.filter(one => one.severity === 'error')).toEqual([])
-      const rebuilt = await play(anew.plan, { ...stage, estate: done.estate }, {})
+      const rebuilt = await simulateRun(anew.plan, { ...stage, estate: done.estate }, {})
       expect(rebuilt.run.outcome).toBe('done')
     },
   )
@@ -85,15 +85,15 @@ describe('reset', () => {
       'registry.remove',
       'loadBalancer.addressGone',
     ])
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.estate.shared).toEqual(images)
     for (const host of Object.values(done.estate.hosts)) host.jobs = {}
-    expect(osOf(done.estate, 'r1').services['docker-registry']).toEqual({ active: false, enabled: false })
+    expect(getOsState(done.estate, 'r1').services['docker-registry']).toEqual({ active: false, enabled: false })
     const again = await look(done.estate)
-    expect(preview(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
+    expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     const anew = await look(done.estate, products)
-    const rebuilt = await play(anew.plan, { ...stage, estate: done.estate }, {})
+    const rebuilt = await simulateRun(anew.plan, { ...stage, estate: done.estate }, {})
     expect(rebuilt.run.outcome).toBe('done')
   })
 
@@ -104,7 +104,7 @@ describe('reset', () => {
     if (!unit) throw new Error('r1 has no registry')
     unit.content = unit.content.replace('for registry-ha.', 'for other.')
     const { plan } = await look(estate)
-    const done = await play(plan, { ...stage, estate }, {})
+    const done = await simulateRun(plan, { ...stage, estate }, {})
     expect(done.run.outcome).toBe('failed')
     expect(done.estate.hosts['r1']?.files).toEqual(estate.hosts['r1']?.files)
   })
@@ -120,10 +120,10 @@ describe('reset', () => {
   it('clears hosts one by one where no manager can run the uninstaller', async () => {
     const { stage, look } = await built('dtr-ha')
     const estate = structuredClone(stage.estate)
-    for (const host of ['m2', 'm3']) engineState(estate, host).swarm = null
+    for (const host of ['m2', 'm3']) ensureEngineState(estate, host).swarm = null
     const { plan } = await look(estate)
     expect(plan.steps.map(step => step.kind)).not.toContain('ucp.uninstall')
-    const done = await play(plan, { ...stage, estate }, {})
+    const done = await simulateRun(plan, { ...stage, estate }, {})
     expect(done.run.outcome).toBe('done')
     expect(remains(done.estate)).toEqual([])
   })
@@ -132,7 +132,7 @@ describe('reset', () => {
     const { topology, stage, look } = await built('minimal')
     const estate = structuredClone(stage.estate)
     for (const host of topology.ucp?.managers ?? [])
-      osOf(estate, host).services['docker'] = { active: false, enabled: true }
+      getOsState(estate, host).services['docker'] = { active: false, enabled: true }
     const { plan, findings } = await look(estate)
     const errors = findings.filter(one => one.severity === 'error')
     expect(errors.map(one => one.code)).toEqual((topology.ucp?.managers ?? []).map(() => 'RB0836'))
@@ -144,7 +144,7 @@ describe('reset', () => {
     // One of three that answers is enough.
     const three = await built('dtr-ha')
     const partly = structuredClone(three.stage.estate)
-    osOf(partly, 'm1').services['docker'] = { active: false, enabled: true }
+    getOsState(partly, 'm1').services['docker'] = { active: false, enabled: true }
     expect((await three.look(partly)).findings.filter(one => one.code === 'RB0836')).toEqual([])
   })
 
@@ -170,7 +170,7 @@ describe('reset', () => {
     const seen = new Map((await look(stage.estate)).facts)
     for (const host of ['m2', 'm3', 'w1', 'w2', 'd1', 'd2', 'd3'])
       seen.set(factKey({ fact: 'docker.swarm', host }), { state: 'inactive', nodeId: null })
-    const errors = findings(topology, seen).filter(one => one.severity === 'error')
+    const errors = checkReset(topology, seen).filter(one => one.severity === 'error')
     expect(errors.map(({ code }) => code)).toEqual(Array.from({ length: 7 }, () => 'RB0828'))
   })
 })

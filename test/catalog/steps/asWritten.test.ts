@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import { showOp, showValue } from '../../../src/plan/show.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import type { ActionSpec, TemplateSpec } from '../../../src/playbook/steps.ts'
@@ -68,6 +68,6 @@ describe('a step of a host that was not seen', () => {
       quorums: [],
       steps: [step],
     } as const
-    expect(preview(plan, new Map())).toMatchObject([{ will: 'depend' }])
+    expect(forecastPlan(plan, new Map())).toMatchObject([{ will: 'depend' }])
   })
 })

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { balancerFact, sendsTo, turn } from '../../../src/catalog/steps/balancer.ts'
+import { balancerFact, serverStateCheck, setServerState } from '../../../src/catalog/steps/balancer.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Value } from '../../../src/plan/step.ts'
 import { freePort } from '../../hosts/sshd.ts'
@@ -53,11 +53,11 @@ listen app
       return { code: status ?? undefined, stdout, stderr }
     }
     const seen = (server: string, address?: string) => {
-      const { args } = sendsTo('lb', member(server, address), {})
+      const { args } = serverStateCheck('lb', member(server, address), {})
       return balancerFact.parse(run(balancerFact.probe(args).argv), args)
     }
     const turned = (state: 'drain' | 'ready', server: string, address?: string) => {
-      const op = turn('lb', state, member(server, address))
+      const op = setServerState('lb', state, member(server, address))
       return 'exec' in op ? run(op.exec.argv) : undefined
     }
     const until = async (is: () => boolean): Promise<void> => {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { commandFact } from '../../../src/catalog/steps/command.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { CommandSpec } from '../../../src/playbook/steps.ts'
 import { runReal, seeReal } from './real.ts'
 import { made, stageOf, step, topologyOf, wrong } from './toy.ts'
@@ -51,7 +51,7 @@ describe('a command', () => {
     expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
     const { plan, facts } = await stage.plan()
-    expect(preview(plan, facts).map(({ will }) => will)).toEqual(['run'])
+    expect(forecastPlan(plan, facts).map(({ will }) => will)).toEqual(['run'])
   })
 
   it('takes secrets by environment and standard input, its goal too, and never as a word', () => {

@@ -1,4 +1,4 @@
-import { compile } from '../../../src/catalog/compile.ts'
+import { compilePlan } from '../../../src/catalog/compile.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Json, Plan } from '../../../src/plan/step.ts'
 import { machine, products, step, topologyOf } from './toy.ts'
@@ -23,7 +23,7 @@ export function converting(): { readonly plan: Plan; readonly facts: Facts } {
       { name: 'Convert the data', risk: 'irreversible' },
     ),
   ])
-  const bare = compile(topology, 'x', products, new Map())
+  const bare = compilePlan(topology, 'x', products, new Map())
   const [, convert] = bare.steps
   const [look] = convert?.goal ?? []
   if (look === undefined) throw new Error('the conversion has no goal')
@@ -35,5 +35,5 @@ export function converting(): { readonly plan: Plan; readonly facts: Facts } {
     ],
     [factKey(look), { exit: 0 }],
   ])
-  return { plan: compile(topology, 'x', products, facts), facts }
+  return { plan: compilePlan(topology, 'x', products, facts), facts }
 }

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { pretend, pretended } from '../../../src/catalog/steps/pretend.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { editStepState, readStepState } from '../../../src/catalog/steps/pretend.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { DrainSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import { stageOf, step, topologyOf } from './toy.ts'
 import { writtenPlaybooks } from './written.ts'
@@ -39,11 +39,11 @@ hosts:
   it('takes out one host after another, and only those to which something is done', async () => {
     const drain = { on: ['lb'], haproxy: 'app' }
     const stage = stageOf(topologyOf([release('r1', drain)], {}, hosts))
-    for (const host of hosts) osOf(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+    for (const host of hosts) getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
     const files = stage.estate.hosts['w2']?.files ?? {}
     files['/srv/release'] = { content: 'r1', mode: '0644' }
     const { plan, facts } = await stage.plan()
-    expect(plan.steps.map(({ title }, i) => [title, preview(plan, facts)[i]?.will])).toEqual([
+    expect(plan.steps.map(({ title }, i) => [title, forecastPlan(plan, facts)[i]?.will])).toEqual([
       ['Take w1 out of app on lb', 'run'],
       ['Release on w1', 'run'],
       ['Application on w1', 'run'],
@@ -67,43 +67,43 @@ hosts:
       'step.service@w1:application',
       'steps.drain@w1:new-release-back',
     ])
-    expect(pretended(stage.estate, 'lb').drained).toEqual([])
+    expect(readStepState(stage.estate, 'lb').drained).toEqual([])
     expect(JSON.stringify(stage.estate.hosts)).not.toContain('/owed/')
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
   })
 
   it('leaves a host out that failed, and brings it back when the rest was done', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
-    osOf(stage.estate, 'w2').services['chrony'] = { active: true, enabled: true }
-    osOf(stage.estate, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
+    getOsState(stage.estate, 'w2').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.estate, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
     expect((await stage.apply()).run.outcome).toBe('failed')
-    expect(pretended(stage.estate, 'lb').drained).toEqual(['app/w1'])
+    expect(readStepState(stage.estate, 'lb').drained).toEqual(['app/w1'])
     expect(stage.estate.hosts['w2']?.files).toEqual({})
-    osOf(stage.estate, 'w1').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.estate, 'w1').services['chrony'] = { active: true, enabled: true }
     expect((await stage.apply()).run.outcome).toBe('done')
-    expect(pretended(stage.estate, 'lb').drained).toEqual([])
+    expect(readStepState(stage.estate, 'lb').drained).toEqual([])
   })
 
   it('leaves a host out that somebody had taken out before', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
-    for (const host of hosts) osOf(stage.estate, host).services['chrony'] = { active: true, enabled: true }
-    pretend(stage.estate, 'lb').drained = ['app/w1']
+    for (const host of hosts) getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+    editStepState(stage.estate, 'lb').drained = ['app/w1']
     expect((await stage.apply()).run.outcome).toBe('done')
-    expect(pretended(stage.estate, 'lb').drained).toEqual(['app/w1'])
+    expect(readStepState(stage.estate, 'lb').drained).toEqual(['app/w1'])
   })
 
   it('brings a host back that a run had left out, though nothing else is to be done', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
-    for (const host of hosts) osOf(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+    for (const host of hosts) getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
     await stage.apply()
     const note = '/var/lib/runbook/owed/toy/new-release-back@w1/out'
     Object.assign(stage.estate.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
-    pretend(stage.estate, 'lb').drained = ['app/w1']
+    editStepState(stage.estate, 'lb').drained = ['app/w1']
     const { how } = await stage.apply()
     expect(Object.entries(how).filter(([, one]) => one !== 'already')).toEqual([
       ['steps.drain@w1:new-release-back', 'changed'],
     ])
-    expect(pretended(stage.estate, 'lb').drained).toEqual([])
+    expect(readStepState(stage.estate, 'lb').drained).toEqual([])
   })
 
   it('runs commands of the playbook on the balancer', async () => {
@@ -111,7 +111,7 @@ hosts:
     const stage = stageOf(
       topologyOf([release('r1', { on: ['lb'], out: line('out'), back: line('back') })], {}, hosts),
     )
-    for (const host of hosts) osOf(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+    for (const host of hosts) getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
     expect((await stage.apply()).run.outcome).toBe('done')
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
     expect(stage.estate.hosts['lb']?.files['/srv/log']?.content).toBe('out w1\nback w1\nout w2\nback w2\n')

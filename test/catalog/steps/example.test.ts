@@ -1,17 +1,17 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { compile, questions } from '../../../src/catalog/compile.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { canonical } from '../../../src/plan/canonical.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { canonicalJson } from '../../../src/plan/canonical.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
-import { survey } from '../../../src/workflow/reach/survey.ts'
+import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import { type Example, example } from '../../sweep/examples.ts'
 
 describe('playbooks/steps.yml', () => {
@@ -57,39 +57,39 @@ describe('playbooks/steps.yml', () => {
   })
 
   it('gives the same bytes every time, with no secret in them', () => {
-    const again = compile(topology, digest, products, new Map())
-    expect(canonical(compile(topology, digest, products, new Map()))).toBe(canonical(again))
-    expect(canonical(one.plan)).not.toContain('cnry')
-    expect(canonical(one.plan)).toContain('{"secret":"env:UCP_ADMIN_PASSWORD"}')
+    const again = compilePlan(topology, digest, products, new Map())
+    expect(canonicalJson(compilePlan(topology, digest, products, new Map()))).toBe(canonicalJson(again))
+    expect(canonicalJson(one.plan)).not.toContain('cnry')
+    expect(canonicalJson(one.plan)).toContain('{"secret":"env:UCP_ADMIN_PASSWORD"}')
   })
 
   it('is brought about on the twin, and a second apply is empty', async () => {
-    const first = await play(one.plan, one.stage, { guardProbes: true })
+    const first = await simulateRun(one.plan, one.stage, { guardProbes: true })
     expect(first.run.outcome).toBe('done')
     expect(first.leaks).toEqual([])
-    const clock = virtualClock(first.estate.clockMs)
+    const clock = createVirtualClock(first.estate.clockMs)
     const probes: string[] = []
     const connect = connectTwin(first.estate, one.stage.models, clock, {
       heard: (host, line, how) => void probes.push(`${how} ${host} ${line.argv[0] ?? ''}`),
     })
     const ask = (): Promise<never> => Promise.reject(new Error('nobody should be asked'))
     const world = { ...one.stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    const { plan, facts } = await survey(
+    const { plan, facts } = await surveyHosts(
       topology,
       digest,
       products,
       world,
       openSessions(topology.hosts, connect),
     )
-    expect(preview(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
-    const second = await play(plan, { ...one.stage, estate: first.estate, ask }, { guardProbes: true })
+    expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
+    const second = await simulateRun(plan, { ...one.stage, estate: first.estate, ask }, { guardProbes: true })
     expect(second.run.outcome).toBe('done')
     expect(second.events.filter(event => event.kind === 'op-started')).toEqual([])
     expect(new Set([...second.run.steps.values()].map(({ how }) => how))).toEqual(new Set(['already']))
   })
 
   it('can be planned with no host seen: what depends on the machine stands there as it is written', () => {
-    const plan = compile(topology, digest, products, new Map())
+    const plan = compilePlan(topology, digest, products, new Map())
     const unsure = plan.steps.filter(({ requires }) => requires.some(({ fact }) => fact === 'step.decided'))
     expect(unsure.map(({ kind }) => kind).sort()).toEqual([
       'step.service',
@@ -99,7 +99,7 @@ describe('playbooks/steps.yml', () => {
       'step.template',
       'step.template',
     ])
-    const will = new Map(preview(plan, new Map()).map(outlook => [outlook.step, outlook.will]))
+    const will = new Map(forecastPlan(plan, new Map()).map(outlook => [outlook.step, outlook.will]))
     expect(new Set(unsure.map(({ id }) => will.get(id)))).toEqual(new Set(['depend']))
     expect(new Set(unsure.map(({ given }) => given?.condition))).toEqual(
       new Set(['machine.distribution == "ubuntu"', 'machine.memoryMb >= 4096', undefined]),
@@ -109,6 +109,6 @@ describe('playbooks/steps.yml', () => {
     )
     expect(text).toContain('pool 0.pool.ntp.org iburst\n')
     expect(text).toContain('maxupdateskew ${{ machine.cpus > 2 ? 100 : 200 }}\n')
-    expect(questions(topology, products, plan).length).toBeGreaterThan(20)
+    expect(listRequiredFacts(topology, products, plan).length).toBeGreaterThan(20)
   })
 })

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { fromCel, SecretMark } from '../../../src/catalog/steps/data.ts'
-import { languageOf } from '../../../src/catalog/steps/expression.ts'
-import { Mistake, Undecided } from '../../../src/catalog/steps/mistake.ts'
-import { scopeOf } from '../../../src/catalog/steps/hostScopes.ts'
+import { fromCel, DeferredValue } from '../../../src/catalog/steps/data.ts'
+import { createLanguage } from '../../../src/catalog/steps/expression.ts'
+import { StepError, UndecidedError } from '../../../src/catalog/steps/mistake.ts'
+import { buildHostScope } from '../../../src/catalog/steps/hostScopes.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { seen, topologyOf } from './toy.ts'
 
@@ -12,7 +12,7 @@ describe('expressions', () => {
   beforeAll(loadStepTools)
   const topology = topologyOf([], { vars })
   const evaluate = (source: string): unknown =>
-    fromCel(languageOf(vars).evaluate(source, scopeOf(topology, 'm1', seen)), source, [])
+    fromCel(createLanguage(vars).evaluate(source, buildHostScope(topology, 'm1', seen)), source, [])
 
   it.each([
     ['host.name', 'm1'],
@@ -48,8 +48,8 @@ describe('expressions', () => {
     ['host.constructor', 'No such key'],
     [`"${'x'.repeat(3_000)}"`, 'at most'],
   ])('%s is refused before it runs', (source, why) => {
-    expect(() => languageOf(vars).typeOf(source)).toThrow(why)
-    expect(() => languageOf(vars).typeOf(source)).toThrow(Mistake)
+    expect(() => createLanguage(vars).typeOf(source)).toThrow(why)
+    expect(() => createLanguage(vars).typeOf(source)).toThrow(StepError)
   })
 
   it.each([
@@ -69,12 +69,12 @@ describe('expressions', () => {
     ['not(vars.debug)', "write !(…) for 'not'"],
     ['"a" not in host.roles', "write !(… in …) for 'not in'"],
   ])('%s is told which signs to write', (source, help) => {
-    expect(() => languageOf(vars).typeOf(source)).toThrow(expect.objectContaining({ help }) as Error)
+    expect(() => createLanguage(vars).typeOf(source)).toThrow(expect.objectContaining({ help }) as Error)
   })
 
   it('takes words in texts for no operators', () => {
     const help = expect.stringContaining('host: name') as string
-    expect(() => languageOf(vars).typeOf('"this and that" &')).toThrow(
+    expect(() => createLanguage(vars).typeOf('"this and that" &')).toThrow(
       expect.objectContaining({ help }) as Error,
     )
   })
@@ -85,14 +85,14 @@ describe('expressions', () => {
 
   it('gives a secret as a reference', () => {
     expect(evaluate('vars.debug ? secret("env:A") : secret("file:b.txt")')).toEqual(
-      new SecretMark('file:b.txt'),
+      new DeferredValue('file:b.txt'),
     )
   })
 
   it('is undecided while the machine is not known, and only where it matters', () => {
-    const unseen = scopeOf(topology, 'm1', new Map())
-    expect(() => languageOf(vars).evaluate('machine.cpus > 2', unseen)).toThrow(Undecided)
-    expect(languageOf(vars).evaluate('host.name == "m1"', unseen)).toBe(true)
+    const unseen = buildHostScope(topology, 'm1', new Map())
+    expect(() => createLanguage(vars).evaluate('machine.cpus > 2', unseen)).toThrow(UndecidedError)
+    expect(createLanguage(vars).evaluate('host.name == "m1"', unseen)).toBe(true)
   })
 
   it.each(['env:X', 'file:x.key', 'age:x.age', 'cmd:pass show x', 'prompt:Key'])(
@@ -136,7 +136,7 @@ describe('expressions', () => {
     ['((a{99}){99}){99}', 'invalid repeat count'],
   ])('/%s/ is refused: %s', (pattern, why) => {
     expect(() => isFound(pattern, 'aaa')).toThrow(why)
-    expect(() => isFound(pattern, 'aaa')).toThrow(Mistake)
+    expect(() => isFound(pattern, 'aaa')).toThrow(StepError)
   })
 
   it('is not held up by a pattern that hangs a backtracking engine', () => {

@@ -2,18 +2,18 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { compile, findings as findingsOf } from '../../../src/catalog/compile.ts'
-import { answerFact } from '../../../src/catalog/steps/askedFacts.ts'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
-import { preview } from '../../../src/plan/preview.ts'
-import { unknowns } from '../../../src/plan/unknowns.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { compilePlan, collectFindings } from '../../../src/catalog/compile.ts'
+import { playbookFact } from '../../../src/catalog/steps/askedFacts.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { findRuntimeValues } from '../../../src/plan/unknowns.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Json, Op } from '../../../src/plan/step.ts'
-import { planBash } from '../../../src/views/bash.ts'
+import { renderPlanBash } from '../../../src/views/bash.ts'
 import { hasSecret } from '../../../src/views/fileChange.ts'
 import { checkPlaybook, loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { toSave } from '../../../src/workflow/review/planFile.ts'
+import { buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
 import { requireSamePlan } from '../../../src/workflow/review/stale.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
@@ -53,7 +53,7 @@ describe('facts of a playbook', () => {
     const { topology, diagnostics } = await check(rest, beside)
     expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([])
     if (topology === undefined) throw new Error('no playbook')
-    const estate = bareEstate(topology)
+    const estate = createBareEstate(topology)
     for (const [at, content] of Object.entries(files)) {
       const [host = '', path = ''] = at.split(':')
       const on = estate.hosts[host]
@@ -90,10 +90,10 @@ describe('facts of a playbook', () => {
     const io = { cwd: folder, env: {}, err: () => undefined } as unknown as Io
     const good = await loadValidPlaybook('toy.yml', io)
     const saved = async (text: string) => {
-      const estate = bareEstate(topology)
+      const estate = createBareEstate(topology)
       const on = estate.hosts['a']
       if (on) on.files['/srv/release'] = { content: text, mode: '0644' }
-      return toSave(good, await surveySimulated(good, estate), 'live', { at: '2026-01-01T00:00:00.000Z' })
+      return buildSavedPlan(good, await surveySimulated(good, estate), 'live', { at: '2026-01-01T00:00:00.000Z' })
     }
     const before = await saved('r3')
     expect((await saved('r3')).digest).toBe(before.digest)
@@ -153,7 +153,7 @@ describe('facts of a playbook', () => {
 
   it('leave a step open while their host was not seen', async () => {
     const { topology } = await stage(release + onChange, {})
-    const { made, undecided } = makeSteps(topology, new Map())
+    const { made, undecided } = expandSteps(topology, new Map())
     const [step] = made.flatMap(({ steps }) => steps)
     expect(undecided[0]).toMatchObject({ host: 'a', why: "'facts.release' is told by a" })
     expect(step).toMatchObject({
@@ -162,9 +162,9 @@ describe('facts of a playbook', () => {
     expect(
       texts(step?.run ?? []).map(text => showOp({ ask: JSON.stringify(text), answer: {} }))[0],
     ).toContain('facts.release')
-    const plan = compile(topology, 'x', products, new Map())
-    expect(preview(plan, new Map()).map(({ will }) => will)).toEqual(['depend', 'depend'])
-    const seen = findingsOf(topology, products, new Map()).filter(({ code }) => code === 'RB0909')
+    const plan = compilePlan(topology, 'x', products, new Map())
+    expect(forecastPlan(plan, new Map()).map(({ will }) => will)).toEqual(['depend', 'depend'])
+    const seen = collectFindings(topology, products, new Map()).filter(({ code }) => code === 'RB0909')
     expect(seen[0]).toMatchObject({ message: "'facts.release' is told by a, and it did not say" })
   })
 
@@ -172,7 +172,7 @@ describe('facts of a playbook', () => {
     const rest = 'facts: { release: { argv: [cat, /srv/release] } }\n' + onChange
     const on = await stage(rest, { 'b:/srv/release': 'r4\n' })
     const { facts } = await on.plan()
-    const [wrong, ...more] = findingsOf(on.topology, products, facts)
+    const [wrong, ...more] = collectFindings(on.topology, products, facts)
     expect(more).toEqual([])
     expect(wrong).toMatchObject({ code: 'RB0920', severity: 'error', path: ['facts', 'release'] })
     expect(wrong?.message).toBe(
@@ -185,12 +185,12 @@ describe('facts of a playbook', () => {
       'facts: { release: { argv: [cat, /srv/release] } }\n' + onChange.replace('when:', 'hosts: [b], when:')
     const on = await stage(rest, { 'b:/srv/release': 'r3\n' })
     const { plan, facts } = await on.plan()
-    expect(findingsOf(on.topology, products, facts)).toEqual([])
+    expect(collectFindings(on.topology, products, facts)).toEqual([])
     expect(plan.steps.map(({ host }) => host)).toEqual(['b'])
   })
 
   const parse = (stdout: string, format: string, masked?: (text: string) => string): Json | undefined =>
-    answerFact.parse({ code: 0, stdout, stderr: '' }, { argv: ['x'], format }, masked)
+    playbookFact.parse({ code: 0, stdout, stderr: '' }, { argv: ['x'], format }, masked)
   it('are read as they are, or not at all', () => {
     expect(parse('{"a": [1]}', 'json')).toEqual({ value: { a: [1] } })
     expect(parse('{', 'json')).toEqual({ exit: 0, why: 'printed no JSON' })
@@ -200,7 +200,7 @@ describe('facts of a playbook', () => {
       why: "printed a secret: add 'secret: true'",
     })
     const lost = { code: 124, stdout: 'half', stderr: '', timedOut: true as const }
-    expect(answerFact.parse(lost, { argv: ['x'] })).toBeUndefined()
+    expect(playbookFact.parse(lost, { argv: ['x'] })).toBeUndefined()
   })
 
   const token = 'facts: { token: { host: a, argv: [cat, /token], secret: true } }\n'
@@ -221,7 +221,7 @@ describe('facts of a playbook', () => {
       '{ name: First, hosts: [a], command: { shell: "echo very-secret-token > /token", creates: /token } }'
     const on = await stage(copy.replace('steps: [', `steps: [${first}, `), {})
     const { plan, facts } = await on.plan()
-    expect(preview(plan, facts).map(({ step: id, will }) => [id, will])).toEqual([
+    expect(forecastPlan(plan, facts).map(({ step: id, will }) => [id, will])).toEqual([
       ['step.command@a:first', 'run'],
       ['step.file@b:x', 'depend'],
     ])
@@ -240,15 +240,15 @@ describe('facts of a playbook', () => {
 
   it('that are secret are read by a script for people too', async () => {
     const { topology } = await stage(copy, {})
-    const plan = compile(topology, 'x', products, new Map())
+    const plan = compilePlan(topology, 'x', products, new Map())
     const report = {
       plan,
       digest: 'x',
       level: 'offline' as const,
-      outlooks: preview(plan, new Map()),
+      outlooks: forecastPlan(plan, new Map()),
       findings: [],
     }
-    const script = planBash(report as unknown as Parameters<typeof planBash>[0], questions)
+    const script = renderPlanBash(report as unknown as Parameters<typeof renderPlanBash>[0], questions)
     expect(script).toMatch(/late late_1 a 'step.secretAnswer value' secret cat; [^]*judge held b/)
   })
 
@@ -259,7 +259,7 @@ describe('facts of a playbook', () => {
     const using = (keys: string): string => `steps: [${made}, { name: Use, hosts: [b], ${keys} }]\n`
     const willOf = async (on: Awaited<ReturnType<typeof stage>>) => {
       const { plan, facts } = await on.plan()
-      return preview(plan, facts).map(({ step: id, will, knownAfter }) => [id, will, knownAfter])
+      return forecastPlan(plan, facts).map(({ step: id, will, knownAfter }) => [id, will, knownAfter])
     }
     const [install, use] = ['step.command@a:install', 'step.file@b:use']
 
@@ -272,7 +272,7 @@ describe('facts of a playbook', () => {
       const { plan, how } = await on.apply()
       expect(how).toEqual({ [install]: 'changed', [use]: 'changed' })
       expect(on.estate.hosts['b']?.files['/x']).toEqual({ content: 'v=r5', mode: '0644' })
-      expect(unknowns(plan, preview(plan, new Map()))).toEqual([
+      expect(findRuntimeValues(plan, forecastPlan(plan, new Map()))).toEqual([
         {
           ...{ fact: 'step.later', host: 'a', pick: 'facts.made', step: install, when: 'after' },
           usedBy: [use],

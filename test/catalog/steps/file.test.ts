@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { canonical } from '../../../src/plan/canonical.ts'
+import { canonicalJson } from '../../../src/plan/canonical.ts'
 import type { ActionSpec, FileSpec } from '../../../src/playbook/steps.ts'
 import { made, stageOf, step, topologyOf, toySecret, wrong } from './toy.ts'
 
@@ -130,7 +130,7 @@ describe('a file', () => {
       'step.file@m1:text': 'already',
     })
     expect(files['/etc/token'].content).toBe(toySecret)
-    expect(canonical(first.plan) + canonical(first.events) + stage.heard.join()).not.toContain(toySecret)
+    expect(canonicalJson(first.plan) + canonicalJson(first.events) + stage.heard.join()).not.toContain(toySecret)
   })
 
   it('is seen in one batch, thirty at once', async () => {

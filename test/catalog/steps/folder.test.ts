@@ -12,8 +12,8 @@ import { execFileSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
-import { othersFact } from '../../../src/catalog/steps/prune.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
+import { extraFilesFact } from '../../../src/catalog/steps/prune.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
@@ -137,7 +137,7 @@ describe('a folder beside the playbook', () => {
   it('is refused with prune where an archive or a repository has files there too', () => {
     const git = '  - { name: Code, git: { url: "https://x.example/a", path: /srv, version: v1 } }\n'
     const topology = topologyOf('{ path: /srv/site, source: site, prune: true }', '', git)
-    expect(makeSteps(topology, new Map()).findings).toMatchObject([
+    expect(expandSteps(topology, new Map()).findings).toMatchObject([
       {
         code: 'RB0916',
         message: expect.stringMatching(/^'Code' also puts files into \/srv\/site/) as string,
@@ -146,7 +146,7 @@ describe('a folder beside the playbook', () => {
   })
 
   it('says that the rest goes where the host was not asked', () => {
-    const { made } = makeSteps(topologyOf('{ path: /srv/site, source: site, prune: true }'), new Map())
+    const { made } = expandSteps(topologyOf('{ path: /srv/site, source: site, prune: true }'), new Map())
     expect(made.at(-1)?.steps[0]?.run).toEqual([
       {
         ask: 'By hand on w1: remove from /srv/site what these steps did not put there.',
@@ -164,7 +164,7 @@ describe('a folder beside the playbook', () => {
       writeFileSync(`${root}/there/${name}`, '')
     const look = (path: string) => {
       const args = { path: `${root}/${path}`, keep }
-      return othersFact.parse(runReal(othersFact.probe(args)), args)
+      return extraFilesFact.parse(runReal(extraFilesFact.probe(args)), args)
     }
     expect(look('there')).toEqual({ others: ['css/b.css', 'old'] })
     expect(look('nowhere')).toEqual({ others: [] })
@@ -174,7 +174,7 @@ describe('a folder beside the playbook', () => {
   it('can be an archive, which is unpacked', () => {
     execFileSync('tar', ['-czf', `${root}/site.tgz`, '-C', `${root}/site`, 'css'])
     const topology = topologyOf('{ path: /srv/css, source: site.tgz, extract: css }')
-    const [step] = makeSteps(topology, new Map()).made[0]?.steps ?? []
+    const [step] = expandSteps(topology, new Map()).made[0]?.steps ?? []
     const [send, unpack] = step?.run ?? []
     if (send === undefined || unpack === undefined || !('send' in send) || !('exec' in unpack))
       throw new Error('no ops')

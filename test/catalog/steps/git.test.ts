@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { branchFact, gitFact } from '../../../src/catalog/steps/git.ts'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
-import { findings } from '../../../src/catalog/steps/rules.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
+import { checkStepsAgainstFacts } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { GitSpec } from '../../../src/playbook/steps.ts'
@@ -99,12 +99,12 @@ describe('a checkout', () => {
   /** The question that the plan needs, and what a step becomes with its answer. */
   const asked = (spec: GitSpec) => {
     const topology = topologyOf([step(spec)])
-    const check = makeSteps(topology, new Map()).made[0]?.steps[0]?.goal.find(
+    const check = expandSteps(topology, new Map()).made[0]?.steps[0]?.goal.find(
       ({ fact }) => fact === 'step.branch',
     )
     if (check === undefined) throw new Error('nothing is asked')
     const answer = branchFact.parse(runReal(branchFact.probe(check.args)), check.args)
-    return { answer, making: makeSteps(topology, new Map([[factKey(check), answer ?? null]])) }
+    return { answer, making: expandSteps(topology, new Map([[factKey(check), answer ?? null]])) }
   }
 
   it('follows a branch, whose newest commit the plan names', () => {
@@ -128,7 +128,7 @@ describe('a checkout', () => {
 
   it('says what it will do where the host was not asked', () => {
     const opsOf = (branch: string) =>
-      makeSteps(topologyOf([step(follow(branch))]), new Map()).made[0]?.steps[0]?.run
+      expandSteps(topologyOf([step(follow(branch))]), new Map()).made[0]?.steps[0]?.run
     expect(JSON.stringify(opsOf('master'))).toContain('"refs/remotes/origin/master"')
     expect(JSON.stringify(opsOf('HEAD'))).toContain('"refs/remotes/origin/HEAD"')
   })
@@ -144,7 +144,7 @@ describe('a checkout', () => {
       }
       const withoutGit = runWithStubs([{ exec: branchFact.probe(ref.args), timeoutSeconds: 9 }], {})
       const known = new Map([[factKey(ref), branchFact.parse(withoutGit, ref.args) ?? null]])
-      expect(findings(topologyOf([step(spec)]), known).map(({ code }) => code)).toEqual(['RB0961'])
+      expect(checkStepsAgainstFacts(topologyOf([step(spec)]), known).map(({ code }) => code)).toEqual(['RB0961'])
       const { run, goal } = made(spec, {}, known)
       expect(run.map(op => 'exec' in op && runReal(op.exec).code)).toEqual([0])
       expect(seeReal(gitFact, goal[0]?.args)).toBe('same')

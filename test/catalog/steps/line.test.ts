@@ -15,7 +15,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { editLines } from '../../../src/catalog/steps/editLines.ts'
 import { editedFact, lineFact } from '../../../src/catalog/steps/line.ts'
-import { linePattern } from '../../../src/catalog/steps/pattern.ts'
+import { compileLinePattern } from '../../../src/catalog/steps/pattern.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import { showValue } from '../../../src/plan/show.ts'
@@ -193,8 +193,8 @@ describe('lines of a file', () => {
             state,
             name: 'n',
             ...(section !== undefined && { section }),
-            ...(match !== undefined && { match: linePattern(match, []) }),
-            ...(after !== undefined && { after: linePattern(after, []) }),
+            ...(match !== undefined && { match: compileLinePattern(match, []) }),
+            ...(after !== undefined && { after: compileLinePattern(after, []) }),
           })
         } catch {
           // Its comment has no end.

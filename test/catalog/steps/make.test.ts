@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 
@@ -16,10 +16,10 @@ it('makes the steps once for what is known of the machines, and anew when they s
   const { topology } = readPlaybook(text, 'x.yml', () => 'missing')
   if (topology === undefined) throw new Error('not a good playbook')
   const seen = (hostname: string) => new Map([['os.machine@a', { hostname }]])
-  const first = makeSteps(topology, seen('one'))
-  expect(makeSteps(topology, new Map([...seen('one'), ['os.path@a', null]]))).toBe(first)
+  const first = expandSteps(topology, seen('one'))
+  expect(expandSteps(topology, new Map([...seen('one'), ['os.path@a', null]]))).toBe(first)
   expect(first.made[0]?.steps[0]?.run).toMatchObject([{ content: 'one' }])
-  expect(makeSteps(topology, new Map()).undecided).toHaveLength(1)
-  expect(makeSteps(topology, seen('two')).made[0]?.steps[0]?.run).toMatchObject([{ content: 'two' }])
-  expect(makeSteps(topology, seen('one'))).toEqual(first)
+  expect(expandSteps(topology, new Map()).undecided).toHaveLength(1)
+  expect(expandSteps(topology, seen('two')).made[0]?.steps[0]?.run).toMatchObject([{ content: 'two' }])
+  expect(expandSteps(topology, seen('one'))).toEqual(first)
 })

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { mountFact } from '../../../src/catalog/steps/mount.ts'
 import { NFS_DEFAULTS } from '../../../src/catalog/steps/mountOptions.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { matches } from '../../../src/plan/check.ts'
+import { matchesSubset } from '../../../src/plan/check.ts'
 import type { MountSpec } from '../../../src/playbook/steps.ts'
 import { runReal } from './real.ts'
 import { made, stageOf, step, topologyOf, wrong } from './toy.ts'
@@ -99,7 +99,7 @@ describe('a mount', () => {
     const holdsWith = (inForce: string): boolean => {
       const stdout = `nas:/export/data /mnt/data nfs4 ${inForce} 0 0\n# fstab\nnas:/export/data /mnt/data nfs ${options} 0 0\n# end\n`
       const seen = mountFact.parse({ code: 0, stdout, stderr: '' }, { path: '/mnt/data' })
-      return matches(made(mount({ options })).goal[0]?.is ?? null, seen)
+      return matchesSubset(made(mount({ options })).goal[0]?.is ?? null, seen)
     }
     expect(holdsWith('rw,vers=4.2,hard')).toBe(false)
     expect(holdsWith('rw,vers=4.2,acregmax=3,acdirmin=3,acdirmax=3,hard,lookupcache=pos')).toBe(true)
@@ -113,8 +113,8 @@ describe('a mount', () => {
         now: { source: '/dev/sdb1', type: 'ext4', flags: { ro: false } },
         boot: { source, type: 'ext4', options: 'rw,nfsvers=4' },
       }
-      expect(matches(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, seen)).toBe(true)
-      expect(matches(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, { ...seen, now: null })).toBe(
+      expect(matchesSubset(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, seen)).toBe(true)
+      expect(matchesSubset(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, { ...seen, now: null })).toBe(
         false,
       )
     },
@@ -135,8 +135,8 @@ describe('a mount', () => {
         },
         { path: '/mnt/data' },
       )
-    expect(matches(check?.is ?? null, see('rw,relatime'))).toBe(false)
-    expect(matches(check?.is ?? null, see('ro,noexec,relatime'))).toBe(true)
+    expect(matchesSubset(check?.is ?? null, see('rw,relatime'))).toBe(false)
+    expect(matchesSubset(check?.is ?? null, see('ro,noexec,relatime'))).toBe(true)
   })
 
   it('over another one is a failure that says so', async () => {

@@ -1,18 +1,18 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { forgottenFindings } from '../../../src/catalog/steps/forgotten.ts'
-import { rules } from '../../../src/catalog/steps/rules.ts'
-import { TRY_NAME } from '../../../src/catalog/steps/tested.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { reportOrphanedNotes } from '../../../src/catalog/steps/forgotten.ts'
+import { validatePlaybookSteps } from '../../../src/catalog/steps/rules.ts'
+import { VALIDATE_SCRIPT_NAME } from '../../../src/catalog/steps/tested.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { NOTE_NAME } from '../../../src/plan/owed.ts'
+import { WRITE_NOTE_SCRIPT_NAME } from '../../../src/plan/owed.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { ActionSpec, ServiceSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import { execute } from '../../../src/run/execute.ts'
-import { wayBack } from '../../../src/run/undo.ts'
-import { planText } from '../../../src/views/text.ts'
+import { planRollback } from '../../../src/run/undo.ts'
+import { renderPlanText } from '../../../src/views/text.ts'
 import { stageOf, step, topologyOf } from './toy.ts'
 
 const service = (state: ServiceSpec['state'] = 'restarted'): ServiceSpec => ({
@@ -29,9 +29,9 @@ const OWED = '/var/lib/runbook/owed/toy/time-service@m1'
 
 /** The plan as people see it, a line a step, without what is between brackets. */
 function lines(plan: Plan, facts: Facts): readonly string[] {
-  const outlooks = preview(plan, facts)
+  const outlooks = forecastPlan(plan, facts)
   const report = { plan, facts, digest: planDigest(plan), level: 'live' as const, outlooks, findings: [] }
-  return planText(report, undefined)
+  return renderPlanText(report, undefined)
     .replaceAll(/\n {4,}/g, ' ')
     .split('\n')
     .flatMap(line => /^ +\d+ ([+?=] [^[]*) \[/.exec(line)?.[1] ?? [])
@@ -40,13 +40,13 @@ function lines(plan: Plan, facts: Facts): readonly string[] {
 describe('onChange', () => {
   beforeAll(loadStepTools)
   const wrong = (specs: readonly StepSpec[]): readonly string[] =>
-    rules(topologyOf(specs)).map(
+    validatePlaybookSteps(topologyOf(specs)).map(
       ({ code, path, message, help }) => `${code} ${path.join('.')}: ${message}: ${help ?? ''}`,
     )
 
   it('restarts once when a cause has changed something, and says why', async () => {
     const stage = stageOf(topologyOf([servers(), restart()]))
-    osOf(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
     const first = await stage.plan()
     expect(lines(first.plan, first.facts)).toEqual([
       '+ Its servers',
@@ -63,7 +63,7 @@ describe('onChange', () => {
 
   it('is owed until it is done, whoever comes next, and says since when', async () => {
     const stage = stageOf(topologyOf([servers(), restart()]))
-    osOf(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
     const files = stage.estate.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
@@ -87,7 +87,7 @@ describe('onChange', () => {
       known.set(`${check.fact}@m1 ${JSON.stringify(check.args)}`, { exit: 0 })
     for (const check of plan.steps[2]?.goal ?? [])
       if (check.fact === 'os.service') known.set(`${check.fact}@m1 ${JSON.stringify(check.args)}`, check.is)
-    expect(preview(plan, known).map(({ will, because }) => [will, because])).toEqual([
+    expect(forecastPlan(plan, known).map(({ will, because }) => [will, because])).toEqual([
       ['run', undefined],
       ['depend', undefined],
       ['depend', ['step.command@m1:its-servers']],
@@ -98,7 +98,7 @@ describe('onChange', () => {
     const hosts = ['m1', 'm2', 'm3']
     const here = servers('one\n', { hosts: ['m1', 'm2'] })
     const stage = stageOf(topologyOf([here, restart({ hosts })], {}, hosts))
-    for (const host of hosts) osOf(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+    for (const host of hosts) getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
     Object.assign(stage.estate.hosts['m2']?.files ?? {}, {
       '/etc/chrony.conf': { content: 'one\n', mode: '0644' },
     })
@@ -127,7 +127,7 @@ describe('onChange', () => {
   it('goes with a command, which needs no goal then', async () => {
     const act = restart({}, { kind: 'command', shell: 'echo x >> /srv/log', timeoutSeconds: 600 })
     const stage = stageOf(topologyOf([servers(), act]))
-    expect(rules(topologyOf([servers(), act]))).toEqual([])
+    expect(validatePlaybookSteps(topologyOf([servers(), act]))).toEqual([])
     const log = (): string | undefined => stage.estate.hosts['m1']?.files['/srv/log']?.content
     await stage.apply()
     await stage.apply()
@@ -139,7 +139,7 @@ describe('onChange', () => {
     const { plan } = await plain.apply()
     expect(JSON.stringify(plan)).not.toMatch(/owed|leaves/)
     const due = stageOf(topologyOf([servers(), restart()]))
-    osOf(due.estate, 'm1').services['chrony'] = { active: true, enabled: true }
+    getOsState(due.estate, 'm1').services['chrony'] = { active: true, enabled: true }
     const cause = (await due.apply()).plan.steps[0]
     expect(cause?.run.length).toBe((plan.steps[0]?.run.length ?? 0) + 1)
   })
@@ -157,14 +157,14 @@ describe('onChange', () => {
     const follows = restart({}, { ...line, shell: 'echo x >> /srv/log' })
     const stage = stageOf(topologyOf([cause, follows, other]))
     const { plan, run, events } = await stage.apply()
-    const back = wayBack(plan, run, events)
+    const back = planRollback(plan, run, events)
     expect(back.noReturn).toBeUndefined()
     expect(back.plan.steps.map(({ title }) => title)).toEqual([
       'Undo: Other',
       'Undo: Its servers',
       'Again: Time service',
     ])
-    expect(preview(back.plan, new Map()).at(-1)).toMatchObject({
+    expect(forecastPlan(back.plan, new Map()).at(-1)).toMatchObject({
       will: 'run',
       because: ['undo:step.command@m1:its-servers'],
     })
@@ -184,12 +184,12 @@ describe('onChange', () => {
   it('is forgotten with a warning when it was renamed or deleted while it was owed', async () => {
     const topology = topologyOf([servers(), restart({ name: 'Clock' })])
     const stage = stageOf(topology)
-    osOf(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
     const files = stage.estate.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
-    expect(forgottenFindings(topology, facts)).toMatchObject([
+    expect(reportOrphanedNotes(topology, facts)).toMatchObject([
       {
         code: 'RB0918',
         host: 'm1',
@@ -215,7 +215,7 @@ describe('onChange', () => {
     const before = await stage.plan()
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
-    expect(forgottenFindings(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
+    expect(reportOrphanedNotes(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
     expect(lines(plan, facts)).toEqual(['= Its servers', "+ Forget that 'time-service@m1' was owed"])
     await stage.apply()
     expect((await stage.plan()).plan).toEqual(before.plan)
@@ -228,7 +228,7 @@ describe('onChange', () => {
     })
     const { plan } = await stageOf(topologyOf([tried, restart()])).plan()
     const names = plan.steps[0]?.run.map(op => ('exec' in op ? op.exec.argv[3] : 'write'))
-    expect(names).toEqual(['write', TRY_NAME, NOTE_NAME, 'runbook-step-tested'])
+    expect(names).toEqual(['write', VALIDATE_SCRIPT_NAME, WRITE_NOTE_SCRIPT_NAME, 'runbook-step-tested'])
   })
 
   it('is refused with what would help', () => {

@@ -1,16 +1,16 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync, existsSync } from 'node:fs'
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
-import { compile, questions } from '../../../src/catalog/compile.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { StepSpec } from '../../../src/playbook/steps.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { execute } from '../../../src/run/execute.ts'
-import { fidelity } from '../../../src/run/fidelity.ts'
-import { observe } from '../../../src/run/observe.ts'
+import { compareRunWithPlan } from '../../../src/run/fidelity.ts'
+import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions, type World } from '../../../src/run/world.ts'
 import { localLink } from '../../hosts/localShell.ts'
@@ -92,7 +92,7 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
   // Notes on the machine are the playbook's.
   const topology = topologyOf(steps, { name: runId.replace(/-\d+$/, '') })
   const link = localLink(['/usr/bin/env', `PATH=${root}/bin:${process.env['PATH'] ?? ''}`, '/bin/sh'])
-  const session = remoteSession(link, () => link.lose(), 'm1')
+  const session = createRemoteSession(link, () => link.lose(), 'm1')
   const world: World = {
     hosts: topology.hosts,
     connect: () => Promise.resolve(session),
@@ -105,20 +105,20 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
   }
   const sessions = openSessions(topology.hosts, world.connect)
   const known = new Map<string, Json>()
-  let plan = compile(topology, 'x', products, known)
+  let plan = compilePlan(topology, 'x', products, known)
   for (;;) {
-    const open = questions(topology, products, plan).filter(ref => !known.has(factKey(ref)))
+    const open = listRequiredFacts(topology, products, plan).filter(ref => !known.has(factKey(ref)))
     if (open.length === 0) break
-    const { facts: answers } = await observe(open, world, sessions)
+    const { facts: answers } = await readFactsFromHosts(open, world, sessions)
     if (answers.size < open.length) throw new Error(`not all of ${JSON.stringify(open)} was answered`)
     for (const [key, value] of answers) known.set(key, value)
-    plan = compile(topology, 'x', products, known)
+    plan = compilePlan(topology, 'x', products, known)
   }
-  const outlooks = preview(plan, known)
+  const outlooks = forecastPlan(plan, known)
   const events: Event[] = []
   const ended = await execute(plan, world, {
     runId,
-    observed: { facts: known, refs: questions(topology, products, plan) },
+    observed: { facts: known, refs: listRequiredFacts(topology, products, plan) },
     width: 4,
     signal: new AbortController().signal,
     emit: event => void events.push(event),
@@ -135,6 +135,6 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
     /** What the plan said of each step, by its name. */
     said: Object.fromEntries(outlooks.map(({ step, will }) => [named(step), will])),
     changed: [...ended.steps].flatMap(([id, { how }]) => (how === 'changed' ? [named(id)] : [])),
-    notInPlan: fidelity(plan, events, outlooks).unplanned.map(({ step }) => named(step)),
+    notInPlan: compareRunWithPlan(plan, events, outlooks).unplanned.map(({ step }) => named(step)),
   }
 }

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { PackageSpec } from '../../../src/playbook/steps.ts'
@@ -58,9 +58,9 @@ describe('packages', () => {
         step(packages(['curl'], 'absent'), { name: 'gone' }),
       ]),
     )
-    osOf(stage.estate, 'm1').packages['curl'] = '7'
+    getOsState(stage.estate, 'm1').packages['curl'] = '7'
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['changed']))
-    expect(osOf(stage.estate, 'm1').packages).toEqual({
+    expect(getOsState(stage.estate, 'm1').packages).toEqual({
       haproxy: '1.8.8-1ubuntu0.13',
       nginx: '1.14.0-0ubuntu1.11',
     })
@@ -86,7 +86,7 @@ describe('packages', () => {
 
   it('that no source has are a failure with the reason', async () => {
     const stage = stageOf(topologyOf([step(packages(['no-such']))]))
-    osOf(stage.estate, 'm1').lacks = ['no-such']
+    getOsState(stage.estate, 'm1').lacks = ['no-such']
     const { run } = await stage.apply()
     expect([...run.steps.values()][0]?.failure).toMatchObject({
       why: 'exit',

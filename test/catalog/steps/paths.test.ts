@@ -4,8 +4,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { absolute, fileFact, pathFact, sameFact } from '../../../src/catalog/steps/paths.ts'
-import { pathLook } from '../../../src/plan/pathLook.ts'
+import { validateAbsolutePath, fileFact, pathFact, sameContentFact } from '../../../src/catalog/steps/paths.ts'
+import { buildPathProbe } from '../../../src/plan/pathLook.ts'
 import { seeReal } from './real.ts'
 
 const text = 'one\ntwo\n'
@@ -54,7 +54,7 @@ describe('paths, asked of a real system', () => {
       writeFileSync(join(bin, 'openssl'), `#!/bin/sh\n${says}\n`, { mode: 0o755 })
     }
     const sum = (first?: string): unknown => {
-      const [program = '', ...words] = pathLook('file', path)
+      const [program = '', ...words] = buildPathProbe('file', path)
       const env = {
         PATH: first === undefined ? (process.env['PATH'] ?? '') : `${first}:${process.env['PATH'] ?? ''}`,
       }
@@ -69,10 +69,10 @@ describe('paths, asked of a real system', () => {
 
   it('compares a text on the host, without its digest', () => {
     const path = join(folder, 'a file')
-    expect(seeReal(sameFact, { path, content: text })).toMatchObject({ kind: 'file', same: true })
-    expect(seeReal(sameFact, { path, content: `${text}x` })).toMatchObject({ kind: 'file', same: false })
-    expect(seeReal(sameFact, { path: join(folder, 'none'), content: text })).toBeNull()
-    expect(seeReal(sameFact, { path: join(folder, 'sub'), content: text })).toMatchObject({
+    expect(seeReal(sameContentFact, { path, content: text })).toMatchObject({ kind: 'file', same: true })
+    expect(seeReal(sameContentFact, { path, content: `${text}x` })).toMatchObject({ kind: 'file', same: false })
+    expect(seeReal(sameContentFact, { path: join(folder, 'none'), content: text })).toBeNull()
+    expect(seeReal(sameContentFact, { path: join(folder, 'sub'), content: text })).toMatchObject({
       kind: 'directory',
       same: false,
     })
@@ -80,7 +80,7 @@ describe('paths, asked of a real system', () => {
 
   it('cannot tell when it may not look or the answer is cut off', () => {
     const denied = { code: 1, stdout: '', stderr: "stat: cannot statx '/root/x': Permission denied\n" }
-    for (const fact of [pathFact, fileFact, sameFact]) {
+    for (const fact of [pathFact, fileFact, sameContentFact]) {
       expect(fact.parse(denied, { path: '/root/x' })).toBeUndefined()
       expect(fact.parse({ code: 0, stdout: 'regular file|64', stderr: '' }, {})).toBeUndefined()
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, {})).toBeUndefined()
@@ -89,14 +89,14 @@ describe('paths, asked of a real system', () => {
       fileFact.parse({ code: 0, stdout: 'regular file|644|root|root\n', stderr: '' }, {}),
     ).toBeUndefined()
     expect(
-      sameFact.parse({ code: 0, stdout: 'regular file|644|root|root\n', stderr: '' }, {}),
+      sameContentFact.parse({ code: 0, stdout: 'regular file|644|root|root\n', stderr: '' }, {}),
     ).toBeUndefined()
   })
 
   it('takes plain absolute paths only', () => {
-    expect(absolute('/etc/motd', [])).toBe('/etc/motd')
-    expect(absolute('/etc/x/', [])).toBe('/etc/x')
+    expect(validateAbsolutePath('/etc/motd', [])).toBe('/etc/motd')
+    expect(validateAbsolutePath('/etc/x/', [])).toBe('/etc/x')
     for (const path of ['etc', '/a/../b', '/a//b', '/a/./b', '', '/a\nb'])
-      expect(() => absolute(path, [])).toThrow('not a plain')
+      expect(() => validateAbsolutePath(path, [])).toThrow('not a plain')
   })
 })

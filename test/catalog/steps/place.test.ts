@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import type { MadeSteps } from '../../../src/catalog/steps/make.ts'
-import { place } from '../../../src/catalog/steps/place.ts'
+import type { ExpandedEntry } from '../../../src/catalog/steps/make.ts'
+import { insertPlaybookSteps } from '../../../src/catalog/steps/place.ts'
 import type { ProductSteps } from '../../../src/catalog/product.ts'
-import { order } from '../../../src/plan/order.ts'
+import { sortByDependencies } from '../../../src/plan/order.ts'
 import type { Step } from '../../../src/plan/step.ts'
 
 function one(kind: string, host: string, needs: readonly string[]): Step {
@@ -48,7 +48,7 @@ function own(
   at: { before?: string; after?: string },
   index = 0,
   hosts: readonly string[] = ['a'],
-): MadeSteps {
+): ExpandedEntry {
   return {
     path: ['steps', index],
     groups: [],
@@ -68,31 +68,31 @@ function needsOf(steps: readonly Step[], id: string): readonly string[] {
 
 describe('place', () => {
   it('puts a step before a product: after what that waits for', () => {
-    const { steps } = place(products, [own('x', { before: 'ucp' })], kinds)
+    const { steps } = insertPlaybookSteps(products, [own('x', { before: 'ucp' })], kinds)
     expect(needsOf(steps, 'step.x@a')).toEqual(['docker.install@a', 'docker.install@b'])
     expect(needsOf(steps, 'ucp.install@a')).toEqual(['docker.install@a', 'docker.install@b', 'step.x@a'])
     expect(needsOf(steps, 'ucp.join@b')).toEqual(['ucp.install@a'])
   })
 
   it('puts a step before everything', () => {
-    const { steps } = place(products, [own('x', { before: 'docker' })], kinds)
+    const { steps } = insertPlaybookSteps(products, [own('x', { before: 'docker' })], kinds)
     expect(needsOf(steps, 'step.x@a')).toEqual([])
     expect(needsOf(steps, 'docker.install@a')).toEqual(['step.x@a'])
     expect(needsOf(steps, 'docker.install@b')).toEqual(['step.x@a'])
   })
 
   it('puts a step after a product: what follows waits for it', () => {
-    const { steps } = place(products, [own('x', { after: 'ucp' })], kinds)
+    const { steps } = insertPlaybookSteps(products, [own('x', { after: 'ucp' })], kinds)
     expect(needsOf(steps, 'step.x@a')).toEqual(['ucp.join@c'])
     expect(needsOf(steps, 'dtr.install@c')).toEqual(['step.x@a', 'ucp.join@c'])
   })
 
   it('puts a step before and after a kind of step, gates between left alone', () => {
-    const before = place(products, [own('x', { before: 'ucp.join' })], kinds).steps
+    const before = insertPlaybookSteps(products, [own('x', { before: 'ucp.join' })], kinds).steps
     expect(needsOf(before, 'step.x@a')).toEqual(['ucp.install@a'])
     expect(needsOf(before, 'ucp.join@b')).toEqual(['step.x@a', 'ucp.install@a'])
     expect(needsOf(before, 'ucp.join@c')).toEqual(['ucp.gate@b'])
-    const after = place(products, [own('x', { after: 'ucp.join' })], kinds).steps
+    const after = insertPlaybookSteps(products, [own('x', { after: 'ucp.join' })], kinds).steps
     expect(needsOf(after, 'step.x@a')).toEqual(['ucp.join@c'])
     expect(needsOf(after, 'ucp.gate@b')).toEqual(['ucp.join@b'])
     expect(needsOf(after, 'dtr.install@c')).toEqual(['step.x@a', 'ucp.join@c'])
@@ -100,23 +100,23 @@ describe('place', () => {
 
   it('puts a step at a product that has nothing to do: between its neighbours', () => {
     for (const at of [{ before: 'storage' }, { after: 'storage' }]) {
-      const { steps, findings } = place(products, [own('x', at)], kinds)
+      const { steps, findings } = insertPlaybookSteps(products, [own('x', at)], kinds)
       expect(findings).toEqual([])
       expect(needsOf(steps, 'step.x@a')).toEqual(['ucp.join@c'])
       expect(needsOf(steps, 'dtr.install@c')).toEqual(['step.x@a', 'ucp.join@c'])
     }
-    const first = place(products, [own('x', { after: 'os' })], kinds).steps
+    const first = insertPlaybookSteps(products, [own('x', { after: 'os' })], kinds).steps
     expect(needsOf(first, 'docker.install@a')).toEqual(['step.x@a'])
   })
 
   it('puts a step after everything, other own steps too', () => {
-    const { steps } = place(products, [own('last', {}), own('x', { after: 'dtr' }, 1)], kinds)
+    const { steps } = insertPlaybookSteps(products, [own('last', {}), own('x', { after: 'dtr' }, 1)], kinds)
     expect(needsOf(steps, 'step.x@a')).toEqual(['dtr.install@c'])
     expect(needsOf(steps, 'step.last@a')).toEqual(['step.x@a'])
   })
 
   it('puts a step between two points, and nothing else waits for it', () => {
-    const { steps } = place(products, [own('x', { after: 'ucp.install', before: 'dtr' })], kinds)
+    const { steps } = insertPlaybookSteps(products, [own('x', { after: 'ucp.install', before: 'dtr' })], kinds)
     expect(needsOf(steps, 'step.x@a')).toEqual(['ucp.install@a'])
     expect(needsOf(steps, 'dtr.install@c')).toEqual(['step.x@a', 'ucp.join@c'])
     expect(needsOf(steps, 'ucp.join@b')).toEqual(['ucp.install@a'])
@@ -128,7 +128,7 @@ describe('place', () => {
       own('two', { after: 'ucp' }, 1, ['a', 'b']),
       own('three', { after: 'ucp' }, 2, ['b', 'c']),
     ]
-    const { steps } = place(products, group, kinds)
+    const { steps } = insertPlaybookSteps(products, group, kinds)
     expect(needsOf(steps, 'step.two@a')).toEqual(['step.one@a'])
     expect(needsOf(steps, 'step.three@c')).toEqual(['step.two@a', 'step.two@b'])
     expect(needsOf(steps, 'dtr.install@c')).toEqual(['step.three@b', 'step.three@c', 'ucp.join@c'])
@@ -147,8 +147,8 @@ describe('place', () => {
       own('three', { after: 'ucp' }, 2, hosts.slice(1)),
       own('four', { after: 'ucp.join' }, 3, hosts),
     ]
-    const { steps } = place(cluster, group, kinds)
-    const ordered = order(steps)
+    const { steps } = insertPlaybookSteps(cluster, group, kinds)
+    const ordered = sortByDependencies(steps)
     const before = new Map<string, Set<string>>()
     for (const { id, needs } of ordered)
       before.set(id, new Set(needs.flatMap(need => [need, ...(before.get(need) ?? [])])))
@@ -173,17 +173,17 @@ describe('place', () => {
   })
 
   it('refuses an order that cannot be, at the line that asks for it', () => {
-    const { steps, findings } = place(products, [own('x', { after: 'dtr', before: 'docker' }, 3)], kinds)
+    const { steps, findings } = insertPlaybookSteps(products, [own('x', { after: 'dtr', before: 'docker' }, 3)], kinds)
     expect(findings).toMatchObject([{ code: 'RB0911', severity: 'error', path: ['steps', 3, 'before'] }])
     expect(findings[0]?.message).toContain("'dtr' itself comes after 'docker'")
     expect(steps.map(({ id }) => id)).not.toContain('step.x@a')
-    expect(place(products, [own('x', { after: 'ucp', before: 'ucp' })], kinds).findings).toMatchObject([
+    expect(insertPlaybookSteps(products, [own('x', { after: 'ucp', before: 'ucp' })], kinds).findings).toMatchObject([
       { code: 'RB0911' },
     ])
   })
 
   it('refuses a point that does not exist, and notes one that this plan does not have', () => {
-    const { findings } = place(
+    const { findings } = insertPlaybookSteps(
       products,
       [own('x', { before: 'dtr.jion' }), own('y', { before: 'dtr.upgrade' }, 1)],
       kinds,
@@ -208,8 +208,8 @@ describe('place', () => {
             own('y', { ...(also !== undefined && { before: also }) }, 1),
             own('z', { ...(also !== undefined && { after: also }) }, 2),
           ]
-          const { steps, findings } = place(products, all, kinds)
-          const sorted = order(steps)
+          const { steps, findings } = insertPlaybookSteps(products, all, kinds)
+          const sorted = sortByDependencies(steps)
           expect(sorted.length + findings.length * 2).toBeGreaterThanOrEqual(7 + 4)
         }
       }

@@ -13,15 +13,15 @@ import {
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { compile, questions } from '../../../src/catalog/compile.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { StepSpec } from '../../../src/playbook/steps.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { execute } from '../../../src/run/execute.ts'
-import { observe } from '../../../src/run/observe.ts'
+import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions, type World } from '../../../src/run/world.ts'
 import { localLink } from '../../hosts/localShell.ts'
@@ -109,7 +109,7 @@ describe('own steps on this machine', () => {
     applied += 1
     const topology = topologyOf(specs())
     const link = localLink(['/bin/sh'])
-    const session = remoteSession(link, () => link.lose(), 'm1')
+    const session = createRemoteSession(link, () => link.lose(), 'm1')
     let batches = 0
     const world: World = {
       hosts: topology.hosts,
@@ -130,18 +130,18 @@ describe('own steps on this machine', () => {
     }
     const sessions = openSessions(topology.hosts, world.connect)
     const known = new Map<string, Json>()
-    let plan = compile(topology, 'x', products, known)
+    let plan = compilePlan(topology, 'x', products, known)
     for (;;) {
-      const open = questions(topology, products, plan).filter(ref => !known.has(factKey(ref)))
+      const open = listRequiredFacts(topology, products, plan).filter(ref => !known.has(factKey(ref)))
       if (open.length === 0) break
-      for (const [key, value] of (await observe(open, world, sessions)).facts) known.set(key, value)
-      plan = compile(topology, 'x', products, known)
+      for (const [key, value] of (await readFactsFromHosts(open, world, sessions)).facts) known.set(key, value)
+      plan = compilePlan(topology, 'x', products, known)
     }
     const asked = batches
     const events: Event[] = []
     const ended = await execute(plan, world, {
       runId: `${run}-${applied}`,
-      observed: { facts: known, refs: questions(topology, products, plan) },
+      observed: { facts: known, refs: listRequiredFacts(topology, products, plan) },
       width: 4,
       signal: new AbortController().signal,
       emit: event => void events.push(event),

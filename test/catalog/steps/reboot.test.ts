@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { pretended } from '../../../src/catalog/steps/pretend.ts'
-import { upFact, wantedFact } from '../../../src/catalog/steps/reboot.ts'
-import { rules } from '../../../src/catalog/steps/rules.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { readStepState } from '../../../src/catalog/steps/pretend.ts'
+import { systemUpFact, rebootNeededFact } from '../../../src/catalog/steps/reboot.ts'
+import { validatePlaybookSteps } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { RebootSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import { seeReal } from './real.ts'
 import { stageOf, step, topologyOf } from './toy.ts'
@@ -16,25 +16,25 @@ const settings = (content: string): StepSpec =>
 describe('a reboot', () => {
   beforeAll(loadStepTools)
   const boots = (stage: ReturnType<typeof stageOf>, host = 'm1'): number =>
-    pretended(stage.estate, host).boots ?? 0
+    readStepState(stage.estate, host).boots ?? 0
 
   it('comes when the system asks for it, and once', async () => {
     const stage = stageOf(topologyOf([step(reboot)]))
     const files = stage.estate.hosts['m1']?.files ?? {}
-    osOf(stage.estate, 'm1').services['chrony'] = { active: false, enabled: true }
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: true }
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
     files['/run/reboot-required'] = { content: '', mode: '0644' }
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
     expect([boots(stage), Object.keys(files)]).toEqual([1, []])
-    expect(osOf(stage.estate, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+    expect(getOsState(stage.estate, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
   })
 
   it('follows a change, and any other reboot settles it', async () => {
     const topology = topologyOf([settings('one'), step(reboot, { name: 'Restart', onChange: ['Settings'] })])
     const stage = stageOf(topology)
     const { plan, facts } = await stage.plan()
-    expect(preview(plan, facts)[1]).toMatchObject({ will: 'run', because: ['step.file@m1:settings'] })
+    expect(forecastPlan(plan, facts)[1]).toMatchObject({ will: 'run', because: ['step.file@m1:settings'] })
     expect(plan.steps[1]).toMatchObject({ risk: 'interrupts', inDoubt: 'ask' })
     expect((await stage.apply()).how).toEqual({
       'step.file@m1:settings': 'changed',
@@ -52,7 +52,7 @@ describe('a reboot', () => {
 
   it('is not for what was changed on other hosts', () => {
     const other = { name: 'Restart', onChange: ['Settings'], hosts: ['m2'] }
-    expect(rules(topologyOf([settings('one'), step(reboot, other)], {}, ['m1', 'm2']))).toMatchObject([
+    expect(validatePlaybookSteps(topologyOf([settings('one'), step(reboot, other)], {}, ['m1', 'm2']))).toMatchObject([
       {
         code: 'RB0917',
         message: "'Settings' runs on other hosts, and a host is rebooted only for what was changed there",
@@ -61,20 +61,20 @@ describe('a reboot', () => {
   })
 
   it('asks this machine what it needs to know', () => {
-    const wanted = seeReal(wantedFact)
+    const wanted = seeReal(rebootNeededFact)
     expect(wanted === undefined || typeof (wanted as { wanted: unknown }).wanted === 'boolean').toBe(true)
-    expect(wantedFact.parse({ code: 0, stdout: 'yes\n', stderr: '' }, undefined)).toEqual({
+    expect(rebootNeededFact.parse({ code: 0, stdout: 'yes\n', stderr: '' }, undefined)).toEqual({
       wanted: true,
     })
-    expect(wantedFact.parse({ code: 3, stdout: '', stderr: 'x' }, undefined)).toBeUndefined()
-    expect(upFact.parse({ code: 1, stdout: 'degraded\n', stderr: '' }, undefined)).toEqual({
+    expect(rebootNeededFact.parse({ code: 3, stdout: '', stderr: 'x' }, undefined)).toBeUndefined()
+    expect(systemUpFact.parse({ code: 1, stdout: 'degraded\n', stderr: '' }, undefined)).toEqual({
       up: true,
       state: 'degraded',
     })
-    expect(upFact.parse({ code: 1, stdout: 'starting\n', stderr: '' }, undefined)).toEqual({
+    expect(systemUpFact.parse({ code: 1, stdout: 'starting\n', stderr: '' }, undefined)).toEqual({
       up: false,
       state: 'starting',
     })
-    expect(upFact.parse({ code: 1, stdout: '', stderr: 'no bus' }, undefined)).toBeUndefined()
+    expect(systemUpFact.parse({ code: 1, stdout: '', stderr: 'no bus' }, undefined)).toBeUndefined()
   })
 })

@@ -1,16 +1,16 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { SecretMark } from '../../../src/catalog/steps/data.ts'
-import { Undecided } from '../../../src/catalog/steps/mistake.ts'
-import { render } from '../../../src/catalog/steps/render.ts'
-import { scopeOf } from '../../../src/catalog/steps/hostScopes.ts'
+import { DeferredValue } from '../../../src/catalog/steps/data.ts'
+import { UndecidedError } from '../../../src/catalog/steps/mistake.ts'
+import { renderTemplate } from '../../../src/catalog/steps/render.ts'
+import { buildHostScope } from '../../../src/catalog/steps/hostScopes.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { seen, topologyOf } from './toy.ts'
 
 describe('render', () => {
   beforeAll(loadStepTools)
-  const scope = (facts = seen) => scopeOf(topologyOf([], { vars: { ntp: ['a', 'b'] } }), 'm1', facts)
-  const fill = (template: string, variables: Parameters<typeof render>[2] = {}, facts = seen) =>
-    render(template, 'x.liquid', variables, scope(facts), ['template', 'source'])
+  const scope = (facts = seen) => buildHostScope(topologyOf([], { vars: { ntp: ['a', 'b'] } }), 'm1', facts)
+  const fill = (template: string, variables: Parameters<typeof renderTemplate>[2] = {}, facts = seen) =>
+    renderTemplate(template, 'x.liquid', variables, scope(facts), ['template', 'source'])
 
   it('fills in host, machine, vars and variables', () => {
     expect(
@@ -98,7 +98,7 @@ describe('render', () => {
   })
 
   it('keeps secrets as references, wherever they are printed', () => {
-    const password = new SecretMark('env:PASSWORD')
+    const password = new DeferredValue('env:PASSWORD')
     expect(
       fill('user={{ host.user }}\npass={{ password }}\n{% if password %}again={{ password }}{% endif %}', {
         password,
@@ -119,11 +119,11 @@ describe('render', () => {
     '{% if password == "a" %}x{% endif %}',
     '{% capture c %}{{ password }}{% endcapture %}{{ c | upcase }}',
   ])('%s is no wrong text but an error', template => {
-    expect(() => fill(template, { password: new SecretMark('env:PASSWORD') })).toThrow()
+    expect(() => fill(template, { password: new DeferredValue('env:PASSWORD') })).toThrow()
   })
 
   it('is undecided while the machine is not known, and only where it is asked', () => {
-    expect(() => fill('{{ machine.cpus }}', {}, new Map())).toThrow(Undecided)
+    expect(() => fill('{{ machine.cpus }}', {}, new Map())).toThrow(UndecidedError)
     expect(fill('{{ host.name }}', {}, new Map())).toBe('m1')
   })
 })

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
-import { rules } from '../../../src/catalog/steps/rules.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
+import { validatePlaybookSteps } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import type { ActionSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import { made, seen, stageOf, step, topologyOf } from './toy.ts'
@@ -11,7 +11,7 @@ const deleteFolder: ActionSpec = { kind: 'file', path: '/srv/data', state: 'abse
 const shell = (line: string): ActionSpec => ({ kind: 'command', shell: line, timeoutSeconds: 9 })
 
 function riskOf(action: ActionSpec, more: Partial<StepSpec> = {}, facts = seen): string | undefined {
-  return makeSteps(topologyOf([step(action, more)]), facts).made[0]?.steps[0]?.risk
+  return expandSteps(topologyOf([step(action, more)]), facts).made[0]?.steps[0]?.risk
 }
 
 describe('steps that delete data', () => {
@@ -35,7 +35,7 @@ describe('steps that delete data', () => {
 
   it('get a note when `risk` says less', () => {
     const codes = (risk: 'none' | 'irreversible') =>
-      rules(topologyOf([step(deleteFolder, { risk })])).map(({ code }) => code)
+      validatePlaybookSteps(topologyOf([step(deleteFolder, { risk })])).map(({ code }) => code)
     expect([codes('none'), codes('irreversible')]).toEqual([['RB0960'], []])
   })
 

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
-import { pages } from '../../../src/catalog/steps/pages.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
+import { playbookStepPages } from '../../../src/catalog/steps/pages.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
 import { machine } from './toy.ts'
 
@@ -54,7 +54,7 @@ describe('own steps that are wrong', () => {
       const { topology, diagnostics } = await check(all.map(step).join(''))
       expect(diagnostics.filter(one => one.severity === 'error')).toEqual([])
       if (topology === undefined) throw new Error('no playbook')
-      return makeSteps(topology, new Map()).made.map(({ steps }) => steps[0]?.id ?? '')
+      return expandSteps(topology, new Map()).made.map(({ steps }) => steps[0]?.id ?? '')
     }
     const ids = await idsOf([...names, `${long} one`, `${long} two`])
     expect(new Set(ids).size).toBe(names.length + 2)
@@ -275,15 +275,15 @@ describe('own steps that are wrong', () => {
   it('are told from what was seen, and an unseen host is not guessed at', async () => {
     const { topology } = await check('  - { name: a, when: machine.cpus > 2, pause: { message: x } }\n')
     if (topology === undefined) throw new Error('the playbook has errors')
-    const seen = findings(topology, products, new Map([['os.machine@m1', machine]]))
+    const seen = collectFindings(topology, products, new Map([['os.machine@m1', machine]]))
     expect(seen.filter(({ code }) => code === 'RB0909')).toMatchObject([
       { severity: 'error', path: ['steps', 0], host: 'd1' },
     ])
   })
 
   it('have a page each', () => {
-    expect(new Set(pages.map(({ code }) => code)).size).toBe(pages.length)
-    for (const { code, why, fix } of pages) {
+    expect(new Set(playbookStepPages.map(({ code }) => code)).size).toBe(playbookStepPages.length)
+    for (const { code, why, fix } of playbookStepPages) {
       expect(code).toMatch(/^RB09\d\d$/)
       expect(why.length + fix.length).toBeGreaterThan(80)
     }

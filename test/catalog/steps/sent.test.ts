@@ -13,11 +13,11 @@ import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { partOf } from '../../../src/workflow/reach/fileParts.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import { streamFileRange } from '../../../src/workflow/reach/fileParts.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { localReader } from '../../../src/playbook/read.ts'
+import { createLocalReader } from '../../../src/playbook/read.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { execute } from '../../../src/run/execute.ts'
 import { createRedact } from '../../../src/run/redact.ts'
@@ -45,7 +45,7 @@ describe('a large file from beside the playbook', () => {
 
   const planned = (): Plan => {
     writeFileSync(join(folder, 'image'), whole)
-    const sum = localReader(folder).sum?.('image')
+    const sum = createLocalReader(folder).sum?.('image')
     if (sum === undefined) throw new Error('the file has no sum')
     const step = made({ kind: 'file', state: 'file', path, mode: '0640', source: { file: 'image', ...sum } })
     return {
@@ -60,7 +60,7 @@ describe('a large file from beside the playbook', () => {
 
   async function apply(plan: Plan, onTake: (link: ReturnType<typeof localLink>) => void = () => undefined) {
     const link = localLink(['/bin/sh'])
-    const session = remoteSession(link, () => link.close())
+    const session = createRemoteSession(link, () => link.close())
     const events: Event[] = []
     const watched: Session = {
       ...session,
@@ -76,7 +76,7 @@ describe('a large file from beside the playbook', () => {
       facts,
       secret: () => '',
       file: () => '',
-      stream: what => partOf({ ...what, file: join(folder, what.file) }),
+      stream: what => streamFileRange({ ...what, file: join(folder, what.file) }),
       ask: () => Promise.reject(new Error('nobody is there')),
       clock: { now: () => Date.now(), sleep: ms => new Promise(resolve => setTimeout(resolve, ms)) },
       redact: createRedact(),

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { findings } from '../../../src/catalog/steps/rules.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { checkStepsAgainstFacts } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import type { ServiceSpec } from '../../../src/playbook/steps.ts'
 import { runWithStubs } from './stubs.ts'
@@ -51,14 +51,14 @@ describe('a service', () => {
   it('is refused where it cannot be enabled, and runs where that is not wanted', async () => {
     const topology = topologyOf([step(service('running', true))])
     const stage = stageOf(topology)
-    osOf(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
-    const said = findings(topology, (await stage.plan()).facts)
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    const said = checkStepsAgainstFacts(topology, (await stage.plan()).facts)
     expect(said.map(({ code, path, host }) => [code, path.join('.'), host])).toEqual([
       ['RB0915', 'steps.0.service', 'm1'],
     ])
-    osOf(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'generated' }
-    expect(findings(topology, (await stage.plan()).facts)[0]?.help).toMatch(/^write one for it; /)
-    osOf(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'generated' }
+    expect(checkStepsAgainstFacts(topology, (await stage.plan()).facts)[0]?.help).toMatch(/^write one for it; /)
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
     // A package may have brought the unit in the same run.
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'fatal-line' })
     const without = stageOf(topologyOf([step(service('running', false))]), stage.estate)
@@ -67,9 +67,9 @@ describe('a service', () => {
 
   it('is started once', async () => {
     const stage = stageOf(topologyOf([step(service('running', true))]))
-    osOf(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false }
+    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false }
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'already' })
-    expect(osOf(stage.estate, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+    expect(getOsState(stage.estate, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
   })
 })

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { commandFact } from '../../../src/catalog/steps/command.ts'
-import { fileFact, pathFact, sameFact } from '../../../src/catalog/steps/paths.ts'
-import { matches } from '../../../src/plan/check.ts'
+import { fileFact, pathFact, sameContentFact } from '../../../src/catalog/steps/paths.ts'
+import { matchesSubset } from '../../../src/plan/check.ts'
 import type { Exit, Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { judgeAnswer } from '../../../src/plan/shellCheck.ts'
@@ -48,10 +48,10 @@ function held(fact: Fact, args: Json, is: Json, exit: Exit): string | undefined 
   if (check === undefined) return undefined
   const told = judgeAnswer(check, exit)
   const seen = fact.parse(exit, args)
-  if (told === 'holds') expect(matches(is, seen)).toBe(true)
+  if (told === 'holds') expect(matchesSubset(is, seen)).toBe(true)
   if (told === 'lacks') {
     expect(seen).toBeDefined()
-    expect(matches(is, seen)).toBe(false)
+    expect(matchesSubset(is, seen)).toBe(false)
   }
   return told
 }
@@ -90,8 +90,8 @@ describe('the word of a host on a path is the word of the parser', () => {
       for (const exit of broken) held(fileFact, { path }, says, exit)
       const args = { path, content: text }
       for (const mode of ['0600', '0644'])
-        held(sameFact, args, { kind: 'file', mode, same: true }, ask(sameFact, args))
-      for (const exit of broken) held(sameFact, args, { kind: 'file', same: true }, exit)
+        held(sameContentFact, args, { kind: 'file', mode, same: true }, ask(sameContentFact, args))
+      for (const exit of broken) held(sameContentFact, args, { kind: 'file', same: true }, exit)
     }
   })
 
@@ -107,8 +107,8 @@ describe('the word of a host on a path is the word of the parser', () => {
     expect(told(pathFact, { path: at('nothing') }, {})).toBe('lacks')
     expect(told(pathFact, { path: at('nothing') }, null)).toBe('holds')
     const same = { kind: 'file', mode: '0600', same: true }
-    expect(told(sameFact, { path: at('secret'), content: 'text\n' }, same)).toBe('holds')
-    expect(told(sameFact, { path: at('secret'), content: 'other' }, same)).toBe('lacks')
+    expect(told(sameContentFact, { path: at('secret'), content: 'text\n' }, same)).toBe('holds')
+    expect(told(sameContentFact, { path: at('secret'), content: 'other' }, same)).toBe('lacks')
     // A folder where a file shall be is for us to say something about.
     expect(told(fileFact, { path: at('folder') }, file)).toBe('unknown')
   })

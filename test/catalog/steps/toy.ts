@@ -1,18 +1,18 @@
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { os } from '../../../src/catalog/os/index.ts'
-import { ownSteps } from '../../../src/catalog/steps/index.ts'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
-import { compile, questions } from '../../../src/catalog/compile.ts'
+import { createPlaybookStepsProduct } from '../../../src/catalog/steps/index.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { type Fact, factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Json, Plan, Step } from '../../../src/plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { execute } from '../../../src/run/execute.ts'
-import { observe } from '../../../src/run/observe.ts'
+import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions, type World } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 
@@ -66,7 +66,7 @@ export const seen: Facts = new Map<string, Json>([[factKey({ fact: 'os.machine',
 
 /** The one step that an action becomes on m1. @throws when it has findings */
 export function made(action: ActionSpec, more: Partial<Topology> = {}, facts: Facts = seen): Step {
-  const { made: all, findings } = makeSteps(topologyOf([step(action)], more), facts)
+  const { made: all, findings } = expandSteps(topologyOf([step(action)], more), facts)
   if (findings.length > 0)
     throw new Error(findings.map(one => `${one.code} ${one.path.join('.')}: ${one.message}`).join('\n'))
   const [only] = all.flatMap(one => one.steps)
@@ -76,20 +76,20 @@ export function made(action: ActionSpec, more: Partial<Topology> = {}, facts: Fa
 
 /** What is wrong with an action, as `CODE path: message`. */
 export function wrong(action: ActionSpec, more: Partial<Topology> = {}): readonly string[] {
-  return makeSteps(topologyOf([step(action)], more), seen).findings.map(
+  return expandSteps(topologyOf([step(action)], more), seen).findings.map(
     one => `${one.code} ${one.path.join('.')}: ${one.message}`,
   )
 }
 
-export const products = [os, ownSteps([os])]
+export const products = [os, createPlaybookStepsProduct([os])]
 export const facts: ReadonlyMap<string, Fact> = new Map(
   products.flatMap(product => product.facts).map(fact => [fact.name, fact]),
 )
 export const toySecret = 'hunter2-is-secret'
 
 /** A twin that can be looked at and applied to, again and again. */
-export function stageOf(topology: Topology, estate: Estate = bareEstate(topology)) {
-  const clock = virtualClock(estate.clockMs)
+export function stageOf(topology: Topology, estate: Estate = createBareEstate(topology)) {
+  const clock = createVirtualClock(estate.clockMs)
   const probes: string[][] = []
   const heard: string[] = []
   const asked: string[] = []
@@ -126,11 +126,11 @@ export function stageOf(topology: Topology, estate: Estate = bareEstate(topology
     const known = new Map<string, Json>()
     const refs = new Set<string>()
     for (;;) {
-      const made = compile(topology, 'digest', products, known)
-      const open = questions(topology, products, made).filter(ref => !refs.has(factKey(ref)))
+      const made = compilePlan(topology, 'digest', products, known)
+      const open = listRequiredFacts(topology, products, made).filter(ref => !refs.has(factKey(ref)))
       if (open.length === 0) return { plan: made, facts: known }
       for (const ref of open) refs.add(factKey(ref))
-      const { facts: answers } = await observe(open, world, openSessions(topology.hosts, world.connect))
+      const { facts: answers } = await readFactsFromHosts(open, world, openSessions(topology.hosts, world.connect))
       for (const [key, value] of answers) known.set(key, value)
     }
   }
@@ -139,7 +139,7 @@ export function stageOf(topology: Topology, estate: Estate = bareEstate(topology
     const events: Event[] = []
     const run = await execute(wanted, world, {
       runId: `run-${(runs += 1)}`,
-      observed: { facts: known, refs: questions(topology, products, wanted) },
+      observed: { facts: known, refs: listRequiredFacts(topology, products, wanted) },
       width: 9,
       signal: new AbortController().signal,
       emit: event => void events.push(event),

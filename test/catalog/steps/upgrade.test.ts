@@ -2,10 +2,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { findings } from '../../../src/catalog/steps/rules.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { checkStepsAgainstFacts } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { askUpgrades, upgradesFact, versionsFact } from '../../../src/catalog/steps/upgrade.ts'
+import { listUpgradeQueries, upgradesFact, versionsFact } from '../../../src/catalog/steps/upgrade.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Command } from '../../../src/plan/step.ts'
@@ -144,12 +144,12 @@ exit 100`
   it('are asked for where the step is in a group, too', () => {
     const one = step(packages({ upgrade: 'all' }))
     const group = { ...one, name: 'Patch', actions: [], steps: [one] }
-    expect(askUpgrades(topologyOf([group]))).toEqual([{ fact: 'step.upgrades', host: 'm1' }])
+    expect(listUpgradeQueries(topologyOf([group]))).toEqual([{ fact: 'step.upgrades', host: 'm1' }])
   })
 
   it('come once on a pretended host, which is asked once after that', async () => {
     const stage = stageOf(topologyOf([step(packages({ upgrade: 'all' }))]))
-    osOf(stage.estate, 'm1').packages['chrony'] = '1.0'
+    getOsState(stage.estate, 'm1').packages['chrony'] = '1.0'
     expect((await stage.apply()).how).toEqual({ 'step.package@m1:try-it': 'changed' })
     const before = stage.probes.length
     expect((await stage.apply()).how).toEqual({ 'step.package@m1:try-it': 'already' })
@@ -162,11 +162,11 @@ exit 100`
     const spec = { name: 'Tools ${{ item.names[0] }}', hosts: ['m1'], forEach: items, actions: [], whole }
     const topology = topologyOf([spec])
     const stage = stageOf(topology)
-    const os = osOf(stage.estate, 'm1')
+    const os = getOsState(stage.estate, 'm1')
     os.packages['bash'] = '5.1'
     os.archive['bash'] = { version: '5.2' }
     const { plan, facts } = await stage.plan()
-    expect(findings(topology, facts).map(({ code, message }) => `${code} ${message}`)).toEqual([])
+    expect(checkStepsAgainstFacts(topology, facts).map(({ code, message }) => `${code} ${message}`)).toEqual([])
     expect(plan.steps.map(({ goal }) => goal.map(({ fact }) => fact))).toEqual([
       ['os.package', 'step.versions'],
       ['os.package'],

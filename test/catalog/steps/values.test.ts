@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { makeSteps } from '../../../src/catalog/steps/make.ts'
+import { expandSteps } from '../../../src/catalog/steps/make.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
@@ -43,7 +43,7 @@ describe('values in steps', () => {
     )
     expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([])
     if (topology === undefined) throw new Error('no playbook')
-    return makeSteps(topology, facts).made.flatMap(({ steps }) =>
+    return expandSteps(topology, facts).made.flatMap(({ steps }) =>
       steps.flatMap(({ run }) => run.flatMap(op => ('write' in op ? [op.content] : []))),
     )
   }
@@ -68,7 +68,7 @@ describe('values in steps', () => {
       'x.liquid': '{{ vars.priority }}{% for h in hosts %} {{ h.name }}={{ h.vars.priority }}{% endfor %}',
     })
     if (topology === undefined) throw new Error('no playbook')
-    const [one] = makeSteps(topology, new Map()).made
+    const [one] = expandSteps(topology, new Map()).made
     expect(one?.steps.map(({ run }) => run[0])).toMatchObject([
       { content: '101 a=101 b=1' },
       { content: '1 a=101 b=1' },
@@ -96,7 +96,7 @@ describe('values in steps', () => {
       },
     )
     if (topology === undefined) throw new Error('no playbook')
-    expect(makeSteps(topology, new Map()).made[0]?.steps[0]?.run[0]).toMatchObject({
+    expect(expandSteps(topology, new Map()).made[0]?.steps[0]?.run[0]).toMatchObject({
       content: { join: ['key=', { secret: 'env:KEY' }] },
     })
     expect(

@@ -1,25 +1,25 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { languageOf } from '../../../src/catalog/steps/expression.ts'
-import { scopeOf } from '../../../src/catalog/steps/hostScopes.ts'
+import { createLanguage } from '../../../src/catalog/steps/expression.ts'
+import { buildHostScope } from '../../../src/catalog/steps/hostScopes.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { piecesOf, readerOf } from '../../../src/catalog/steps/words.ts'
+import { splitExpressions, createValueReader } from '../../../src/catalog/steps/words.ts'
 import { seen, topologyOf } from './toy.ts'
 
 const vars = { port: 8080, names: ['a', 'b'], on: true }
 
 describe('words', () => {
   beforeAll(loadStepTools)
-  const read = () => readerOf(languageOf(vars), scopeOf(topologyOf([], { vars }), 'm1', seen))
+  const read = () => createValueReader(createLanguage(vars), buildHostScope(topologyOf([], { vars }), 'm1', seen))
 
   it('are taken apart with texts and maps inside expressions', () => {
-    expect(piecesOf('a ${{ "}}" }} b ${{ {"x": {"y": 1}}.x }}', [])).toEqual([
+    expect(splitExpressions('a ${{ "}}" }} b ${{ {"x": {"y": 1}}.x }}', [])).toEqual([
       'a ',
       { expression: '"}}"' },
       ' b ',
       { expression: '{"x": {"y": 1}}.x' },
     ])
-    expect(() => piecesOf('x ${{ host.name }', ['file', 'content'])).toThrow("without '}}'")
-    expect(piecesOf('$HOME ${x} {{ y }}', [])).toEqual(['$HOME ${x} {{ y }}'])
+    expect(() => splitExpressions('x ${{ host.name }', ['file', 'content'])).toThrow("without '}}'")
+    expect(splitExpressions('$HOME ${x} {{ y }}', [])).toEqual(['$HOME ${x} {{ y }}'])
   })
 
   it('become texts, and keep their type where they are one expression', () => {

@@ -2,15 +2,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll } from 'vitest'
-import { compile } from '../../../src/catalog/compile.ts'
+import { compilePlan } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Step } from '../../../src/plan/step.ts'
-import type { Loaded } from '../../../src/playbook/read.ts'
+import type { LoadedPlaybook } from '../../../src/playbook/read.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
 
 interface Written {
-  readonly check: (rest: string, files?: Files) => Promise<Loaded>
+  readonly check: (rest: string, files?: Files) => Promise<LoadedPlaybook>
   /** Everything but notes, as 'file:line:column CODE message; help'. */
   readonly told: (rest: string, files?: Files) => Promise<readonly string[]>
   /** @throws when the playbook is wrong */
@@ -23,7 +23,7 @@ type Files = { readonly [name: string]: string }
 export function writtenPlaybooks(head: string): Written {
   const folder = mkdtempSync(join(tmpdir(), 'written-'))
   afterAll(() => rmSync(folder, { recursive: true }))
-  const check = (rest: string, files: Files = {}): Promise<Loaded> => {
+  const check = (rest: string, files: Files = {}): Promise<LoadedPlaybook> => {
     for (const [name, text] of Object.entries({ ...files, 'toy.yml': head + rest }))
       writeFileSync(join(folder, name), text)
     return checkPlaybook(join(folder, 'toy.yml'))
@@ -42,7 +42,7 @@ export function writtenPlaybooks(head: string): Written {
     planned: async (rest, files, facts = new Map()) => {
       const { topology, diagnostics } = await check(rest, files)
       if (topology === undefined) throw new Error(diagnostics.map(({ message }) => message).join('\n'))
-      return compile(topology, 'digest', products, facts).steps
+      return compilePlan(topology, 'digest', products, facts).steps
     },
   }
 }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { swarmOf } from '../../../src/catalog/docker/estate.ts'
+import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
 import { restoreFindings } from '../../../src/catalog/backup/restoreFindings.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { preview } from '../../../src/plan/preview.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
 import { example } from '../../sweep/examples.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from '../backup/onTwin.ts'
@@ -14,8 +14,8 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
   if (!whole) throw new Error('swarm-ha is no good playbook')
   const topology = backedUp(whole)
   const { plan, stage } = await example('swarm-ha')
-  const built = await play(plan, stage, {})
-  const standing: Stage = { ...stage, estate: built.estate }
+  const built = await simulateRun(plan, stage, {})
+  const standing: SimulationSetup = { ...stage, estate: built.estate }
   const create = await planned(topology, standing, creating('swarm-ha'))
   expect(create.findings.filter(({ severity }) => severity === 'error')).toEqual([])
   expect(create.plan.steps.map(({ id }) => id)).toEqual([
@@ -24,20 +24,20 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
     'backup.swarm@m3',
     'backup.verify@m1',
   ])
-  const made = await play(create.plan, standing, {})
+  const made = await simulateRun(create.plan, standing, {})
   expect(made.run.outcome).toBe('done')
 
-  const gone: Stage = { ...stage, estate: wiped(topology, made.estate) }
+  const gone: SimulationSetup = { ...stage, estate: wiped(topology, made.estate) }
   const restore = await planned(topology, gone, restoring(made.estate))
   expect(restore.findings.filter(({ severity }) => severity === 'error')).toEqual([])
   expect(
     restore.plan.steps.map(({ id }) => id).filter(id => /^(restore|swarm\.(init|join))/.test(id)),
   ).toEqual(['restore.swarm@m3', 'swarm.join@m1', 'swarm.join@m2', 'swarm.join@w1', 'swarm.join@w2'])
-  const back = await play(restore.plan, gone, {})
+  const back = await simulateRun(restore.plan, gone, {})
   expect(back.events.filter(({ kind }) => kind === 'step-failed')).toEqual([])
-  expect(swarmOf(back.estate, 'm1')?.id).toBe(swarmOf(made.estate, 'm1')?.id)
+  expect(findSwarmOfHost(back.estate, 'm1')?.id).toBe(findSwarmOfHost(made.estate, 'm1')?.id)
   const apply = await planned(topology, { ...stage, estate: back.estate }, products)
-  expect(preview(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
+  expect(forecastPlan(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
 })
 
 it('restores no set of a swarm with UCP into one without', () => {

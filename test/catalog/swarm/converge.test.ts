@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { engineState, startSwarm, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
-import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
+import { ensureEngineState, startSwarm, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
+import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
@@ -23,7 +23,7 @@ const members = (estate: Estate): string =>
 describe('a swarm of plain engines', () => {
   it('begins on the first manager, takes managers one by one and workers together, and is whole then', async () => {
     const topology = plainSwarm({ nodes: { w1: { labels: { disk: 'ssd', zone: 'a' } } } })
-    const { plan, stage, estate, failures, second } = await applied(topology, bareEstate(topology))
+    const { plan, stage, estate, failures, second } = await applied(topology, createBareEstate(topology))
     expect(failures).toEqual([])
     const own = plan.steps.filter(({ kind }) => kind.startsWith('swarm.'))
     expect(own.map(({ id, needs }) => [id, needs.filter(need => need.startsWith('swarm.'))])).toEqual([
@@ -44,7 +44,7 @@ describe('a swarm of plain engines', () => {
   it('is started with the interfaces, ranges and port of the playbook, which nothing changes later', async () => {
     const spec = { advertiseAddr: 'eth1', defaultAddrPool: ['10.20.0.0/16'], dataPathPort: 7789 }
     const topology = plainSwarm(spec)
-    const { plan, estate } = await applied(topology, bareEstate(topology))
+    const { plan, estate } = await applied(topology, createBareEstate(topology))
     expect(JSON.stringify(plan.steps.find(({ id }) => id === 'swarm.init@m1')?.run)).toContain(
       JSON.stringify(
         JSON.stringify({
@@ -76,7 +76,7 @@ describe('a swarm of plain engines', () => {
 
   it('replaces a manager whose machine was built anew under its old name', async () => {
     const estate = await standing(plainSwarm())
-    const fresh = bareEstate(plainSwarm()).hosts['m3']
+    const fresh = createBareEstate(plainSwarm()).hosts['m3']
     if (fresh) estate.hosts['m3'] = fresh
     const { did, failures, second } = await applied(plainSwarm(), estate)
     expect(failures).toEqual([])
@@ -102,7 +102,7 @@ describe('a swarm of plain engines', () => {
   })
 
   it('takes a swarm that is there as it is, whoever of its managers began it', async () => {
-    const bare = bareEstate(plainSwarm())
+    const bare = createBareEstate(plainSwarm())
     const installed = await applied({ ...plainSwarm(), swarm: undefined } as unknown as Topology, bare)
     startSwarm(installed.estate, 'm2', '10.0.0.12')
     const { did, failures } = await applied(plainSwarm(), installed.estate)
@@ -117,7 +117,7 @@ describe('a swarm of plain engines', () => {
 
   it('refuses hosts of another swarm by name, and a playbook that keeps no manager', async () => {
     const estate = await standing(plainSwarm())
-    engineState(estate, 'w2').swarm = null
+    ensureEngineState(estate, 'w2').swarm = null
     startSwarm(estate, 'w2', '10.0.0.15')
     expect(await refused(plainSwarm(), estate)).toEqual([
       'RB0840 w2 belongs to another swarm (managers: 10.0.0.15:2377), not to that of m1',
@@ -131,7 +131,7 @@ describe('a swarm of plain engines', () => {
   it('waits for its managers after all engines were off, and starts no second one', async () => {
     const estate = await standing(plainSwarm())
     for (const host of ['m1', 'm2', 'm3', 'w1', 'w2'])
-      osOf(estate, host).services['docker'] = { active: false, enabled: true }
+      getOsState(estate, host).services['docker'] = { active: false, enabled: true }
     const { failures, estate: after } = await applied(plainSwarm(), estate)
     expect(failures).toEqual([])
     expect(Object.keys(after.shared['swarms'] as object)).toHaveLength(1)

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { nodeOf, peekEngine, swarmOf } from '../../../src/catalog/docker/estate.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { findNodeOfHost, peekEngine, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { resetProducts } from '../../../src/catalog/reset/index.ts'
 import { swarm } from '../../../src/catalog/swarm/index.ts'
-import { compile } from '../../../src/catalog/compile.ts'
+import { compilePlan } from '../../../src/catalog/compile.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { look, stageOf, standing } from '../ucp/onTwin.ts'
 import { applied } from './onTwin.ts'
 import { plainSwarm } from './topology.ts'
@@ -52,13 +52,13 @@ describe('autolock', () => {
   it('is turned on and off, its key in no word and no leak', async () => {
     const on = await applied(plainSwarm({ autolock: true }), await standing(plainSwarm()))
     expect([on.failures, on.did, on.second]).toEqual([[], ['swarm.autolock@m1'], []])
-    const key = swarmOf(on.estate, 'm1')?.swarm.unlockKey ?? ''
+    const key = findSwarmOfHost(on.estate, 'm1')?.swarm.unlockKey ?? ''
     expect(key).toMatch(/^SWMKEY-1-/)
     expect(on.argv.join('\n')).not.toContain(key)
     expect(on.leaks).toEqual([])
     const back = await applied(plainSwarm({ autolock: false }), on.estate)
     expect([back.failures, back.did, back.second]).toEqual([[], ['swarm.autolock@m1'], []])
-    expect(swarmOf(back.estate, 'm1')?.swarm.unlockKey).toBeUndefined()
+    expect(findSwarmOfHost(back.estate, 'm1')?.swarm.unlockKey).toBeUndefined()
   })
 })
 
@@ -67,7 +67,7 @@ describe('an upgrade of engines', () => {
     const topology = plainSwarm({ autolock: true, nodes: { m1: { availability: 'drain' } } })
     const estate = await standing(topology)
     for (const host of ['w1', 'm1', 'm2', 'm3'])
-      osOf(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+      getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const { did, failures, second, estate: after, plan } = await applied(topology, estate)
     expect(failures).toEqual([])
     expect(did).toEqual(['m1', 'm2', 'm3', 'w1'].map(host => `docker.upgrade@${host}`))
@@ -75,7 +75,7 @@ describe('an upgrade of engines', () => {
     const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
     expect(JSON.stringify(m1?.run.at(-1))).toContain('"--availability","drain"')
     expect(['m1', 'm2', 'm3'].filter(host => peekEngine(after, host).halted)).toEqual([])
-    expect(['m1', 'm2'].map(host => nodeOf(after, host)?.node.availability)).toEqual(['drain', 'active'])
+    expect(['m1', 'm2'].map(host => findNodeOfHost(after, host)?.node.availability)).toEqual(['drain', 'active'])
     expect(second).toEqual([])
   })
 })
@@ -84,12 +84,12 @@ describe('reset', () => {
   it('makes every node leave, managers last, and looks for nothing of UCP', async () => {
     const topology = plainSwarm()
     const stage = stageOf(topology, await standing(topology))
-    const plan = compile(topology, 'f'.repeat(64), resetProducts, await look(topology, stage))
+    const plan = compilePlan(topology, 'f'.repeat(64), resetProducts, await look(topology, stage))
     expect(plan.steps.map(({ id }) => id)).toEqual(
       ['w1', 'w2', 'm2', 'm3', 'm1'].map(host => `docker.leave@${host}`),
     )
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(swarmOf(done.estate, 'm1')).toBeUndefined()
+    expect(findSwarmOfHost(done.estate, 'm1')).toBeUndefined()
   })
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { isAddress, plainAddress } from '../../../src/catalog/ucp/address.ts'
+import { isIpAddress, normalizeIpAddress } from '../../../src/catalog/ucp/address.ts'
 
 it.each([
   ['10.0.0.1', true],
@@ -9,11 +9,11 @@ it.each([
   ['10.0.0', false],
   ['', false],
 ])('%s is an address: %s', (text, is) => {
-  expect(isAddress(text)).toBe(is)
+  expect(isIpAddress(text)).toBe(is)
 })
 
 it('knows an address again however it is written', () => {
-  expect(plainAddress('FD00:0:0::0:1')).toBe(plainAddress('fd00::1'))
-  expect(plainAddress('fd00::2')).not.toBe(plainAddress('fd00::1'))
-  expect(plainAddress('10.0.0.1')).toBe('10.0.0.1')
+  expect(normalizeIpAddress('FD00:0:0::0:1')).toBe(normalizeIpAddress('fd00::1'))
+  expect(normalizeIpAddress('fd00::2')).not.toBe(normalizeIpAddress('fd00::1'))
+  expect(normalizeIpAddress('10.0.0.1')).toBe('10.0.0.1')
 })

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
-import { nodeOf } from '../../../src/catalog/docker/estate.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { twinUcp } from '../../../src/catalog/ucp/estate.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
+import { findNodeOfHost } from '../../../src/catalog/docker/estate.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { look, planOf, products, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 async function refused(topology: Topology, estate: Estate): Promise<readonly string[]> {
   const facts = await look(topology, stageOf(topology, estate))
-  return findings(topology, products, facts)
+  return collectFindings(topology, products, facts)
     .filter(({ severity }) => severity === 'error')
     .map(({ code, message }) => `${code} ${message}`)
 }
@@ -47,7 +47,7 @@ describe('a manager with another address than the swarm knows', () => {
     return { ...topology, hosts: { ...topology.hosts, [host]: { ...own, address } } }
   }
   const said = (topology: Topology, facts: Facts) =>
-    findings(topology, products, facts)
+    collectFindings(topology, products, facts)
       .filter(({ code }) => code === 'RB0826')
       .map(({ severity, message }) => `${severity}: ${message}`)
 
@@ -81,12 +81,12 @@ describe('a manager with another address than the swarm knows', () => {
     }
     for (const wanted of [without, topology]) {
       const stage = stageOf(wanted, estate)
-      const done = await play(planOf(wanted, await look(wanted, stage)), stage, {})
+      const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
       expect(done.run.outcome).toBe('done')
       estate = done.estate
       for (const host of Object.values(estate.hosts)) host.jobs = {}
     }
-    expect(nodeOf(estate, 'm2')?.node).toMatchObject({ role: 'manager', addr: '10.0.0.99' })
+    expect(findNodeOfHost(estate, 'm2')?.node).toMatchObject({ role: 'manager', addr: '10.0.0.99' })
     expect(said(topology, await look(topology, stageOf(topology, estate)))).toEqual([])
   })
 })
@@ -97,7 +97,7 @@ it('takes a range that was installed with host bits for the range that it is, an
   if (!ucp) throw new Error('the platform is not what it was')
   const says = { ...more, ucp: { ...ucp, podCidr: '172.20.0.0/16' } }
   const estate = await standing(says)
-  const own = twinUcp(estate)
+  const own = getSimulatedUcp(estate)
   if (!own) throw new Error('there is no UCP')
   const { toml } = own
   for (const told of ['172.20.1.0/16', '']) {
@@ -119,10 +119,10 @@ it('does not join a host again that was renamed', async () => {
     ucp: { ...topology.ucp, workers: ['w1', 'web'] },
   }
   const now = { ...estate, hosts: { ...others, web: renamed } }
-  osOf(now, 'web').hostname = 'web'
+  getOsState(now, 'web').hostname = 'web'
   expect(await refused(anew, now)).toEqual(['RB0837 the swarm knows web as w2'])
   // It is the playbook that calls it otherwise: no host is to be renamed, nor its engine restarted.
-  osOf(now, 'web').hostname = 'w2'
+  getOsState(now, 'web').hostname = 'w2'
   expect(await refused(anew, now)).toEqual([
     "RB0803 the playbook's host 'web' calls itself 'w2', and so will 'docker node ls'",
   ])
@@ -133,6 +133,6 @@ it('joins nobody to a swarm that has a living node of that name: a copied playbo
   const seen = new Map(await look(topology, stageOf(topology, await standing(topology))))
   for (const host of ['m2', 'w1'])
     seen.set(factKey({ fact: 'docker.swarm', host }), { state: 'inactive', nodeId: null })
-  const found = findings(topology, products, seen).filter(({ code }) => code === 'RB0828')
+  const found = collectFindings(topology, products, seen).filter(({ code }) => code === 'RB0828')
   expect(found.map(({ host, severity }) => `${host} ${severity}`)).toEqual(['m2 error', 'w1 error'])
 })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import {
-  certificatePut,
+  writeCertificateCommand,
   COMMANDS,
-  configSet,
+  setConfigCommand,
   installCommand,
   uninstallCommand,
   upgradeCommand,
@@ -86,8 +86,8 @@ describe('vendor commands', () => {
   })
 
   it('never puts a password or a key into an argument', () => {
-    const set = configSet(443, { section: 's', key: 'k', value: 'true' }, ucp)
-    const put = certificatePut('key.pem', { secret: 'file:key.pem' })
+    const set = setConfigCommand(443, { section: 's', key: 'k', value: 'true' }, ucp)
+    const put = writeCertificateCommand('key.pem', { secret: 'file:key.pem' })
     for (const command of [set, put]) {
       expect(JSON.stringify(command.argv)).not.toMatch(/secret"|file:key/)
       expect(JSON.stringify(command.stdin)).toContain('secret')

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { canonical } from '../../../src/plan/canonical.ts'
+import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { play } from '../../../src/twin/play.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import { LICENSE, look, planOf, products, stageOf } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -11,7 +11,7 @@ async function built() {
   const topology = platform()
   const stage = stageOf(topology)
   const plan = planOf(topology, await look(topology, stage))
-  const { estate } = await play(plan, stage, {})
+  const { estate } = await simulateRun(plan, stage, {})
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   return { topology, plan, estate }
@@ -58,7 +58,7 @@ describe('converge', () => {
   })
 
   it('is the same bytes for the same input', () => {
-    expect(canonical(planOf(platform(), new Map()))).toBe(canonical(planOf(platform(), new Map())))
+    expect(canonicalJson(planOf(platform(), new Map()))).toBe(canonicalJson(planOf(platform(), new Map())))
   })
 
   it('works through another manager when the first has lost its place', async () => {
@@ -82,14 +82,14 @@ describe('converge', () => {
     const stage = stageOf(given)
     const plan = planOf(given, await look(given, stage))
     expect(plan.steps.find(({ id }) => id === 'ucp.install@m1')?.needs).toEqual(['ucp.certificates@m1'])
-    expect((await play(plan, stage, { guardProbes: true })).run.outcome).toBe('done')
+    expect((await simulateRun(plan, stage, { guardProbes: true })).run.outcome).toBe('done')
   })
 
   it('starts an engine that stands still, and nothing else', async () => {
     const { topology, estate } = await built()
-    osOf(estate, 'w1').services['docker'] = { active: false, enabled: false }
+    getOsState(estate, 'w1').services['docker'] = { active: false, enabled: false }
     const stage = stageOf(topology, estate)
-    const again = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(again.events.flatMap(event => (event.kind === 'op-started' ? [event.shown] : []))).toEqual([
       'systemctl enable docker',
       'systemctl start docker',
@@ -103,7 +103,7 @@ describe('converge', () => {
     if (!step?.undo) throw new Error('nothing undoes the join')
     const back: Step = { ...step, ...step.undo, id: `undo@${host}`, needs: [], requires: [] }
     const undo: Plan = { ...plan, steps: [back] }
-    const done = await play(undo, stageOf(topology, estate), { guardProbes: true })
+    const done = await simulateRun(undo, stageOf(topology, estate), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const facts = await look(topology, stageOf(topology, done.estate))
     expect(facts.get(factKey({ fact: 'docker.swarm', host }))).toMatchObject({ state: 'inactive' })

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { engineState, nodeOf, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
-import { findings } from '../../../src/catalog/compile.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { ensureEngineState, findNodeOfHost, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate, EstateHost } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { look, planOf, products, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -48,7 +48,7 @@ function changed(
 }
 
 function withHosts(estate: Estate, topology: Topology): Estate {
-  const fresh = bareEstate(topology)
+  const fresh = createBareEstate(topology)
   // What was asked of a host in an earlier run has other names; here all runs have one name.
   const hosts = Object.fromEntries(
     Object.entries(estate.hosts).map(([name, host]): [string, EstateHost] => [name, { ...host, jobs: {} }]),
@@ -61,12 +61,12 @@ async function applied(topology: Topology, estate: Estate) {
   const stage = stageOf(topology, withHosts(estate, topology))
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
-  const outlooks = preview(plan, facts)
-  const done = await play(plan, stage, { guardProbes: true })
+  const outlooks = forecastPlan(plan, facts)
+  const done = await simulateRun(plan, stage, { guardProbes: true })
   const failures = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
   const again = stageOf(topology, done.estate)
   const after = await look(topology, again)
-  const second = preview(planOf(topology, after), after).filter(({ will }) => will !== 'hold')
+  const second = forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')
   const willRun = plan.steps.filter(step => outlooks.some(one => one.step === step.id && one.will !== 'hold'))
   const lowest = Math.min(
     ...outlooks
@@ -99,7 +99,7 @@ describe('a standing cluster', () => {
     const { done, willRun, after } = await applied(topology, estate)
     expect(names(done.estate)).toContain('w2 worker')
     expect(willRun).toEqual([])
-    expect(findings(topology, products, after).map(({ code }) => code)).toContain('RB0846')
+    expect(collectFindings(topology, products, after).map(({ code }) => code)).toContain('RB0846')
   })
 
   it('counts a dead manager that the playbook does not name any more: it votes on', async () => {
@@ -108,7 +108,7 @@ describe('a standing cluster', () => {
     if (dead) dead.up = false
     const topology = changed(['m1', 'm2', 'm4'], ['w1', 'w2'])
     const { facts, plan } = await applied(topology, estate)
-    const joined = preview(plan, facts).find(({ step }) => step === 'ucp.join@m4')
+    const joined = forecastPlan(plan, facts).find(({ step }) => step === 'ucp.join@m4')
     expect(joined?.margins['swarm raft']).toEqual({ up: 3, members: 4, spare: 0 })
     expect(joined?.margins['UCP etcd']).toEqual({ up: 3, members: 4, spare: 0 })
   })
@@ -117,8 +117,8 @@ describe('a standing cluster', () => {
     const estate = await standing(platform())
     const topology = changed(['m1', 'm2', 'w1'], ['m3', 'w2'])
     const facts = await look(topology, stageOf(topology, estate))
-    const said = findings(topology, products, facts).filter(({ severity }) => severity === 'error')
-    const id = (host: string): string => nodeOf(estate, host)?.id ?? ''
+    const said = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
+    const id = (host: string): string => findNodeOfHost(estate, host)?.id ?? ''
     expect(said.map(({ code, help }) => `${code} ${help?.split(';')[0] ?? ''}`)).toEqual([
       `RB0844 when all other managers are well, on m1: docker node demote ${id('m3')}`,
       `RB0844 on m1: docker node promote ${id('w1')}`,
@@ -127,7 +127,7 @@ describe('a standing cluster', () => {
 
   it('takes no registry along of which the playbook says nothing', async () => {
     const estate = await standing(platform())
-    engineState(estate, 'w2').containers['dtr-registry-5f3a0c9d1e27'] = {
+    ensureEngineState(estate, 'w2').containers['dtr-registry-5f3a0c9d1e27'] = {
       image: 'docker/dtr-registry:2.7.6',
       startsMs: 0,
       healthyMs: null,
@@ -137,7 +137,7 @@ describe('a standing cluster', () => {
     const { dtr: _, ...topology } = changed(['m1', 'm2', 'm3'], ['w1'], { prune: true })
     const facts = await look(topology, stageOf(topology, estate))
     const refused = (one: Topology) =>
-      findings(one, products, facts)
+      collectFindings(one, products, facts)
         .filter(({ severity }) => severity === 'error')
         .map(({ code }) => code)
     expect(refused(topology)).toEqual(['RB0834'])
@@ -150,7 +150,7 @@ describe('a standing cluster', () => {
     const { w2: __, ...hosts } = without.hosts
     const topology = { ...without, hosts }
     const refused = async () =>
-      findings(topology, products, await look(topology, stageOf(topology, estate)))
+      collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
         .filter(({ severity }) => severity === 'error')
         .map(({ code, message }) => `${code} ${message.split(',')[0] ?? ''}`)
     expect(await refused()).toEqual([])
@@ -227,7 +227,7 @@ describe('a standing cluster', () => {
 
   it('replaces a manager whose machine was built anew under its old name', async () => {
     const estate = await standing(platform())
-    const fresh = bareEstate(platform()).hosts['m3']
+    const fresh = createBareEstate(platform()).hosts['m3']
     if (fresh) estate.hosts['m3'] = fresh
     const { done, failures, second, willRun } = await applied(platform(), estate)
     expect(failures).toEqual([])
@@ -260,7 +260,7 @@ describe('a standing cluster', () => {
     if (down) down.up = false
     const stage = stageOf(topology, estate)
     const plan = planOf(topology, await look(topology, stage))
-    const done = await play(plan, stage, {})
+    const done = await simulateRun(plan, stage, {})
     expect(done.run.outcome).not.toBe('done')
     expect(names(done.estate)).toContain('m3 manager')
   })
@@ -271,6 +271,6 @@ describe('a standing cluster', () => {
       absent: { replicas: [], nodes: ['m1', 'm2', 'm3'] },
     })
     const facts = await look(topology, stageOf(topology, withHosts(estate, topology)))
-    expect(findings(topology, products, facts).map(({ code }) => code)).toContain('RB0848')
+    expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0848')
   })
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 
 it('waits for an installation that goes on without its bootstrapper, and begins no second one', async () => {
@@ -7,12 +7,12 @@ it('waits for an installation that goes on without its bootstrapper, and begins 
   const stage = stageOf(topology)
   const plan = planOf(topology, await look(topology, stage))
   stage.estate.shared['ucpTrouble'] = 'leaves'
-  const broken = await play(plan, stage, { guardProbes: true })
+  const broken = await simulateRun(plan, stage, { guardProbes: true })
   expect(broken.run.steps.get('ucp.install@m1')?.failure?.why).toBe('exit')
 
   const estate = structuredClone(broken.estate)
   for (const host of Object.values(estate.hosts)) host.jobs = {}
-  const done = await play(plan, stageOf(topology, estate), { guardProbes: true })
+  const done = await simulateRun(plan, stageOf(topology, estate), { guardProbes: true })
   expect(done.run.outcome).toBe('done')
   const ran = done.events.filter(one => one.kind === 'op-started' && one.step === 'ucp.install@m1')
   expect(ran).toEqual([])

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { facts } from '../../../src/catalog/ucp/facts.ts'
+import { ucpFacts } from '../../../src/catalog/ucp/facts.ts'
 import { allRecorded, answer } from '../os/recorded.ts'
 
-const of = (name: string) => answer(facts, 'ucp', name)
+const of = (name: string) => answer(ucpFacts, 'ucp', name)
 const args = {
   port: 443,
   username: 'admin',
@@ -18,7 +18,7 @@ describe('facts of UCP', () => {
   })
 
   it('reads every component of a version', () => {
-    const node = facts.find(({ name }) => name === 'ucp.node')
+    const node = ucpFacts.find(({ name }) => name === 'ucp.node')
     for (const [image, version] of [
       ['docker/ucp-agent:3.2.15', '3.2.15'],
       ['registry.example.com:5000/mirantis/ucp-agent:3.4.10', '3.4.10'],
@@ -52,7 +52,7 @@ describe('facts of UCP', () => {
   })
 
   it('asks as the administrator without the password in an argument', () => {
-    const config = facts.find(({ name }) => name === 'ucp.config')
+    const config = ucpFacts.find(({ name }) => name === 'ucp.config')
     const probe = config?.probe(args)
     expect(JSON.stringify(probe?.argv)).not.toContain('env:X')
     expect(JSON.stringify(probe?.stdin)).toContain('{"secret":"env:X"}')
@@ -69,7 +69,7 @@ describe('facts of UCP', () => {
   })
 
   it('never takes noise, silence or half an output for an answer', () => {
-    for (const fact of facts) {
+    for (const fact of ucpFacts) {
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(fact.parse({ code: 0, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       fc.assert(
@@ -81,7 +81,7 @@ describe('facts of UCP', () => {
       )
     }
     for (const [name, { args: asked, exit, fact }] of allRecorded('ucp')) {
-      const found = facts.find(one => one.name === fact)
+      const found = ucpFacts.find(one => one.name === fact)
       if (!found || exit.code !== 0 || fact === 'ucp.node') continue
       const whole = found.parse(exit, asked)
       for (let length = 0; length < exit.stdout.length - 1; length++) {
@@ -94,7 +94,7 @@ describe('facts of UCP', () => {
 
 it('reads a text of the configuration as it is meant, however TOML has to write it', () => {
   const stdout = `${String.raw`  search_dn = "CN=Muller\\, A,OU=\"it\""`}\n  name = 'as it is'\n# end\n`
-  const config = facts.find(({ name }) => name === 'ucp.config')
+  const config = ucpFacts.find(({ name }) => name === 'ucp.config')
   expect(config?.parse({ code: 0, stdout, stderr: '' }, undefined)).toEqual({
     login: 'ok',
     settings: { search_dn: String.raw`CN=Muller\, A,OU="it"`, name: 'as it is' },

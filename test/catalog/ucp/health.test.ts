@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest'
-import { containersOn, engineState } from '../../../src/catalog/docker/estate.ts'
+import { listContainersOnHost, ensureEngineState } from '../../../src/catalog/docker/estate.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { health } from '../../../src/catalog/ucp/health.ts'
+import { assessUcpHealth } from '../../../src/catalog/ucp/health.ts'
 import { type Built, built } from '../recover/onTwin.ts'
 
 let cluster: Built
@@ -14,11 +14,11 @@ async function afterStop(hosts: readonly string[], names: readonly string[]) {
   const estate = structuredClone(cluster.stage.estate)
   for (const host of hosts)
     for (const name of names) {
-      const found = containersOn(estate, host)[name]
-      if (found) engineState(estate, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
+      const found = listContainersOnHost(estate, host)[name]
+      if (found) ensureEngineState(estate, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
     }
   const { facts } = await cluster.look(estate, products)
-  return health(cluster.topology, facts)
+  return assessUcpHealth(cluster.topology, facts)
 }
 
 it('has containers started that stand still, while the swarm itself has its majority', async () => {

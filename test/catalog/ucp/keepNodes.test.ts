@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { foreignSwarms } from '../../../src/catalog/swarm/foreign.ts'
-import { leavers } from '../../../src/catalog/ucp/leavers.ts'
+import { checkForeignSwarms } from '../../../src/catalog/swarm/foreign.ts'
+import { findNodesToRemove } from '../../../src/catalog/ucp/leavers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -26,8 +26,8 @@ function seen(more: Partial<Topology>, keepNodes?: readonly string[], os = 'wind
     ],
   ])
   return {
-    going: leavers(topology, facts).map(({ name }) => name),
-    said: foreignSwarms(topology, ucp, 'm1', facts)
+    going: findNodesToRemove(topology, facts).map(({ name }) => name),
+    said: checkForeignSwarms(topology, ucp, 'm1', facts)
       .filter(({ code }) => code === 'RB0846')
       .map(({ message, help }) => `${message}: ${help ?? ''}`),
   }

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { askEngine } from '../../../src/catalog/docker/preflight.ts'
-import { swarm } from '../../../src/catalog/docker/swarmFacts.ts'
-import { quorums } from '../../../src/catalog/docker/quorums.ts'
-import { founder } from '../../../src/catalog/ucp/cluster.ts'
-import { leavers } from '../../../src/catalog/ucp/leavers.ts'
-import { newcomers } from '../../../src/catalog/swarm/newcomers.ts'
+import { swarmStateFact } from '../../../src/catalog/docker/swarmFacts.ts'
+import { getSwarmQuorums } from '../../../src/catalog/docker/quorums.ts'
+import { pickPrimaryManager } from '../../../src/catalog/ucp/cluster.ts'
+import { findNodesToRemove } from '../../../src/catalog/ucp/leavers.ts'
+import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/newcomers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { margins } from '../../../src/plan/quorum.ts'
+import { computeMargins } from '../../../src/plan/quorum.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { platform } from './topology.ts'
 
@@ -18,7 +18,7 @@ if (!ucp) throw new Error('the platform has UCP')
 function seen(LocalNodeState: string, NodeID = '', down = 'm2'): Map<string, Json> {
   const says = (info: object): Json => {
     const stdout = JSON.stringify({ NodeAddr: '', ControlAvailable: false, Error: '', ...info })
-    return swarm.parse({ code: 0, stdout, stderr: '' }, {}) ?? null
+    return swarmStateFact.parse({ code: 0, stdout, stderr: '' }, {}) ?? null
   }
   const node = (id: string, hostname: string, isUp = true): Json => ({
     id,
@@ -46,7 +46,7 @@ describe('a manager that is down for the others, on a host that answers', () => 
     ['active', 'b2'],
     ['pending', 'b2'],
   ])('was built anew where its engine says %s %s', (state, id) => {
-    expect(leavers(topology, seen(state, id))).toMatchObject([{ id: 'a2', why: 'rebuilt' }])
+    expect(findNodesToRemove(topology, seen(state, id))).toMatchObject([{ id: 'a2', why: 'rebuilt' }])
   })
 
   it.each([
@@ -56,19 +56,19 @@ describe('a manager that is down for the others, on a host that answers', () => 
     ['pending', 'a2'],
     ['active', 'a2'],
   ])('stays where its engine says %s %s', (state, id) => {
-    expect(leavers(topology, seen(state, id))).toEqual([])
+    expect(findNodesToRemove(topology, seen(state, id))).toEqual([])
   })
 
   it.each(['locked', 'error'])('is a member without a vote while it is %s, and no newcomer', state => {
     const facts = seen(state)
-    expect(founder(ucp, facts)).toBe('m1')
-    expect(margins(quorums(topology, facts), facts)['swarm raft']).toEqual({ up: 2, members: 3, spare: 0 })
+    expect(pickPrimaryManager(ucp, facts)).toBe('m1')
+    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({ up: 2, members: 3, spare: 0 })
   })
 
   it('is a newcomer where the others do not list it and it is in no swarm, never while it is locked or in error', () => {
     // m4 is down, so that nobody may join.
     const said = (state: string): readonly string[] =>
-      newcomers(topology, ucp, seen(state, '', 'm4')).map(({ code }) => code)
+      checkJoinKeepsQuorum(topology, ucp, seen(state, '', 'm4')).map(({ code }) => code)
     expect(said('inactive')).toEqual(['RB0827'])
     expect(said('locked')).toEqual([])
     expect(said('error')).toEqual([])
@@ -78,7 +78,7 @@ describe('a manager that is down for the others, on a host that answers', () => 
     const seenLocked = seen('locked')
     seenLocked.set(factKey(askEngine(topology, 'm2')), { running: true })
     const four = { ...ucp, managers: ['m1', 'm2', 'm3', 'm4'] }
-    const [found] = newcomers({ ...topology, ucp: four }, four, seenLocked)
+    const [found] = checkJoinKeepsQuorum({ ...topology, ucp: four }, four, seenLocked)
     expect(found).toMatchObject({ code: 'RB0827', host: 'm4' })
     expect(found?.help).toMatch(/docker swarm unlock/)
     expect(found?.help).not.toContain('absent')

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { FATAL_LINE } from '../../../src/catalog/docker/api.ts'
-import { installLines, installLog, logLine, terminalLine } from '../../../src/catalog/ucp/logText.ts'
+import { buildInstallLogLines, formatInstallLog, formatLogLine, formatTerminalLogLine } from '../../../src/catalog/ucp/logText.ts'
 import { recordedText } from '../os/recorded.ts'
 
 const told = {
@@ -23,12 +23,12 @@ describe("the twin's UCP log", () => {
     const real = recordedText('ucp', 'install-terminal.txt')
       .split('\n')
       .map(line => line.replace(/^[A-Z]{4}\[\d{4}\] /, ''))
-    const ours = installLines(told).map(([, message]) => message)
+    const ours = buildInstallLogLines(told).map(([, message]) => message)
     expect(real.filter(line => ours.includes(line))).toEqual(ours)
   })
 
   it('is printed in the key-value form without a terminal', () => {
-    expect(installLog(told).split('\n')[0]).toBe(
+    expect(formatInstallLog(told).split('\n')[0]).toBe(
       'time="2024-01-01T00:00:00Z" level=info msg="Verifying your system is compatible with UCP 2.1.4 (10e6c44)"',
     )
   })
@@ -42,8 +42,8 @@ describe('fatal lines', () => {
     expect(recorded.filter(line => fatal.test(line))).toEqual([
       'FATA[0461] unable to find local task container ',
     ])
-    expect(fatal.test(logLine('fatal', 'no'))).toBe(true)
-    expect(fatal.test(terminalLine('fatal', 3, 'no'))).toBe(true)
+    expect(fatal.test(formatLogLine('fatal', 'no'))).toBe(true)
+    expect(fatal.test(formatTerminalLogLine('fatal', 3, 'no'))).toBe(true)
     expect(fatal.test('\u001b[31mFATA\u001b[0m[0003] no')).toBe(true)
     expect(fatal.test('{"level":"fatal","msg":"no","time":"2024-01-01T00:00:00Z"}')).toBe(true)
   })
@@ -51,8 +51,8 @@ describe('fatal lines', () => {
   it('are not seen where there are none', () => {
     for (const line of [
       ...recordedText('ucp', 'install-terminal.txt').split('\n'),
-      ...installLog(told).split('\n'),
-      logLine('error', 'not the end'),
+      ...formatInstallLog(told).split('\n'),
+      formatLogLine('error', 'not the end'),
     ]) {
       expect(fatal.test(line), line).toBe(false)
     }

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { certificatePut, configGet, installCommand } from '../../../src/catalog/ucp/commands.ts'
-import { facts as ucpFacts } from '../../../src/catalog/ucp/facts.ts'
-import { facts as dockerFacts } from '../../../src/catalog/docker/facts.ts'
-import { keepImages } from '../../../src/catalog/images/model.ts'
-import { engineState } from '../../../src/catalog/docker/estate.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
+import { writeCertificateCommand, getConfigCommand, installCommand } from '../../../src/catalog/ucp/commands.ts'
+import { ucpFacts } from '../../../src/catalog/ucp/facts.ts'
+import { dockerFacts } from '../../../src/catalog/docker/facts.ts'
+import { addReleaseImages } from '../../../src/catalog/images/model.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
-import type { Line } from '../../../src/hosts/session.ts'
+import type { CommandLine } from '../../../src/hosts/session.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { LOCKED, PASSWORD, products } from './onTwin.ts'
 import { withEngines } from './topology.ts'
 
@@ -19,7 +19,7 @@ if (!spec) throw new Error('the platform has UCP')
 const ucp = spec
 
 /** Gives a line to the twin and lets as much time pass as it takes. */
-function run(estate: Estate, host: string, line: Partial<Line> & { argv: readonly string[] }): Exit {
+function run(estate: Estate, host: string, line: Partial<CommandLine> & { argv: readonly string[] }): Exit {
   for (const { model } of products) {
     const answer = model({ env: {}, ...line }, host, estate)
     if (answer === undefined) continue
@@ -40,15 +40,15 @@ function ask(estate: Estate, host: string, name: string, args?: Json): Json | un
   )
 }
 
-const install: Line = {
+const install: CommandLine = {
   argv: installCommand(topology, ucp, 'm1').argv as readonly string[],
   env: { UCP_ADMIN_USER: 'admin', UCP_ADMIN_PASSWORD: PASSWORD },
 }
 
 /** Hosts that have UCP's images: the install is told to pull nothing. */
 function withImages(): Estate {
-  const estate = bareEstate(topology)
-  keepImages(estate, 'm1', ucp.image)
+  const estate = createBareEstate(topology)
+  addReleaseImages(estate, 'm1', ucp.image)
   return estate
 }
 
@@ -95,7 +95,7 @@ describe("the twin's UCP", () => {
   })
 
   it('answers GET with 200 and HEAD with 404, and nobody on a bare host', () => {
-    const estate = bareEstate(topology)
+    const estate = createBareEstate(topology)
     expect(ping(estate, 'm1')).toBeNull()
     const built = installed()
     expect(ping(built, 'm1')).toEqual({ status: 200, healthy: true })
@@ -107,13 +107,13 @@ describe("the twin's UCP", () => {
   })
 
   it('refuses a short password and a wrong one', () => {
-    const estate = bareEstate(topology)
+    const estate = createBareEstate(topology)
     expect(run(estate, 'm1', { ...install, env: { UCP_ADMIN_PASSWORD: 'short' } })).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('level=fatal') as string,
     })
     const built = installed()
-    const get = configGet(443, 'scheduling_configuration', { username: 'admin', password: '' })
+    const get = getConfigCommand(443, 'scheduling_configuration', { username: 'admin', password: '' })
     expect(
       run(built, 'm1', { argv: get.argv as string[], stdin: '{"username":"admin","password":"wrong"}' }).code,
     ).toBe(22)
@@ -136,9 +136,9 @@ describe("the twin's UCP", () => {
   })
 
   it('takes a key of the certificate only into its volume', () => {
-    const estate = bareEstate(topology)
+    const estate = createBareEstate(topology)
     expect(ask(estate, 'm1', 'ucp.certificates')).toBeNull()
-    const put = certificatePut('key.pem', 'KEY')
+    const put = writeCertificateCommand('key.pem', 'KEY')
     expect(run(estate, 'm1', { argv: put.argv as string[], stdin: 'KEY' }).code).toBe(0)
     expect(ask(estate, 'm1', 'ucp.certificates')).toEqual({ ca: null, cert: null, key: true })
   })
@@ -157,7 +157,7 @@ describe("the twin's swarm", () => {
     expect(join(estate, 'm2', 'manager').stdout).toContain('already part of a swarm')
     const { token } = ask(estate, 'm1', 'docker.jointoken', { role: 'worker' }) as { token: string }
     estate.clockMs += 100_000
-    osOf(estate, 'm2').services['docker'] = { active: false, enabled: true }
+    getOsState(estate, 'm2').services['docker'] = { active: false, enabled: true }
     expect(ask(estate, 'm1', 'docker.swarm')).toMatchObject({ manager: true, quorum: false })
     expect(ask(estate, 'm1', 'docker.nodes')).toBeUndefined()
     expect(ping(estate, 'm1')).toEqual({ status: 500, healthy: false })
@@ -182,13 +182,13 @@ describe("the twin's swarm", () => {
     const estate = installed()
     for (const host of ['m2', 'm3']) join(estate, host, 'manager')
     estate.clockMs += 100_000
-    engineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
+    ensureEngineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
     expect(ask(estate, 'm2', 'docker.swarm')).toMatchObject({ state: 'locked', nodeId: null, error: LOCKED })
     expect(run(estate, 'm2', { argv: ['docker', 'node', 'ls'] }).stderr).toContain('docker swarm unlock')
     expect(run(estate, 'm2', { argv: ['docker', 'swarm', 'leave'] })).toMatchObject({ code: 1 })
     expect(ping(estate, 'm2')).toEqual({ status: 500, healthy: false })
     expect(ask(estate, 'm1', 'docker.node', { name: 'm2' })).toMatchObject({ reachability: 'unreachable' })
-    engineState(estate, 'm3').halted = { state: 'error', said: 'raft: no such file' }
+    ensureEngineState(estate, 'm3').halted = { state: 'error', said: 'raft: no such file' }
     expect(ask(estate, 'm3', 'docker.swarm')).toMatchObject({ state: 'error', error: 'raft: no such file' })
     expect(ask(estate, 'm1', 'docker.swarm')).toMatchObject({ manager: true, quorum: false })
     expect(run(estate, 'm2', { argv: ['docker', 'swarm', 'leave', '--force'] })).toMatchObject({ code: 0 })

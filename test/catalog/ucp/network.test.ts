@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { joinOp } from '../../../src/catalog/swarm/plays/join.ts'
+import { joinSwarmOp } from '../../../src/catalog/swarm/plays/join.ts'
 import { rules } from '../../../src/catalog/ucp/rules.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { platform } from './topology.ts'
@@ -35,7 +35,7 @@ it('wants pods in the subnet of the hosts on Azure, and nowhere else', () => {
 })
 
 it('gives every node its interface for data, and the address of a manager as URLs have it', () => {
-  const body = (topology: Topology): string => JSON.stringify(joinOp(topology, 'w1', 'm1', 'worker'))
+  const body = (topology: Topology): string => JSON.stringify(joinSwarmOp(topology, 'w1', 'm1', 'worker'))
   expect(body(changed(['--data-path-addr=eth1']))).toContain('{"json":"eth1"}')
   // An address is that of one host.
   expect(body(changed(['--data-path-addr=10.9.0.1']))).not.toContain('DataPathAddr')

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { askEngine } from '../../../src/catalog/docker/preflight.ts'
-import { newcomers } from '../../../src/catalog/swarm/newcomers.ts'
+import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/newcomers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -36,7 +36,7 @@ function said(
       .filter(Boolean)
       .map((host): [string, Json] => [factKey(askEngine(topology, host)), { running: false }]),
   ])
-  return newcomers(topology, ucp, facts).map(({ message }) => message)
+  return checkJoinKeepsQuorum(topology, ucp, facts).map(({ message }) => message)
 }
 
 it('lets no manager join where a dead one leaves no majority until the newcomer is up', () => {

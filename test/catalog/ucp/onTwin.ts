@@ -1,7 +1,7 @@
-import { compile, questions } from '../../../src/catalog/compile.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { docker } from '../../../src/catalog/docker/index.ts'
 import { images, imagesAhead } from '../../../src/catalog/images/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { os } from '../../../src/catalog/os/index.ts'
 import type { Product } from '../../../src/catalog/product.ts'
 import { departure } from '../../../src/catalog/swarm/departure.ts'
@@ -10,13 +10,13 @@ import { ucp } from '../../../src/catalog/ucp/index.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Json, Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { observe } from '../../../src/run/observe.ts'
+import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions, type World } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 
 export const products: readonly Product[] = [os, imagesAhead, docker, images, ucp, swarm, departure]
 export const PASSWORD = 'canary-orange-77'
@@ -26,7 +26,7 @@ export const LOCKED =
 export const LICENSE = '{"key_id":"canary","private_key":"canary","authorization":"canary"}'
 
 /** A twin of the platform's hosts; bare unless given. */
-export function stageOf(topology: Topology, estate: Estate = bareEstate(topology)): Stage {
+export function stageOf(topology: Topology, estate: Estate = createBareEstate(topology)): SimulationSetup {
   return {
     estate,
     models: products.map(product => product.model),
@@ -38,8 +38,8 @@ export function stageOf(topology: Topology, estate: Estate = bareEstate(topology
 }
 
 /** Everything planning asks, asked of the twin. */
-export async function look(topology: Topology, stage: Stage): Promise<Facts> {
-  const clock = virtualClock(stage.estate.clockMs)
+export async function look(topology: Topology, stage: SimulationSetup): Promise<Facts> {
+  const clock = createVirtualClock(stage.estate.clockMs)
   const world: World = {
     hosts: topology.hosts,
     connect: connectTwin(stage.estate, stage.models, clock, { guardProbes: true }),
@@ -54,12 +54,12 @@ export async function look(topology: Topology, stage: Stage): Promise<Facts> {
   const asked = new Set<string>()
   // Answers lead to new questions, as in `survey`.
   for (let round = 0; round < 4; round++) {
-    const open = questions(topology, products, planOf(topology, facts)).filter(
+    const open = listRequiredFacts(topology, products, planOf(topology, facts)).filter(
       ref => !asked.has(factKey(ref)),
     )
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const seen = await observe(open, world, openSessions(world.hosts, world.connect))
+    const seen = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
     for (const lost of seen.unreachable.values()) if (stage.estate.hosts[lost.host]?.up) throw lost
     for (const [key, value] of seen.facts) facts.set(key, value)
   }
@@ -69,7 +69,7 @@ export async function look(topology: Topology, stage: Stage): Promise<Facts> {
 /** The whole platform of a playbook on the twin, for what begins from there. */
 export async function standing(topology: Topology): Promise<Estate> {
   const stage = stageOf(topology)
-  const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+  const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
   if (done.run.outcome !== 'done') throw new Error(`the platform ended ${done.run.outcome ?? 'nowhere'}`)
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(done.estate.hosts)) host.jobs = {}
@@ -77,5 +77,5 @@ export async function standing(topology: Topology): Promise<Estate> {
 }
 
 export function planOf(topology: Topology, facts: Facts): Plan {
-  return compile(topology, 'f'.repeat(64), products, facts)
+  return compilePlan(topology, 'f'.repeat(64), products, facts)
 }

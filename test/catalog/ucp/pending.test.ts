@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
-import { engineState, nodeOf } from '../../../src/catalog/docker/estate.ts'
-import { swarm } from '../../../src/catalog/docker/swarmFacts.ts'
-import { quorums } from '../../../src/catalog/docker/quorums.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { fitting } from '../../../src/catalog/recover/index.ts'
-import { holds } from '../../../src/plan/check.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
+import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/estate.ts'
+import { swarmStateFact } from '../../../src/catalog/docker/swarmFacts.ts'
+import { getSwarmQuorums } from '../../../src/catalog/docker/quorums.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { checkHolds } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
-import { margins } from '../../../src/plan/quorum.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { computeMargins } from '../../../src/plan/quorum.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
-import { GIVE_UP_JOIN } from '../../../src/catalog/swarm/plays/join.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
+import { CANCEL_JOIN_SCRIPT } from '../../../src/catalog/swarm/plays/join.ts'
 import { bench } from '../sh.ts'
 import { look, planOf, products, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -22,15 +22,15 @@ async function seen(estate: Estate) {
   const stage = stageOf(topology, estate)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
-  const running = preview(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
-  const refused = findings(topology, products, facts).filter(({ severity }) => severity === 'error')
-  const recipes = fitting({ topology, facts, lost: [] }).map(({ name }) => name)
+  const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
+  const refused = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
+  const recipes = findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { stage, facts, plan, running, recipes, refused: refused.map(({ code, host }) => [code, host]) }
 }
 
 it('asks in vain by turns pending and in error, which is one answer', () => {
   const says = (info: object) =>
-    swarm.parse(
+    swarmStateFact.parse(
       { code: 0, stdout: JSON.stringify({ NodeID: '', NodeAddr: '192.0.2.5', ...info }), stderr: '' },
       {},
     )
@@ -53,9 +53,9 @@ it('is made to leave only where it has no certificate of a swarm', async () => {
     docker: `case "$*" in *DockerRootDir*) echo $BENCH ;; info*) echo 'error|' ;; *) echo "$*" >>$BENCH/calls ;; esac`,
   })
   try {
-    expect((await one.run(GIVE_UP_JOIN, [])).code).toBe(0)
+    expect((await one.run(CANCEL_JOIN_SCRIPT, [])).code).toBe(0)
     await one.run('mkdir -p $1/swarm/certificates && echo x >$1/swarm/certificates/swarm-node.crt', [one.dir])
-    expect((await one.run(GIVE_UP_JOIN, [])).code).toBe(3)
+    expect((await one.run(CANCEL_JOIN_SCRIPT, [])).code).toBe(3)
     expect((await one.run('cat $1/calls', [one.dir])).stdout).toBe('swarm leave --force\n')
   } finally {
     one.done()
@@ -68,19 +68,19 @@ describe('a host whose engine is pending', () => {
     ['m3', 'manager'],
   ])('joins on the next apply where its join never came through: %s', async (host, role) => {
     const estate = await standing(topology)
-    const own = nodeOf(estate, host)
+    const own = findNodeOfHost(estate, host)
     for (const one of Object.values(estate.shared['swarms'] as unknown as Record<string, { nodes: object }>))
       Reflect.deleteProperty(one.nodes, own?.id ?? '')
-    const bare = bareEstate(topology).hosts[host]
+    const bare = createBareEstate(topology).hosts[host]
     if (bare) estate.hosts[host] = bare
     const first = await seen(estate)
     expect(first.running).toContain(`ucp.join@${host}`)
-    const built = (await play(first.plan, first.stage, {})).estate
+    const built = (await simulateRun(first.plan, first.stage, {})).estate
     // The same once more, with an engine that is there and still asks.
     const again = structuredClone(built)
     for (const one of Object.values(again.shared['swarms'] as unknown as Record<string, { nodes: object }>))
-      Reflect.deleteProperty(one.nodes, nodeOf(again, host)?.id ?? '')
-    const engine = engineState(again, host)
+      Reflect.deleteProperty(one.nodes, findNodeOfHost(again, host)?.id ?? '')
+    const engine = ensureEngineState(again, host)
     Object.assign(engine, {
       swarm: null,
       containers: {},
@@ -95,9 +95,9 @@ describe('a host whose engine is pending', () => {
     expect(running).toEqual([`ucp.join@${host}`])
     const join = plan.steps.find(({ id }) => id === `ucp.join@${host}`)
     expect(join?.title).toContain('after ending its last attempt')
-    const done = await play(plan, stage, {})
+    const done = await simulateRun(plan, stage, {})
     expect(done.run.outcome).toBe('done')
-    expect(nodeOf(done.estate, host)?.node.role).toBe(role)
+    expect(findNodeOfHost(done.estate, host)?.node.role).toBe(role)
   })
 
   it.each(['locked', 'error', 'pending'] as const)(
@@ -105,14 +105,14 @@ describe('a host whose engine is pending', () => {
     async state => {
       for (const host of ['m2', 'w1']) {
         const estate = await standing(topology)
-        engineState(estate, host).halted = { state, said: state }
+        ensureEngineState(estate, host).halted = { state, said: state }
         estate.clockMs += 60_000
         const { plan, facts, running } = await seen(estate)
         const begins = plan.steps.filter(
           ({ id, needs }) => running.includes(id) && !needs.some(need => running.includes(need)),
         )
         const refused = begins.flatMap(({ requires }) =>
-          requires.filter(check => facts.has(factKey(check)) && !holds(check, facts)),
+          requires.filter(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
         )
         expect(refused).toEqual([])
       }
@@ -121,12 +121,12 @@ describe('a host whose engine is pending', () => {
 
   it('is a member on its way back where the managers list it, and nothing is planned for it', async () => {
     const estate = await standing(topology)
-    engineState(estate, 'm2').halted = { state: 'pending', said: '' }
+    ensureEngineState(estate, 'm2').halted = { state: 'pending', said: '' }
     estate.clockMs += 60_000
     const { facts, refused, running, recipes } = await seen(estate)
     expect(refused).toEqual([['RB0812', 'm2']])
     expect(running).toEqual([])
     expect(recipes).toEqual([])
-    expect(margins(quorums(topology, facts), facts)['swarm raft']).toEqual({ up: 2, members: 3, spare: 0 })
+    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({ up: 2, members: 3, spare: 0 })
   })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
-import { preview } from '../../../src/plan/preview.ts'
-import { play } from '../../../src/twin/play.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { LICENSE, look, PASSWORD, planOf, products, stageOf } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -11,7 +11,7 @@ describe('the platform on the twin', () => {
     const topology = platform()
     const stage = stageOf(topology)
     const plan = planOf(topology, await look(topology, stage))
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(
       [...done.run.steps].filter(([, step]) => step.failure).map(([id, step]) => [id, step.failure]),
     ).toEqual([])
@@ -28,13 +28,13 @@ describe('the platform on the twin', () => {
   it('a second apply finds every goal holding and nothing to say', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const first = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const first = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const again = stageOf(topology, first.estate)
     const facts = await look(topology, again)
     const plan = planOf(topology, facts)
-    expect(preview(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
-    expect(findings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual([])
-    const second = await play(plan, again, { guardProbes: true })
+    expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual([])
+    const second = await simulateRun(plan, again, { guardProbes: true })
     expect(second.events.filter(({ kind }) => kind === 'op-started')).toEqual([])
     const { ucp } = Object.fromEntries(
       products.map(product => [product.name, product.status(topology, facts)]),
@@ -46,7 +46,7 @@ describe('the platform on the twin', () => {
     const topology = platform()
     const stage = stageOf(topology)
     const plan = planOf(topology, await look(topology, stage))
-    const done = await play(plan, stage, {})
+    const done = await simulateRun(plan, stage, {})
     const seen = JSON.stringify([plan, done.events, done.argv])
     expect(seen).not.toContain(PASSWORD)
     expect(seen).not.toContain(LICENSE.slice(2, 20))

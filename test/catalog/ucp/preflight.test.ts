@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
-import { addNode, engineState, nodeOf, startSwarm, swarmOf } from '../../../src/catalog/docker/estate.ts'
-import { bareEstate, type BareHostOptions, osOf } from '../../../src/catalog/os/bareHost.ts'
-import { play } from '../../../src/twin/play.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
+import { addNode, ensureEngineState, findNodeOfHost, startSwarm, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { createBareEstate, type BareHostOptions, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { look, planOf, products, stageOf } from './onTwin.ts'
@@ -11,12 +11,12 @@ import { platform, withEngines } from './topology.ts'
 /** Codes, severities and hosts of what is said about an estate. */
 async function said(topology: Topology, estate: Estate): Promise<readonly string[]> {
   const facts = await look(topology, stageOf(topology, estate))
-  const preflight = findings(topology, products, facts).filter(({ code }) => code.startsWith('RB08'))
+  const preflight = collectFindings(topology, products, facts).filter(({ code }) => code.startsWith('RB08'))
   return preflight.map(({ code, host, severity }) => `${code} ${severity} ${host ?? ''}`)
 }
 
 const bare = (options: { readonly [host: string]: BareHostOptions } = {}): Estate =>
-  bareEstate(platform(), options)
+  createBareEstate(platform(), options)
 
 describe('preflight', () => {
   it('has nothing to say of good bare hosts', async () => {
@@ -74,15 +74,15 @@ describe('preflight', () => {
   ])('holds a running manager to what it needs: less than %s', async (_, machine, expected) => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
-    Object.assign(osOf(estate, 'm2'), machine)
+    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    Object.assign(getOsState(estate, 'm2'), machine)
     expect(await said(topology, estate)).toEqual(expected)
   })
 
   it('says that there is no engine and no way to get one', async () => {
     const topology = withEngines()
-    const estate = bareEstate(topology)
-    osOf(estate, 'w2').packages = {}
+    const estate = createBareEstate(topology)
+    getOsState(estate, 'w2').packages = {}
     expect(await said(topology, estate)).toEqual(['RB0821 error w2'])
   })
 
@@ -92,31 +92,31 @@ describe('preflight', () => {
     startSwarm(estate, 'w1', '10.0.0.14')
     expect(await said(topology, estate)).toEqual(['RB0840 error w1'])
     const stage = stageOf(topology, estate)
-    const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.join@w1')).toMatchObject({ state: 'failed', failure: { why: 'diverged' } })
-    expect(engineState(done.estate, 'w1').swarm).toBe(engineState(estate, 'w1').swarm)
+    expect(ensureEngineState(done.estate, 'w1').swarm).toBe(ensureEngineState(estate, 'w1').swarm)
   })
 
   it('knows another swarm also beside one of ours, from its worker too', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(await said(topology, estate)).toEqual([])
-    const own = engineState(estate, 'w2').swarm
+    const own = ensureEngineState(estate, 'w2').swarm
     startSwarm(estate, 'w2', '10.0.0.15')
-    expect(engineState(estate, 'w2').swarm).not.toBe(own)
+    expect(ensureEngineState(estate, 'w2').swarm).not.toBe(own)
     expect(await said(topology, estate)).toContain('RB0840 error w2')
   })
 
   it('knows a node that was removed from the swarm while it was away, and names the way back', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
-    const own = nodeOf(estate, 'w2')
-    const nodes = swarmOf(estate, 'w2')?.swarm.nodes
+    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const own = findNodeOfHost(estate, 'w2')
+    const nodes = findSwarmOfHost(estate, 'w2')?.swarm.nodes
     if (!own || !nodes) throw new Error('w2 is a node')
     Reflect.deleteProperty(nodes, own.id)
-    const found = findings(topology, products, await look(topology, stageOf(topology, estate)))
+    const found = collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
     expect(found.find(({ code }) => code === 'RB0840')).toMatchObject({
       host: 'w2',
       help: expect.stringContaining('recover site-rejoin') as string,
@@ -126,10 +126,10 @@ describe('preflight', () => {
   it('does not advise to clear what is left of a cluster whose managers were built anew', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const anew = bare()
     for (const host of ['m1', 'm2']) estate.hosts[host] = anew.hosts[host] as Estate['hosts'][string]
-    const found = findings(topology, products, await look(topology, stageOf(topology, estate)))
+    const found = collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
     const foreign = found.filter(({ code }) => code === 'RB0840')
     expect(foreign.map(({ host }) => host)).toEqual(['m3', 'w1', 'w2'])
     expect(foreign[0]).toMatchObject({
@@ -152,7 +152,7 @@ describe('preflight', () => {
   it('names a leftover bootstrapper, and the plan stops before a second one', async () => {
     const topology = platform()
     const estate = bare({ m1: { engine: '19.03.15' } })
-    engineState(estate, 'm1').containers['ucp'] = {
+    ensureEngineState(estate, 'm1').containers['ucp'] = {
       image: 'docker/ucp:3.2.6',
       startsMs: 0,
       healthyMs: null,
@@ -161,21 +161,21 @@ describe('preflight', () => {
     }
     expect(await said(topology, estate)).toEqual(['RB0842 error m1'])
     const stage = stageOf(topology, estate)
-    const done = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.install@m1')).toMatchObject({ failure: { why: 'diverged' } })
   })
 
   it('names another version of UCP and a password that is not taken', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
+    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const { ucp } = topology
     if (!ucp) throw new Error('the platform has UCP')
     expect(
       await said({ ...topology, ucp: { ...ucp, version: '3.2.5', image: 'docker/ucp:3.2.5' } }, estate),
     ).toHaveLength(5)
     const facts = await look(topology, { ...stageOf(topology, estate), secret: () => 'another' })
-    expect(findings(topology, products, facts).map(({ code }) => code)).toContain('RB0845')
+    expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0845')
   })
 
   it('wants an address for UCP, not a name', async () => {

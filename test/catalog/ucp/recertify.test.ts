@@ -5,15 +5,15 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { BACK, KEEP, OWN_CERTIFICATE, ownCertificate } from '../../../src/catalog/ucp/ownCertificate.ts'
-import { ofAnotherAuthority } from '../../../src/catalog/ucp/plays/recertify.ts'
-import { findings } from '../../../src/catalog/ucp/preflight.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { RESTORE_CERTIFICATE_SCRIPT, BACKUP_CERTIFICATE_SCRIPT, READ_CERTIFICATE_SCRIPT, ownCertificateFact } from '../../../src/catalog/ucp/ownCertificate.ts'
+import { findManagersWithOtherCa } from '../../../src/catalog/ucp/plays/recertify.ts'
+import { checkUcp } from '../../../src/catalog/ucp/preflight.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { bench } from '../sh.ts'
 import { look, planOf, stageOf } from './onTwin.ts'
@@ -34,8 +34,8 @@ function wearing(cert: string, ca = 'ca'): Topology {
 const stage = (topology: Topology, estate: Estate) => ({ ...stageOf(topology, estate), file: fileOf })
 
 async function standing(topology: Topology): Promise<Estate> {
-  const bare = stage(topology, bareEstate(topology))
-  const { run, estate } = await play(planOf(topology, await look(topology, bare)), bare, {})
+  const bare = stage(topology, createBareEstate(topology))
+  const { run, estate } = await simulateRun(planOf(topology, await look(topology, bare)), bare, {})
   expect(run.outcome).toBe('done')
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   return estate
@@ -54,13 +54,13 @@ describe('a new certificate of the same authority', () => {
     for (const step of steps)
       for (const host of managers)
         expect(step.requires).toContainEqual(expect.objectContaining({ fact: 'ucp.ping', host }))
-    expect(preview(plan, facts).filter(one => one.will !== 'hold')).toHaveLength(managers.length)
-    expect(findings(after, facts).filter(one => one.severity === 'error')).toEqual([])
-    const done = await play(plan, stage(after, estate), { guardProbes: true })
+    expect(forecastPlan(plan, facts).filter(one => one.will !== 'hold')).toHaveLength(managers.length)
+    expect(checkUcp(after, facts).filter(one => one.severity === 'error')).toEqual([])
+    const done = await simulateRun(plan, stage(after, estate), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(JSON.stringify(done.estate.hosts['m1'])).not.toContain('"OLD"}')
     const again = await look(after, stage(after, structuredClone(done.estate)))
-    expect(preview(planOf(after, again), again).filter(one => one.will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(after, again), again).filter(one => one.will !== 'hold')).toEqual([])
   })
 
   it('can be undone, to the certificate that was seen in force', async () => {
@@ -68,15 +68,15 @@ describe('a new certificate of the same authority', () => {
     const after = wearing('new')
     const estate = await standing(before)
     const plan = planOf(after, await look(after, stage(after, structuredClone(estate))))
-    const done = await play(plan, stage(after, estate), {})
+    const done = await simulateRun(plan, stage(after, estate), {})
     for (const host of Object.values(done.estate.hosts)) host.jobs = {}
     const steps = plan.steps
       .filter(step => step.kind === 'ucp.recertify')
       .map(({ undo, ...step }) => ({ ...step, ...undo, needs: [] }))
-    const back = await play({ ...plan, steps }, stage(before, done.estate), {})
+    const back = await simulateRun({ ...plan, steps }, stage(before, done.estate), {})
     expect(back.run.outcome).toBe('done')
     const facts = await look(before, stage(before, structuredClone(back.estate)))
-    expect(preview(planOf(before, facts), facts).filter(one => one.will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(before, facts), facts).filter(one => one.will !== 'hold')).toEqual([])
   })
 
   it('survives a failure at any point', async () => {
@@ -92,7 +92,7 @@ describe('a new certificate of the same authority', () => {
     const estate = await standing(wearing('old'))
     const made = async (topology: Topology): Promise<readonly (string | undefined)[]> => {
       const facts = await look(topology, stage(topology, structuredClone(estate)))
-      expect(ofAnotherAuthority(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
+      expect(findManagersWithOtherCa(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
       return planOf(topology, facts)
         .steps.filter(step => step.kind === 'ucp.recertify')
         .map(step => step.host)
@@ -105,9 +105,9 @@ describe('a new certificate of the same authority', () => {
 
   it('is not told where openssl is missing, and neither is it then called another one', () => {
     const exit = { code: 3, stdout: '', stderr: 'there is no openssl on this host\n' }
-    expect(ownCertificate.parse(exit, undefined)).toBeUndefined()
+    expect(ownCertificateFact.parse(exit, undefined)).toBeUndefined()
     const facts = new Map([[factKey({ fact: 'ucp.node', host: 'm1' }), { version: '3.2.6', image: '' }]])
-    expect(ofAnotherAuthority(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
+    expect(findManagersWithOtherCa(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
   })
 })
 
@@ -141,8 +141,8 @@ describe('the scripts, run for real', () => {
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
     const port = String((server.address() as AddressInfo).port)
     const asked = async () => {
-      const { code, ...said } = await one.run(OWN_CERTIFICATE, [port])
-      return ownCertificate.parse({ ...said, code: code ?? undefined }, undefined)
+      const { code, ...said } = await one.run(READ_CERTIFICATE_SCRIPT, [port])
+      return ownCertificateFact.parse({ ...said, code: code ?? undefined }, undefined)
     }
     const files = (name: string) => ({
       ca: digest(`authority of ${name}\n`),
@@ -150,15 +150,15 @@ describe('the scripts, run for real', () => {
       key: true,
     })
     expect(await asked()).toEqual({ ...files('a'), served: true })
-    expect((await one.run(KEEP, ['tag'])).code).toBe(0)
+    expect((await one.run(BACKUP_CERTIFICATE_SCRIPT, ['tag'])).code).toBe(0)
     put('b')
     // Given again when nobody saw how it ended: what was kept first stays kept.
-    expect((await one.run(KEEP, ['tag'])).code).toBe(0)
+    expect((await one.run(BACKUP_CERTIFICATE_SCRIPT, ['tag'])).code).toBe(0)
     expect(await asked()).toEqual({ ...files('b'), served: false })
-    expect((await one.run(BACK, ['tag'])).code).toBe(0)
+    expect((await one.run(RESTORE_CERTIFICATE_SCRIPT, ['tag'])).code).toBe(0)
     expect(await asked()).toEqual({ ...files('a'), served: true })
-    expect((await one.run(BACK, ['another'])).code).toBe(1)
-    expect((await one.run(KEEP, ['next'])).code).toBe(0)
+    expect((await one.run(RESTORE_CERTIFICATE_SCRIPT, ['another'])).code).toBe(1)
+    expect((await one.run(BACKUP_CERTIFICATE_SCRIPT, ['next'])).code).toBe(0)
     expect(readdirSync(volume).filter(name => name.startsWith('.before-tag'))).toEqual([])
     await new Promise(resolve => server.close(resolve))
     expect(await asked()).toEqual({ ...files('a'), served: 'none' })

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { facts as dockerFacts } from '../../../src/catalog/docker/facts.ts'
-import { remains } from '../../../src/catalog/ucp/facts.ts'
-import { REMAINS, SWEEP } from '../../../src/catalog/ucp/scripts.ts'
+import { dockerFacts } from '../../../src/catalog/docker/facts.ts'
+import { ucpLeftoversFact } from '../../../src/catalog/ucp/facts.ts'
+import { COUNT_LEFTOVERS_SCRIPT, CLEANUP_SCRIPT } from '../../../src/catalog/ucp/scripts.ts'
 import { bench } from '../sh.ts'
 
 /** A docker of a few lines that has what stands in files beside it. */
@@ -18,8 +18,8 @@ describe('what UCP leaves on a host', () => {
   it('is counted, and only what is called so', async () => {
     const one = bench({ docker })
     try {
-      const { code, stdout, stderr } = await one.run(REMAINS, [])
-      expect(remains.parse({ code: code ?? undefined, stdout, stderr }, undefined)).toEqual({
+      const { code, stdout, stderr } = await one.run(COUNT_LEFTOVERS_SCRIPT, [])
+      expect(ucpLeftoversFact.parse({ code: code ?? undefined, stdout, stderr }, undefined)).toEqual({
         containers: 0,
         volumes: 1,
       })
@@ -31,7 +31,7 @@ describe('what UCP leaves on a host', () => {
   it('is taken away on a host that left, volumes of others excepted', async () => {
     const one = bench({ docker })
     try {
-      expect((await one.run(SWEEP, [])).code).toBe(0)
+      expect((await one.run(CLEANUP_SCRIPT, [])).code).toBe(0)
       expect(readFileSync(join(one.dir, 'done'), 'utf8')).toBe('volume rm ucp-kv\n')
     } finally {
       one.done()
@@ -43,7 +43,7 @@ describe('what UCP leaves on a host', () => {
       docker: docker.replace('cat "$BENCH/state" 2>/dev/null || echo inactive', 'echo active'),
     })
     try {
-      const { code, stderr } = await one.run(SWEEP, [])
+      const { code, stderr } = await one.run(CLEANUP_SCRIPT, [])
       expect([code, stderr]).toEqual([1, 'this host is still in a swarm (active)\n'])
       expect(existsSync(join(one.dir, 'done'))).toBe(false)
     } finally {

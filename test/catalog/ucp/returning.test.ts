@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { returning } from '../../../src/catalog/swarm/returning.ts'
+import { markIfAlreadyMember } from '../../../src/catalog/swarm/returning.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../src/plan/step.ts'
 import { example } from '../dtr/onTwin.ts'
@@ -27,7 +27,7 @@ const engine = factKey({ fact: 'docker.engine', host: 'm2', args: { wanted: dock
 const listed = factKey({ fact: 'docker.node', host: 'm1', args: { name: 'm2' } })
 const facts = (seen: { readonly [key: string]: Json }): Facts => new Map(Object.entries(seen))
 const hostsOf = (seen: { readonly [key: string]: Json }, step = join) =>
-  returning(step, topology, ucp, 'm1', facts(seen)).mayFollow?.hosts
+  markIfAlreadyMember(step, topology, ucp, 'm1', facts(seen)).mayFollow?.hosts
 const off = { [engine]: { running: false } }
 const active = { state: 'active' }
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { bench } from '../sh.ts'
-import { CERTIFICATES, CONFIG_GET, CONFIG_SET, LICENSE_PUT } from '../../../src/catalog/ucp/scripts.ts'
+import { LIST_CERTIFICATES_SCRIPT, CONFIG_GET, CONFIG_SET, LICENSE_PUT } from '../../../src/catalog/ucp/scripts.ts'
 
 const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0
 const shells = [['sh'], ...(has('dash') ? [['dash']] : []), ...(has('busybox') ? [['busybox', 'sh']] : [])]
@@ -223,7 +223,7 @@ it('sets a key of a UCP 3.0 as its manual does: a config of its own number, whic
 describe('the certificate script', () => {
   it('parses in every shell at hand', () => {
     for (const [program = 'sh', ...first] of shells) {
-      expect(spawnSync(program, [...first, '-n', '-c', CERTIFICATES]).status).toBe(0)
+      expect(spawnSync(program, [...first, '-n', '-c', LIST_CERTIFICATES_SCRIPT]).status).toBe(0)
     }
   })
 })

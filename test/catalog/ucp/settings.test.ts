@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { ucp as product } from '../../../src/catalog/ucp/index.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { twinUcp } from '../../../src/catalog/ucp/estate.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology, UcpSpec } from '../../../src/playbook/topology.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { look, planOf, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -29,7 +29,7 @@ describe('settings of a UCP that runs', () => {
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
     expect(
-      preview(plan, facts)
+      forecastPlan(plan, facts)
         .filter(({ will }) => will !== 'hold')
         .map(({ step }) => step),
     ).toEqual(['ucp.sans@m1', 'ucp.sans@m2', 'ucp.sans@m3'])
@@ -37,11 +37,11 @@ describe('settings of a UCP that runs', () => {
       state: 'degraded',
       detail: 'ends 2031-01-01, lacks new.example.com',
     })
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.argv.find(line => line.includes('SANs=byhand.example.com,ucp.example.com'))).toBeDefined()
     const after = await look(wanted, stageOf(wanted, done.estate))
-    expect(preview(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, stage, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
@@ -49,15 +49,15 @@ describe('settings of a UCP that runs', () => {
   it('gives a manager that is built anew the names that others have by their label', async () => {
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
     const first = stageOf(wanted, await standing(platform()))
-    const { estate } = await play(planOf(wanted, await look(wanted, first)), first, {})
-    const anew = bareEstate(wanted).hosts['m3']
+    const { estate } = await simulateRun(planOf(wanted, await look(wanted, first)), first, {})
+    const anew = createBareEstate(wanted).hosts['m3']
     if (anew) estate.hosts['m3'] = anew
     for (const host of Object.values(estate.hosts)) host.jobs = {}
     const stage = stageOf(wanted, estate)
-    const done = await play(planOf(wanted, await look(wanted, stage)), stage, {})
+    const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
     expect(done.run.outcome).toBe('done')
     const after = await look(wanted, stageOf(wanted, done.estate))
-    expect(preview(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('gives UCP a licence that was renewed, and never an older one', async () => {
@@ -70,11 +70,11 @@ describe('settings of a UCP that runs', () => {
       return having({ license: { file: 'files/new.lic', sha256: 'b'.repeat(64), signed } })
     }
     const [old, renewed] = [licence('2026-01-31T00:00:00Z'), licence('2027-01-31T00:00:00Z')]
-    const moves = async (wanted: Topology, stage: Stage) => {
+    const moves = async (wanted: Topology, stage: SimulationSetup) => {
       const facts = await look(wanted, stage)
       const plan = planOf(wanted, facts)
       const titles = new Map(plan.steps.map(({ id, title }) => [id, title]))
-      const moving = preview(plan, facts).filter(({ will }) => will !== 'hold')
+      const moving = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
       return { plan, moving: moving.map(({ step }) => titles.get(step)) }
     }
     const estate = await standing(platform())
@@ -83,7 +83,7 @@ describe('settings of a UCP that runs', () => {
     const stage = { ...stageOf(read(renewed), estate), file: () => renewed }
     const { plan, moving } = await moves(read(renewed), stage)
     expect(moving).toEqual(['Give UCP the renewed licence, which ends 2027-01-31'])
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const after = { ...stage, estate: done.estate }
     expect((await moves(read(renewed), after)).moving).toEqual([])
@@ -92,19 +92,19 @@ describe('settings of a UCP that runs', () => {
 
   it('edits only the keys the playbook names', async () => {
     const estate = await standing(platform())
-    const before = twinUcp(estate)?.toml ?? ''
+    const before = getSimulatedUcp(estate)?.toml ?? ''
     const wanted = having({
       config: { 'auth.sessions': { lifetime_minutes: 60 }, auth: { default_new_user_role: 'none' } },
     })
     const stage = stageOf(wanted, estate)
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(twinUcp(done.estate)?.toml).toBe(
+    expect(getSimulatedUcp(done.estate)?.toml).toBe(
       `${before.replace('"restrictedcontrol"', '"none"')}[auth.sessions]\n  lifetime_minutes = 60\n`,
     )
     const after = await look(wanted, stageOf(wanted, done.estate))
-    expect(preview(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 })

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { findings } from '../../../src/catalog/compile.ts'
-import { containersOn } from '../../../src/catalog/docker/estate.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { playbookRules } from '../../../src/catalog/rules.ts'
-import { settingOf, twinUcp, withSetting } from '../../../src/catalog/ucp/estate.ts'
-import { breaking } from '../../../src/plan/majority.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { collectFindings } from '../../../src/catalog/compile.ts'
+import { listContainersOnHost } from '../../../src/catalog/docker/estate.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { readTomlSetting, getSimulatedUcp, withTomlSetting } from '../../../src/catalog/ucp/estate.ts'
+import { findQuorumBreakingSteps } from '../../../src/plan/majority.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology, UcpSpec } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { look, PASSWORD, planOf, products, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -22,14 +22,14 @@ function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {})
 
 const believed = { upgrade: { forceRecentBackup: true } }
 const codes = async (topology: Topology, estate: Estate): Promise<readonly string[]> =>
-  findings(topology, products, await look(topology, stageOf(topology, estate)))
+  collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
     .filter(({ severity }) => severity === 'error')
     .map(({ code }) => code)
 const versionsOn = (estate: Estate): { readonly [host: string]: string } =>
   Object.fromEntries(
     Object.keys(estate.hosts).map(host => [
       host,
-      containersOn(estate, host)['ucp-proxy']?.image.replace(/.*:/, '') ?? '',
+      listContainersOnHost(estate, host)['ucp-proxy']?.image.replace(/.*:/, '') ?? '',
     ]),
   )
 
@@ -55,7 +55,7 @@ describe('an upgrade of UCP', () => {
     expect(await command(wanted)).not.toContain('"--pull"')
     const would = async (): Promise<readonly string[]> => {
       const facts = await look(wanted, stageOf(wanted, estate))
-      return breaking(planOf(wanted, facts), facts).map(({ step }) => step)
+      return findQuorumBreakingSteps(planOf(wanted, facts), facts).map(({ step }) => step)
     }
     expect(await would()).toEqual([])
     m3.up = false
@@ -69,7 +69,7 @@ describe('an upgrade of UCP', () => {
     const stage = stageOf(wanted, estate)
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
-    const run = preview(plan, facts).filter(({ will }) => will !== 'hold')
+    const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
     const titles = plan.steps
       .filter(({ id, kind }) => kind !== 'images.pull' && run.some(({ step }) => step === id))
       .map(({ title }) => title)
@@ -78,12 +78,12 @@ describe('an upgrade of UCP', () => {
       'Upgrade UCP from 3.2.8 to 3.3.4 with mirantis/ucp:3.3.4 (hop 2 of 2)',
     ])
     expect(Math.min(...run.flatMap(({ lowest }) => Object.values(lowest).map(({ spare }) => spare)))).toBe(0)
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(twinUcp(done.estate)?.version).toBe('3.3.4')
+    expect(getSimulatedUcp(done.estate)?.version).toBe('3.3.4')
     expect(JSON.stringify([plan, done.events, done.argv])).not.toContain(PASSWORD)
     const after = await look(wanted, stageOf(wanted, done.estate))
-    expect(preview(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, stage, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful, swept.leaks]).toEqual([
       [],
@@ -98,7 +98,7 @@ describe('an upgrade of UCP', () => {
     const estate = await standing(at('3.2.5'))
     const seen = async (topology: Topology) => {
       const facts = await look(topology, stageOf(topology, estate))
-      return findings(topology, products, facts)
+      return collectFindings(topology, products, facts)
         .filter(({ code }) => /^RB08[34]/.test(code))
         .map(({ code, severity }) => `${code} ${severity}`)
     }
@@ -112,7 +112,7 @@ describe('an upgrade of UCP', () => {
 
   it('can be acknowledged in a playbook', () => {
     const accepting = (code: string) =>
-      playbookRules({ ...at('3.2.6'), accepts: [{ code, reason: 'vault/2026-11' }] })
+      checkPlaybookRules({ ...at('3.2.6'), accepts: [{ code, reason: 'vault/2026-11' }] })
         .filter(finding => finding.code === 'RB0209')
         .map(({ message }) => message)
     expect(accepting('RB0830')).toEqual([])
@@ -126,18 +126,18 @@ describe('an upgrade of UCP', () => {
     if (host) host.up = false
     const wanted = at('3.2.6')
     const stage = stageOf(wanted, estate)
-    const done = await play(planOf(wanted, await look(wanted, stage)), stage, {})
+    const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
     expect(done.run.outcome).not.toBe('done')
-    expect(twinUcp(done.estate)?.version).toBe('3.2.5')
+    expect(getSimulatedUcp(done.estate)?.version).toBe('3.2.5')
   })
 
   it('waits for a manager that is started before it, and takes that one along', async () => {
     const estate = await standing(at('3.2.5'))
-    const unit = osOf(estate, 'm3').services['docker']
+    const unit = getOsState(estate, 'm3').services['docker']
     if (unit) unit.active = false
     const wanted = at('3.2.6')
     const stage = stageOf(wanted, estate)
-    const done = await play(planOf(wanted, await look(wanted, stage)), stage, { guardProbes: true })
+    const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const order = done.events.flatMap(event => (event.kind === 'step-done' ? [event.step] : []))
     const awaited = ['docker.engine@m3', 'ucp.nodesBack@m1', 'ucp.upgrade@m1:3.2.6']
@@ -155,7 +155,7 @@ describe('an upgrade of UCP', () => {
       'ucp.upgradeWorker@w2:3.2.8',
       'ucp.upgradeWorker@w1:3.2.8',
     ])
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
   })
 
@@ -166,14 +166,14 @@ describe('an upgrade of UCP', () => {
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
     expect(
-      preview(plan, facts)
+      forecastPlan(plan, facts)
         .filter(({ will }) => will !== 'hold')
         .map(({ step }) => step)
         .filter(step => !step.startsWith('images.')),
     ).toEqual(['ucp.upgrade@m1:3.2.8', 'ucp.upgradeWorker@w2:3.2.8', 'ucp.upgradeWorker@w1:3.2.8'])
     const first = { ...plan, steps: plan.steps.filter(({ kind }) => kind !== 'ucp.upgradeWorker') }
     const images = first.steps.filter(({ section }) => section === 'Images')
-    const managers = await play(
+    const managers = await simulateRun(
       {
         ...first,
         steps: [
@@ -193,11 +193,11 @@ describe('an upgrade of UCP', () => {
       w1: '3.1.7',
       w2: '3.1.7',
     })
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(new Set(Object.values(versionsOn(done.estate)))).toEqual(new Set(['3.2.8']))
     const after = await look(wanted, stageOf(wanted, done.estate))
-    expect(preview(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, stage, ({ at: call }) => call % 7 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
@@ -206,19 +206,19 @@ describe('an upgrade of UCP', () => {
     const estate = await standing(at('3.2.8', 'mirantis'))
     const ends = async (topology: Topology, from: Estate): Promise<string> => {
       const stage = stageOf(topology, from)
-      return (await play(planOf(topology, await look(topology, stage)), stage, {})).run.outcome ?? ''
+      return (await simulateRun(planOf(topology, await look(topology, stage)), stage, {})).run.outcome ?? ''
     }
     expect(await ends(at('3.3.4', 'mirantis'), estate)).toBe('failed')
     expect(await ends(at('3.3.4', 'mirantis', believed), estate)).toBe('done')
     const backedUp = structuredClone(estate)
-    Object.assign(twinUcp(backedUp) ?? {}, { backedUpMs: 1 })
+    Object.assign(getSimulatedUcp(backedUp) ?? {}, { backedUpMs: 1 })
     expect(await ends(at('3.3.4', 'mirantis'), backedUp)).toBe('done')
   })
 
   it('is refused while content trust is enforced, or switches it off first where the playbook says so', async () => {
     const estate = await standing(at('3.2.5'))
-    const ucp = twinUcp(estate)
-    if (ucp) ucp.toml = withSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
+    const ucp = getSimulatedUcp(estate)
+    if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
     expect(await codes(at('3.2.6'), estate)).toEqual(['RB0832', 'RB0830'])
     const off = at('3.2.6', 'docker', { config: { trust_configuration: { require_content_trust: false } } })
     expect(await codes(off, estate)).toEqual(['RB0830'])
@@ -226,27 +226,27 @@ describe('an upgrade of UCP', () => {
     const facts = await look(off, stage)
     const plan = planOf(off, facts)
     expect(
-      preview(plan, facts)
+      forecastPlan(plan, facts)
         .filter(({ will }) => will !== 'hold')
         .map(({ step }) => step)
         .filter(step => !step.startsWith('images.')),
     ).toEqual(['ucp.config@m1:trust_configuration.require_content_trust', 'ucp.upgrade@m1:3.2.6'])
-    const done = await play(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(settingOf(twinUcp(done.estate)?.toml ?? '', 'trust_configuration', 'require_content_trust')).toBe(
+    expect(readTomlSetting(getSimulatedUcp(done.estate)?.toml ?? '', 'trust_configuration', 'require_content_trust')).toBe(
       'false',
     )
     const after = await look(off, stageOf(off, done.estate))
-    expect(preview(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(forecastPlan(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('does not begin when content trust is switched on after the plan was made', async () => {
     const estate = await standing(at('3.2.5'))
     const wanted = at('3.2.6')
     const plan = planOf(wanted, await look(wanted, stageOf(wanted, estate)))
-    const ucp = twinUcp(estate)
-    if (ucp) ucp.toml = withSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
-    const done = await play(plan, stageOf(wanted, estate), {})
+    const ucp = getSimulatedUcp(estate)
+    if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
+    const done = await simulateRun(plan, stageOf(wanted, estate), {})
     expect(done.run.outcome).not.toBe('done')
     expect(versionsOn(done.estate)['m1']).toBe('3.2.5')
   })
@@ -259,7 +259,7 @@ describe('an upgrade of UCP', () => {
     })
     const estate = await standing(small)
     const stage = stageOf(all, estate)
-    const done = await play(planOf(all, await look(all, stage)), stage, {})
+    const done = await simulateRun(planOf(all, await look(all, stage)), stage, {})
     const order = done.events.flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
     expect(order.indexOf('ucp.upgrade@m1:3.2.6')).toBeLessThan(order.indexOf('ucp.join@w2'))
     expect(done.run.outcome).toBe('done')

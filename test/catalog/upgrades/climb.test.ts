@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { controllerOn, twinUcp } from '../../../src/catalog/ucp/estate.ts'
-import { unfitUpgrade } from '../../../src/catalog/ucp/modelReleases.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findControllerOnHost, getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { findUpgradeBlocker } from '../../../src/catalog/ucp/modelReleases.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { all, type Change, type Edit, planOf, set } from '../../changes/changes.ts'
@@ -32,7 +32,7 @@ const change = (before: Edit, after: Edit, meanwhile?: Change['meanwhile']): Cha
 
 /** Kinds of the steps that change something, with what they lead to; equal ones in a row are one. */
 function turns({ plan, facts }: SavedPlan): readonly string[] {
-  const outlook = preview(plan, new Map(Object.entries(facts)))
+  const outlook = forecastPlan(plan, new Map(Object.entries(facts)))
   const runs = new Set(outlook.filter(one => one.will !== 'hold').map(one => one.step))
   const found = plan.steps
     .filter(step => runs.has(step.id))
@@ -108,20 +108,20 @@ describe('an upgrade of engine, UCP and registry by turns', () => {
 
 describe('the simulated cluster', () => {
   it('refuses the upgrades that the vendor refuses', () => {
-    expect(unfitUpgrade('3.8.10', '3.9.7', '25.0.14')).toContain('3.8.11 or later')
-    expect(unfitUpgrade('3.8.11', '3.9.7', '25.0.3')).toContain('25.0.12 or later')
-    expect(unfitUpgrade('3.7.15', '3.8.12', '20.10.24')).toContain('23.0.1 or later')
-    expect(unfitUpgrade('3.8.12', '3.9.7', '25.0.12')).toBeUndefined()
+    expect(findUpgradeBlocker('3.8.10', '3.9.7', '25.0.14')).toContain('3.8.11 or later')
+    expect(findUpgradeBlocker('3.8.11', '3.9.7', '25.0.3')).toContain('25.0.12 or later')
+    expect(findUpgradeBlocker('3.7.15', '3.8.12', '20.10.24')).toContain('23.0.1 or later')
+    expect(findUpgradeBlocker('3.8.12', '3.9.7', '25.0.12')).toBeUndefined()
   })
 
   it('loses a UCP whose engine is too new for it', async () => {
-    const healthy = (estate: Estate): boolean | undefined => controllerOn(estate, 'mke1')?.healthy
+    const healthy = (estate: Estate): boolean | undefined => findControllerOnHost(estate, 'mke1')?.healthy
     const seen: (boolean | undefined)[] = []
     const engine = (version: string) => (estate: Estate) => {
       seen.push(healthy(estate))
-      osOf(estate, 'mke1').packages['docker-ee'] = `5:${version}-1`
+      getOsState(estate, 'mke1').packages['docker-ee'] = `5:${version}-1`
       seen.push(healthy(estate))
-      const ucp = twinUcp(estate)
+      const ucp = getSimulatedUcp(estate)
       if (ucp) ucp.version = '3.8.12'
       seen.push(healthy(estate))
     }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { upgradePath as dtrPath } from '../../../src/catalog/dtr/hops.ts'
-import { upgradePath as ucpPath } from '../../../src/catalog/ucp/hops.ts'
-import { isPlain, upgradeOrder } from '../../../src/catalog/upgrades/order.ts'
-import { brokenAt, rules, saying, type Station } from '../../../src/catalog/upgrades/rules.ts'
+import { dtrUpgradePath } from '../../../src/catalog/dtr/hops.ts'
+import { findUcpUpgradePath } from '../../../src/catalog/ucp/hops.ts'
+import { isSequentialOrder, searchUpgradeOrder } from '../../../src/catalog/upgrades/order.ts'
+import { findViolatedRules, compatibilityRules, formatCompatibilityRule, type VersionCombination } from '../../../src/catalog/upgrades/rules.ts'
 import { compareVersions } from '../../../src/plan/version.ts'
 
 const engines = ['17.06.2', '18.09.9', '19.03.15', '20.10.24', '23.0.15', '25.0.3', '25.0.14', '29.2.1']
@@ -21,21 +21,21 @@ const ucps = [
 ]
 const dtrs = ['2.5.14', '2.6.15', '2.7.8', '2.8.2', '2.9.30', '2.10.4']
 
-const hops = (way: ReturnType<typeof ucpPath>): readonly string[] => (way.kind === 'hops' ? way.versions : [])
+const hops = (way: ReturnType<typeof findUcpUpgradePath>): readonly string[] => (way.kind === 'hops' ? way.versions : [])
 
 /** As a playbook would ask for it. @param through every engine between the two may be passed */
-function order(from: Station, to: Station, through: readonly string[] = []) {
-  return upgradeOrder(from, {
+function order(from: VersionCombination, to: VersionCombination, through: readonly string[] = []) {
+  return searchUpgradeOrder(from, {
     engine: from.engine === to.engine ? [] : [...through, to.engine],
-    ucp: hops(ucpPath(from.ucp, to.ucp)),
-    dtr: from.dtr === undefined || to.dtr === undefined ? [] : hops(dtrPath(from.dtr, to.dtr)),
+    ucp: hops(findUcpUpgradePath(from.ucp, to.ucp)),
+    dtr: from.dtr === undefined || to.dtr === undefined ? [] : hops(dtrUpgradePath(from.dtr, to.dtr)),
   })
 }
 
 const shown = (result: ReturnType<typeof order>): string =>
   result.kind === 'moves'
     ? result.moves.map(({ part, to }) => `${part} ${to}`).join(', ')
-    : `blocked: ${result.by.map(saying).join('; ')}`
+    : `blocked: ${result.by.map(formatCompatibilityRule).join('; ')}`
 
 describe('the order of upgrades', () => {
   it('goes to MKE 3.8.12 and MSR 2.10 before engine 29, and to MKE 3.9 after it', () => {
@@ -50,7 +50,7 @@ describe('the order of upgrades', () => {
       { engine: '19.03.15', ucp: '3.2.6', dtr: '2.7.6' },
     )
     expect(shown(found)).toBe('engine 19.03.15, ucp 3.2.6, dtr 2.7.6')
-    expect(found.kind === 'moves' && isPlain(found.moves)).toBe(true)
+    expect(found.kind === 'moves' && isSequentialOrder(found.moves)).toBe(true)
   })
 
   it('takes UCP and registry by turns where one may not run ahead', () => {
@@ -76,10 +76,10 @@ describe('the order of upgrades', () => {
 
   it('leads from every station to every later one over allowed stations only, or names a rule', () => {
     const stations = engines
-      .flatMap(engine => ucps.flatMap(ucp => dtrs.map((dtr): Station => ({ engine, ucp, dtr }))))
-      .filter(one => brokenAt(one).length === 0)
+      .flatMap(engine => ucps.flatMap(ucp => dtrs.map((dtr): VersionCombination => ({ engine, ucp, dtr }))))
+      .filter(one => findViolatedRules(one).length === 0)
     const parts = ['engine', 'ucp', 'dtr'] as const
-    const isLater = (from: Station, to: Station): boolean =>
+    const isLater = (from: VersionCombination, to: VersionCombination): boolean =>
       parts.every(part => compareVersions(from[part] ?? '', to[part] ?? '') <= 0)
     const wrong: string[] = []
     const counts = { moves: 0, blocked: 0 }
@@ -100,7 +100,7 @@ describe('the order of upgrades', () => {
           let at = from
           for (const move of found.moves) {
             at = { ...at, [move.part]: move.to }
-            if (brokenAt(at).length > 0) wrong.push(`${told}; broken: ${brokenAt(at).map(saying).join()}`)
+            if (findViolatedRules(at).length > 0) wrong.push(`${told}; broken: ${findViolatedRules(at).map(formatCompatibilityRule).join()}`)
           }
           if (parts.some(part => at[part] !== to[part])) wrong.push(`${told} ends elsewhere`)
         }
@@ -111,7 +111,7 @@ describe('the order of upgrades', () => {
   })
 
   it('has a public page for every rule', () => {
-    for (const { source } of rules)
+    for (const { source } of compatibilityRules)
       expect(source).toMatch(/^https:\/\/(docs\.mirantis\.com|github\.com\/docker)\//)
   })
 })

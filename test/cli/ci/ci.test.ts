@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ci, type CiArgs } from '../../../src/cli/verbs/ci.ts'
 import { digest } from '../../../src/plan/canonical.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
-import { savedBytes, savedPlan } from '../../../src/plan/saved.ts'
+import { serializeSavedPlan, createSavedPlan } from '../../../src/plan/saved.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import { connectWorld } from '../../../src/workflow/reach/connect.ts'
 import { requireTrustedJob } from '../../../src/workflow/terminal/trusted.ts'
@@ -77,7 +77,7 @@ function write(
   playbook = 'site.yml',
 ): string {
   const made: Plan = { ...plan, steps, from: { ...plan.from, facts: digest(Object.fromEntries(facts)) } }
-  const saved = savedPlan({
+  const saved = createSavedPlan({
     tool: '1',
     plan: made,
     playbook,
@@ -88,7 +88,7 @@ function write(
     present: {},
     seen: { at: '1970-01-01T00:00:00.000Z' },
   })
-  writeFileSync(join(folder, name), savedBytes(saved))
+  writeFileSync(join(folder, name), serializeSavedPlan(saved))
   return name
 }
 

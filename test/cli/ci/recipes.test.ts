@@ -14,13 +14,13 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { shipped } from '../../shipped.ts'
 import { standIn } from './standIn.ts'
 
 /** The steps of the action and of the template, run as a runner runs them, against a stand-in of the forge. */
 
-const root = packageRoot()
+const root = findPackageRoot()
 const runbook = `${process.execPath} ${shipped}`
 let folder = ''
 beforeAll(() => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { Fenced } from '../../../src/hosts/agent/lease.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { CanaryLine } from '../../../src/plan/drill.ts'
-import { tryOnce } from '../../../src/drills/engine/canaries.ts'
+import { runCanaryOnce } from '../../../src/drills/engine/canaries.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { World } from '../../../src/run/world.ts'
 
@@ -18,5 +18,5 @@ it('a client that somebody else has taken over says nothing of the service, and 
     world: { redact: createRedact() } as World,
     sessions: { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() },
   }
-  expect(await tryOnce(line, place, 'drill.canary-push.0')).toBeUndefined()
+  expect(await runCanaryOnce(line, place, 'drill.canary-push.0')).toBeUndefined()
 })

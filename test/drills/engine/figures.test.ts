@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Drill } from '../../../src/plan/drill.ts'
 import type { Event } from '../../../src/run/event.ts'
-import { drillFigures, verdicts } from '../../../src/drills/engine/figures.ts'
+import { computeDrillMetrics, evaluateObjectives } from '../../../src/drills/engine/figures.ts'
 
 const drill: Drill = {
   name: 'd',
@@ -59,7 +59,7 @@ describe('the figures of a drill', () => {
             return pull(start, start + Math.min(tookMs, periodMs), i, !isOut)
           })
           const canaries = { ...drill.canaries, everySeconds: { pull: periodMs / 1000 } }
-          const { services } = drillFigures(inOrder([...strikes(faultMs), ...tries]), { ...drill, canaries })
+          const { services } = computeDrillMetrics(inOrder([...strikes(faultMs), ...tries]), { ...drill, canaries })
           const seconds = services[0]?.rtoSeconds ?? -1
           if (services[0]?.failed === 0) return seconds === 0 && lastsMs < periodMs
           return seconds * 1000 >= lastsMs && seconds * 1000 <= lastsMs + periodMs + tookMs
@@ -91,7 +91,7 @@ describe('the figures of a drill', () => {
           const looks = writes.map((_, i): Event => ({
             ...{ at: at(faultMs + 1000), kind: 'found', service: 'push', tag: `t${i}`, there: i < kept },
           }))
-          const [images] = drillFigures([...writes, ...strikes(faultMs), ...looks], drill).losses
+          const [images] = computeDrillMetrics([...writes, ...strikes(faultMs), ...looks], drill).losses
           const wanted = lost === 0 ? 0 : (faultMs - (kept - 1) * 10_000) / 1000
           return images?.rpoSeconds === wanted && images.lost.length === lost && images.unknown === 0
         },
@@ -118,11 +118,11 @@ describe('the figures of a drill', () => {
       there,
     })
     const of = (there: boolean | null) =>
-      drillFigures([write, ...strikes(5000), look(there)], drill).losses[0]
+      computeDrillMetrics([write, ...strikes(5000), look(there)], drill).losses[0]
     expect(of(null)).toMatchObject({ rpoSeconds: null, lost: [], unknown: 1 })
     expect(of(false)).toMatchObject({ rpoSeconds: 5, lost: ['t'], atLeast: true })
     expect(of(true)).toMatchObject({ rpoSeconds: 0, lost: [] })
-    expect(drillFigures([write, ...strikes(5000)], drill).losses[0]?.rpoSeconds).toBeNull()
+    expect(computeDrillMetrics([write, ...strikes(5000)], drill).losses[0]?.rpoSeconds).toBeNull()
   })
 
   it('good tries between two strikes are no return when the second one breaks it again', () => {
@@ -138,35 +138,35 @@ describe('the figures of a drill', () => {
       pull(1_000 + i * 2_000, 1_500 + i * 2_000, i, ok),
     )
     const twice = [...strikes(1_000), on(2_000), ...tries, on(8_200)]
-    expect(drillFigures(inOrder(twice), drill).services[0]?.rtoSeconds).toBe(12.5)
+    expect(computeDrillMetrics(inOrder(twice), drill).services[0]?.rtoSeconds).toBe(12.5)
     // Where the second strike breaks nothing, the return before it counts.
     const once = [...strikes(1_000), on(2_000), ...tries.slice(0, 4), on(8_200), ...tries.slice(6)]
-    expect(drillFigures(inOrder(once), drill).services[0]?.rtoSeconds).toBe(2.5)
+    expect(computeDrillMetrics(inOrder(once), drill).services[0]?.rtoSeconds).toBe(2.5)
   })
 
   it('flapping shows in the outage, tries that could not be made in neither', () => {
     const tries = [true, false, true, null, false, true, true, true].map((ok, i) =>
       pull(i * 2000 + 100, i * 2000 + 200, i, ok),
     )
-    const [own] = drillFigures(inOrder([...strikes(1000), ...tries]), drill).services
+    const [own] = computeDrillMetrics(inOrder([...strikes(1000), ...tries]), drill).services
     expect(own).toMatchObject({ tries: 8, failed: 2, unknown: 1, rtoSeconds: 9.2, outageSeconds: 4.2 })
   })
 
   it('a service that does not come back has no recovery time, and its objective is missed', () => {
     const tries = [true, false, false, true].map((ok, i) => pull(i * 2000, i * 2000 + 100, i, ok))
-    const figures = drillFigures(inOrder([...strikes(1000), ...tries]), drill)
+    const figures = computeDrillMetrics(inOrder([...strikes(1000), ...tries]), drill)
     expect(figures.services[0]?.rtoSeconds).toBeNull()
-    expect(verdicts(figures, drill)).toContainEqual({
+    expect(evaluateObjectives(figures, drill)).toContainEqual({
       ...{ objective: 'RTO pull', targetSeconds: 60, seconds: null, met: false },
     })
-    expect(verdicts(figures, drill).find(one => one.objective === 'detection')?.met).toBeNull()
+    expect(evaluateObjectives(figures, drill).find(one => one.objective === 'detection')?.met).toBeNull()
   })
 
   it('full redundancy is as many members as before, not as many as are left', () => {
     const look = (ms: number, up: number, members: number): Event => ({
       ...{ at: at(ms), kind: 'quorums', groups: { db: { up, members } } },
     })
-    const figures = drillFigures(
+    const figures = computeDrillMetrics(
       inOrder([look(0, 3, 3), ...strikes(1000), look(2000, 2, 3), look(3000, 2, 2), look(9000, 3, 3)]),
       drill,
     )
@@ -175,8 +175,8 @@ describe('the figures of a drill', () => {
 
   it('what nobody tried after the fault is no service without an outage', () => {
     const rto = (events: readonly Event[]) => {
-      const figures = drillFigures(inOrder(events), drill)
-      return [figures.services[0]?.rtoSeconds, verdicts(figures, drill)[0]?.met]
+      const figures = computeDrillMetrics(inOrder(events), drill)
+      return [figures.services[0]?.rtoSeconds, evaluateObjectives(figures, drill)[0]?.met]
     }
     const good = (ms: number, seq: number): Event => pull(ms, ms + 100, seq, true)
     const before = [good(0, 0), ...strikes(1000)]
@@ -193,7 +193,7 @@ describe('the figures of a drill', () => {
       ...{ at: at(6000), kind: 'canary', service: 'push', seq: 0, startedAt: at(6000), ok: true, tag: 't' },
     }
     const found: Event = { at: at(9000), kind: 'found', service: 'push', tag: 't', there: true }
-    const [images] = drillFigures([...strikes(5000), write, found], drill).losses
+    const [images] = computeDrillMetrics([...strikes(5000), write, found], drill).losses
     expect(images).toMatchObject({ before: 0, after: 1, rpoSeconds: null })
   })
 
@@ -202,7 +202,7 @@ describe('the figures of a drill', () => {
       ...{ at: at(ms), kind: 'quorums', groups: { db: { up, members: 3 } } },
     })
     const redundancy = (events: readonly Event[]) =>
-      verdicts(drillFigures(inOrder(events), drill), drill).find(one => one.objective === 'RTO redundancy')
+      evaluateObjectives(computeDrillMetrics(inOrder(events), drill), drill).find(one => one.objective === 'RTO redundancy')
         ?.met
     expect(redundancy([look(0, 3), ...strikes(1000), look(2000, 2), look(9000, 2)])).toBe(false)
     expect(redundancy([look(0, 3), ...strikes(1000), look(2000, 2), look(9000, 3)])).toBe(true)
@@ -213,7 +213,7 @@ describe('the figures of a drill', () => {
     const tries = [true, false, true].map((ok, i) => pull(i * 2000, i * 2000 + 100, i, ok))
     const pushes = tries.map((one): Event => ({ ...one, service: 'push' }) as Event)
     const recovers: Event = { at: at(9000), kind: 'phase-started', phase: 'recover', title: 'R' }
-    const figures = drillFigures(inOrder([...strikes(1000), ...pushes, recovers]), drill)
+    const figures = computeDrillMetrics(inOrder([...strikes(1000), ...pushes, recovers]), drill)
     expect(figures.services).toMatchObject([{ service: 'push', rtoSeconds: 3.1 }])
     expect(figures.workSeconds).toBeNull()
   })

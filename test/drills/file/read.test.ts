@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { loadDrill, readDrill } from '../../../src/drills/file/read.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { resolveDrill } from '../../../src/drills/file/resolve.ts'
 
-const folder = join(packageRoot(), 'playbooks')
+const folder = join(findPackageRoot(), 'playbooks')
 const whole = `drill: 1
 name: d
 cluster: x.yml

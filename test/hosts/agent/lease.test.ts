@@ -3,13 +3,13 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
-import { type LeaseAct, type LeaseSeen, parseLease, showLease } from '../../../src/hosts/agent/lease.ts'
-import { BASE_SCRIPT, RARE_SCRIPT } from '../../../src/hosts/agent/scripts.ts'
-import { scanner } from '../../../src/hosts/protocol/scan.ts'
-import { type Call, encode } from '../../../src/hosts/protocol/calls.ts'
-import { leaseState } from '../../../src/run/leaseState.ts'
-import { actOnLease } from '../../../src/twin/lease.ts'
-import type { Custody } from '../../../src/twin/estate.ts'
+import { type LeaseAction, type LeaseStatus, parseLease, formatLease } from '../../../src/hosts/agent/lease.ts'
+import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../../../src/hosts/agent/scripts.ts'
+import { createMarkerScanner } from '../../../src/hosts/protocol/scan.ts'
+import { type AgentCall, encodeCall } from '../../../src/hosts/protocol/calls.ts'
+import { interpretLease } from '../../../src/run/leaseState.ts'
+import { applyLeaseAction } from '../../../src/twin/lease.ts'
+import type { HostLeaseState } from '../../../src/twin/estate.ts'
 import { SHELLS } from '../localShell.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'runbook-custody-'))
@@ -23,16 +23,16 @@ afterAll(() => rmSync(root, { recursive: true }))
 /** The host's half with its folders elsewhere: answers by id, as text, and the words of each end mark. */
 function ask(
   command: readonly string[],
-  calls: readonly Call[],
+  calls: readonly AgentCall[],
 ): Promise<{ out: Map<number, string>; ends: Map<number, string> }> {
   const nonce = '00112233445566778899aabbccddeeff'
-  const script = (BASE_SCRIPT + RARE_SCRIPT.join(''))
+  const script = (BASE_SCRIPT + ON_DEMAND_SCRIPTS.join(''))
     .replaceAll('/var/lib/runbook', join(home, 'lib'))
     .replaceAll('/var/log/runbook', join(home, 'log'))
   const [file = 'sh', ...args] = command
   return new Promise((resolve, reject) => {
     const child = spawn(file, args, { env: { PATH: process.env['PATH'] ?? '', HOME: home } })
-    const scan = scanner(nonce)
+    const scan = createMarkerScanner(nonce)
     const out = new Map<number, string>()
     const ends = new Map<number, string>()
     let current = -1
@@ -47,25 +47,25 @@ function ask(
     child.stderr.resume()
     child.on('error', reject)
     child.on('close', () => resolve({ out, ends }))
-    child.stdin.end(script + encode({ call: 'hello', nonce }) + calls.map(encode).join(''))
+    child.stdin.end(script + encodeCall({ call: 'hello', nonce }) + calls.map(encodeCall).join(''))
   })
 }
 
-const take = (nonce: string, over = 0): LeaseAct => ({
+const take = (nonce: string, over = 0): LeaseAction => ({
   verb: 'take',
   nonce,
   record: JSON.stringify({ who: nonce }),
   audit: JSON.stringify({ began: nonce }),
   over,
 })
-const job = (id: number, name: string, touch: string): Call => ({
+const job = (id: number, name: string, touch: string): AgentCall => ({
   call: 'job',
   id,
   name: `custody-${String(process.pid)}-${name}`,
   seconds: 10,
   line: { argv: ['touch', touch], env: {} },
 })
-const follow = (id: number, name: string): Call => ({
+const follow = (id: number, name: string): AgentCall => ({
   call: 'follow',
   id,
   name: `custody-${String(process.pid)}-${name}`,
@@ -75,7 +75,7 @@ const follow = (id: number, name: string): Call => ({
 })
 
 describe.each(SHELLS)('under %s', (_, command) => {
-  const lease = async (...acts: readonly LeaseAct[]): Promise<LeaseSeen[]> => {
+  const lease = async (...acts: readonly LeaseAction[]): Promise<LeaseStatus[]> => {
     const { out } = await ask(
       command,
       acts.map((act, id) => ({ call: 'lease', id, act })),
@@ -103,7 +103,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
   })
 
   test('it is free again when it has ended, and ends once', async () => {
-    const end = (record: string): LeaseAct => ({ verb: 'end', epoch: 1, record, audit: `"${record}"` })
+    const end = (record: string): LeaseAction => ({ verb: 'end', epoch: 1, record, audit: `"${record}"` })
     const began = performance.now()
     const seen = await lease(take('a'), end('1'), end('2'), take('b', 1))
     const elapsedSeconds = (performance.now() - began) / 1000
@@ -120,12 +120,12 @@ describe.each(SHELLS)('under %s', (_, command) => {
     await lease(take('a'))
     writeFileSync(join(home, 'lib/lease/1.is'), '')
     const [lost] = await lease({ verb: 'look' })
-    expect(lost && leaseState('h', lost)).toEqual({ host: 'h', state: 'free', epoch: 1 })
+    expect(lost && interpretLease('h', lost)).toEqual({ host: 'h', state: 'free', epoch: 1 })
     expect((await lease(take('b', 1)))[0]).toMatchObject({ epoch: 2, nonce: 'b' })
     await lease({ verb: 'end', epoch: 2, record: '{"how":"left"}', audit: '' })
     writeFileSync(join(home, 'lib/lease/2.end'), '')
     const [ended] = await lease({ verb: 'look' })
-    expect(ended && leaseState('h', ended)).toMatchObject({ state: 'free', epoch: 2 })
+    expect(ended && interpretLease('h', ended)).toMatchObject({ state: 'free', epoch: 2 })
     expect((await lease(take('c', 2)))[0]).toMatchObject({ epoch: 3, nonce: 'c' })
   })
 
@@ -134,8 +134,8 @@ describe.each(SHELLS)('under %s', (_, command) => {
     mkdirSync(bin, { recursive: true })
     writeFileSync(join(bin, 'dd'), `#!/bin/sh\necho "$*" >>${log}\nexec /bin/dd "$@"\n`, { mode: 0o755 })
     vi.stubEnv('PATH', `${bin}:${process.env['PATH'] ?? ''}`)
-    const frozen = { ...take('a'), record: '{"state":"frozen"}' } as LeaseAct
-    const end = (epoch: number, how: string): LeaseAct => ({
+    const frozen = { ...take('a'), record: '{"state":"frozen"}' } as LeaseAction
+    const end = (epoch: number, how: string): LeaseAction => ({
       ...{ verb: 'end', epoch, audit: '' },
       record: JSON.stringify({ how }),
     })
@@ -150,12 +150,12 @@ describe.each(SHELLS)('under %s', (_, command) => {
   })
 
   test('a freeze for a time ends also where the host was started anew since', async () => {
-    const frozen = (ttlSeconds: number): LeaseAct =>
-      ({ ...take('a'), record: JSON.stringify({ state: 'frozen', ttlSeconds }) }) as LeaseAct
+    const frozen = (ttlSeconds: number): LeaseAction =>
+      ({ ...take('a'), record: JSON.stringify({ state: 'frozen', ttlSeconds }) }) as LeaseAction
     await lease(frozen(1))
     writeFileSync(join(home, 'lib/lease/1.beat'), '5 another-boot\n')
     const [over] = await lease({ verb: 'look' })
-    expect(over && leaseState('h', over).state).toBe('free')
+    expect(over && interpretLease('h', over).state).toBe('free')
     await lease({
       verb: 'take',
       nonce: 'b',
@@ -165,7 +165,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
     })
     writeFileSync(join(home, 'lib/lease/2.beat'), '5 another-boot\n')
     const [lasts] = await lease({ verb: 'look' })
-    expect(lasts && leaseState('h', lasts).state).toBe('frozen')
+    expect(lasts && interpretLease('h', lasts).state).toBe('frozen')
   })
 
   test('its age is told by the host since it came up, and a reboot is told apart', async () => {
@@ -181,9 +181,9 @@ describe.each(SHELLS)('under %s', (_, command) => {
 
   test('a job and a file are begun under the newest lease only; what has begun is still told', async () => {
     await lease(take('a'))
-    const old: Call = { call: 'fence', epoch: 1, nonce: 'a' }
+    const old: AgentCall = { call: 'fence', epoch: 1, nonce: 'a' }
     const path = join(home, 'file')
-    const write: Call[] = [
+    const write: AgentCall[] = [
       { call: 'open', id: 5, path, mode: '0644' },
       { call: 'data', bytes: Buffer.from('x') },
       { call: 'close', id: 6, size: 1 },
@@ -213,7 +213,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
   })
 
   test('what is kept is appended at its place only, and read back in pieces', async () => {
-    const put = (id: number, offset: number, text: string): Call => ({
+    const put = (id: number, offset: number, text: string): AgentCall => ({
       call: 'keep',
       id,
       act: { verb: 'put', path: 'r-1/journal.jsonl', offset, bytes: Buffer.from(text, 'latin1') },
@@ -240,7 +240,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
   })
 
   test('the twin says the same as the host', async () => {
-    const acts: LeaseAct[] = [
+    const acts: LeaseAction[] = [
       { verb: 'look' },
       take('a'),
       take('b'),
@@ -251,21 +251,21 @@ describe.each(SHELLS)('under %s', (_, command) => {
       { verb: 'end', epoch: 2, record: 'y', audit: '' },
       take('c', 2),
     ]
-    const custody: Custody = { leases: [], audit: [], kept: {} }
-    const ageless = (seen: LeaseSeen): object => ({ ...seen, ageSeconds: 0 })
-    expect((await lease(...acts)).map(ageless)).toEqual(acts.map(act => ageless(actOnLease(custody, act, 9))))
+    const custody: HostLeaseState = { leases: [], audit: [], kept: {} }
+    const ageless = (seen: LeaseStatus): object => ({ ...seen, ageSeconds: 0 })
+    expect((await lease(...acts)).map(ageless)).toEqual(acts.map(act => ageless(applyLeaseAction(custody, act, 9))))
   })
 })
 
 test('what a host says about a lease is read back, or refused', () => {
   const seen = { epoch: 3, nonce: 'n', ageSeconds: 4, record: '{"a":1}', ended: '{}' }
-  expect(parseLease(showLease(seen))).toEqual(seen)
+  expect(parseLease(formatLease(seen))).toEqual(seen)
   expect(() => parseLease('bash: not found\n')).toThrow(SyntaxError)
 })
 
 test.each(['../x/plan.json', 'r/../plan.json', '/etc/passwd', 'r/plan', ''])(
   'keeps nothing under %j',
   path => {
-    expect(() => encode({ call: 'keep', id: 0, act: { verb: 'get', path, offset: 0 } })).toThrow(RangeError)
+    expect(() => encodeCall({ call: 'keep', id: 0, act: { verb: 'get', path, offset: 0 } })).toThrow(RangeError)
   },
 )

@@ -14,10 +14,10 @@ import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, describe, expect, test, vi } from 'vitest'
-import { BASE_SCRIPT, RARE_SCRIPT } from '../../../src/hosts/agent/scripts.ts'
-import { callOff } from '../../../src/hosts/protocol/abort.ts'
-import { encode, jobFolder } from '../../../src/hosts/protocol/calls.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../../../src/hosts/agent/scripts.ts'
+import { cancelUnstartedJob } from '../../../src/hosts/protocol/abort.ts'
+import { encodeCall, jobFolderName } from '../../../src/hosts/protocol/calls.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import { localLink, SHELLS } from '../localShell.ts'
 
@@ -27,7 +27,7 @@ const folder = mkdtempSync(join(tmpdir(), 'runbook-prelude-'))
 const quiet = { timeoutMs: 20_000, onLine: () => undefined }
 let count = 0
 const newJob = (): string => `${run}/${String(++count)}`
-const folderOf = (job: string): string => join(jobsFolder, jobFolder(job))
+const folderOf = (job: string): string => join(jobsFolder, jobFolderName(job))
 const sh = (script: string, ...args: string[]) => ({ argv: ['sh', '-c', script, 'sh', ...args], env: {} })
 const alive = (pid: number): boolean => existsSync(`/proc/${String(pid)}`)
 const soon = async (what: () => boolean): Promise<void> => {
@@ -43,7 +43,7 @@ afterAll(() => {
 
 describe.each(SHELLS)('under %s', (name, command) => {
   const link = localLink(command)
-  const session: Session = remoteSession(link, () => link.close())
+  const session: Session = createRemoteSession(link, () => link.close())
   const ask = async (argv: string[], env = {}, stdin?: string) =>
     (
       await session.probe([{ argv, env, ...(stdin === undefined ? {} : { stdin }) }], { timeoutMs: 10_000 })
@@ -111,14 +111,14 @@ describe.each(SHELLS)('under %s', (name, command) => {
   test('half a message runs nothing', () => {
     const path = join(folder, `half-${name}`)
     const line = { argv: ['touch', path, `${path}.2`], env: {} }
-    const whole = encode({ call: 'probe', id: 0, seconds: 5, line }).trimEnd()
+    const whole = encodeCall({ call: 'probe', id: 0, seconds: 5, line }).trimEnd()
     const [file = '', ...args] = command
     for (let end = 1; end <= whole.length; end++) {
       // Where a word ends half a command would be a whole one; in words any place is as good as another.
       if (end % 9 !== 0 && end !== whole.length && whole[end] !== ' ' && whole[end] !== ';') continue
       spawnSync(file, args, {
         input:
-          BASE_SCRIPT + RARE_SCRIPT.join('') + encode({ call: 'hello', nonce: 'abc' }) + whole.slice(0, end),
+          BASE_SCRIPT + ON_DEMAND_SCRIPTS.join('') + encodeCall({ call: 'hello', nonce: 'abc' }) + whole.slice(0, end),
       })
       expect(existsSync(path) || existsSync(`${path}.2`), whole.slice(0, end)).toBe(end === whole.length)
     }
@@ -146,7 +146,7 @@ describe.each(SHELLS)('under %s', (name, command) => {
     mkdirSync(bin)
     writeFileSync(join(bin, 'dd'), `#!/bin/sh\necho "$*" >>${log}\nexec /bin/dd "$@"\n`, { mode: 0o755 })
     vi.stubEnv('PATH', `${bin}:${process.env['PATH'] ?? ''}`)
-    const own = remoteSession(localLink(command), () => undefined)
+    const own = createRemoteSession(localLink(command), () => undefined)
     const [one, two] = [join(folder, `${name}-one`), join(folder, `${name}-two`)]
     const still = (): undefined => undefined
     const listener = { already: still, begun: still, line: still, ended: still, done: still }
@@ -263,12 +263,12 @@ describe.each(SHELLS)('under %s', (name, command) => {
     const job = newJob()
     const marker = join(folder, `${name}-called-off`)
     mkdirSync(folderOf(job), { recursive: true })
-    expect(await callOff(session, job)).toBe(true)
+    expect(await cancelUnstartedJob(session, job)).toBe(true)
     expect((await session.exec(sh('echo x >"$1"', marker), { job, ...quiet })).code).toBeUndefined()
     expect(existsSync(marker)).toBe(false)
     const other = newJob()
     await session.exec(sh('true'), { job: other, ...quiet })
-    expect(await callOff(session, other)).toBe(false)
+    expect(await cancelUnstartedJob(session, other)).toBe(false)
   })
 
   test('a pid that now belongs to somebody else, or to another boot, is not our job', async () => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { privateRoom } from '../../../src/hosts/login/askpass.ts'
+import { createPrivateFolder } from '../../../src/hosts/login/askpass.ts'
 
 const askpass = fileURLToPath(new URL('../../../src/hosts/login/askpass.ts', import.meta.url))
 
@@ -39,7 +39,7 @@ test('nothing is left of the folders where a signal ends the process, and whoeve
 test('sockets fit into their paths below a long TMPDIR', async () => {
   const long = join(mkdtempSync(join(tmpdir(), 'runbook-test-')), 'x'.repeat(100))
   mkdirSync(long)
-  const room = privateRoom(long)
+  const room = createPrivateFolder(long)
   const asking = await room.asking(() => Promise.resolve('yes'))
   expect(room.file('c').length).toBeLessThan(86)
   asking.end()

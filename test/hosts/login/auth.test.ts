@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
-import { type Attempt, authSequence } from '../../../src/hosts/login/auth.ts'
+import { type AuthAttempt, createAuthSequence } from '../../../src/hosts/login/auth.ts'
 
-const attempt = (method: Attempt['method']): Attempt => ({ method, shown: method, auth: method as never })
+const attempt = (method: AuthAttempt['method']): AuthAttempt => ({ method, shown: method, auth: method as never })
 const all = (['publickey', 'password', 'keyboard-interactive'] as const).map(attempt)
 
 /** What is offered to a server that asks again with these methods after each: `partial` where it took what came before. */
 function offeredTo(
   answers: readonly (readonly [methods: readonly string[], partial: boolean])[],
-  refused?: Parameters<typeof authSequence>[1],
+  refused?: Parameters<typeof createAuthSequence>[1],
 ): readonly unknown[] {
-  const { handler } = authSequence(all, refused)
+  const { handler } = createAuthSequence(all, refused)
   const given: unknown[] = []
   const next = (auth: unknown): void => void given.push(auth)
   handler(null, null, next)
@@ -20,7 +20,7 @@ function offeredTo(
 
 test('a password that was refused is not given again by another way, nor in the next login of a host', () => {
   const both = ['password', 'keyboard-interactive']
-  const refused = new Set<Attempt['method']>()
+  const refused = new Set<AuthAttempt['method']>()
   expect(
     offeredTo(
       [
@@ -43,7 +43,7 @@ test('a server may want the password first and the key after it', () => {
 })
 
 test('a server that takes the key and wants a code says so', () => {
-  const { handler, wantsMore } = authSequence([attempt('publickey')])
+  const { handler, wantsMore } = createAuthSequence([attempt('publickey')])
   handler(null, false, () => undefined)
   expect(wantsMore()).toBe(false)
   expect(handler(['keyboard-interactive'] as never, true, () => undefined)).toBe(false)

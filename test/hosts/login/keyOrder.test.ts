@@ -3,12 +3,12 @@ import ssh2 from 'ssh2'
 import { afterEach, expect, test } from 'vitest'
 import { fingerprint } from '../../../src/hosts/login/knownHosts.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
-import { keyPair } from '../../../src/twin/server.ts'
+import { generateKeyPair } from '../../../src/twin/server.ts'
 import { toy } from '../toySession.ts'
 import { failure } from '../twinServers.ts'
 
 const pair = (type: 'ed25519' | 'ecdsa' = 'ed25519'): string =>
-  type === 'ed25519' ? keyPair(ssh2).private : ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 }).private
+  type === 'ed25519' ? generateKeyPair(ssh2).private : ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 }).private
 const parsed = (key: string): ssh2.ParsedKey => ssh2.utils.parseKey(key) as ssh2.ParsedKey
 const hostKey = pair()
 const right = pair()

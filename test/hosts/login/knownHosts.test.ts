@@ -5,21 +5,21 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
-  algorithmsFor,
+  knownKeyAlgorithms,
   fingerprint,
-  judge,
-  knownHostsLine,
+  verifyHostKey,
+  formatKnownHostsLine,
   parseKnownHosts,
-  wildcard,
+  matchesWildcard,
 } from '../../../src/hosts/login/knownHosts.ts'
-import { trustFiles } from '../../../src/hosts/login/trust.ts'
+import { createHostKeyStore } from '../../../src/hosts/login/trust.ts'
 import { aWay } from '../ways.ts'
 
 let folder = ''
 let [ed, other, rsa] = ['', '', '']
 const blob = (publicKey: string): Buffer => Buffer.from(publicKey.split(' ')[1] ?? '', 'base64')
 const why = (text: string, address: string, port: number, publicKey: string): string => {
-  const verdict = judge(parseKnownHosts(text, 'f'), address, port, blob(publicKey))
+  const verdict = verifyHostKey(parseKnownHosts(text, 'f'), address, port, blob(publicKey))
   return verdict.ok ? 'ok' : verdict.why
 }
 
@@ -87,9 +87,9 @@ test('fingerprints are those ssh-keygen shows', () => {
 
 test('asks for the kind of key that is on file', () => {
   const known = parseKnownHosts(`m1 ${rsa}\nm2 ${ed}\n@revoked m2 ${rsa}`, 'f')
-  expect(algorithmsFor(known, 'm1', 22)).toEqual(['rsa-sha2-512', 'rsa-sha2-256'])
-  expect(algorithmsFor(known, 'm2', 22)).toEqual(['ssh-ed25519'])
-  expect(algorithmsFor(known, 'm3', 22)).toEqual([])
+  expect(knownKeyAlgorithms(known, 'm1', 22)).toEqual(['rsa-sha2-512', 'rsa-sha2-256'])
+  expect(knownKeyAlgorithms(known, 'm2', 22)).toEqual(['ssh-ed25519'])
+  expect(knownKeyAlgorithms(known, 'm3', 22)).toEqual([])
 })
 
 test('what makes no sense is left out, with comments, CRLF and extra words allowed', () => {
@@ -100,23 +100,23 @@ test('what makes no sense is left out, with comments, CRLF and extra words allow
   expect(known.map(({ names, line }) => [names, line])).toEqual([['m1', 3]])
   fc.assert(
     fc.property(fc.string(), text => {
-      judge(parseKnownHosts(text, 'f'), 'm1', 22, Buffer.from(text))
+      verifyHostKey(parseKnownHosts(text, 'f'), 'm1', 22, Buffer.from(text))
     }),
   )
 })
 
 test('wildcards take linear time', () => {
-  expect(wildcard('a*b?d*', 'axxbcdyy')).toBe(true)
-  expect(wildcard('*', '')).toBe(true)
-  expect(wildcard('a?', 'a')).toBe(false)
-  expect(wildcard(`${'*a'.repeat(30)}b`, 'a'.repeat(2000))).toBe(false)
+  expect(matchesWildcard('a*b?d*', 'axxbcdyy')).toBe(true)
+  expect(matchesWildcard('*', '')).toBe(true)
+  expect(matchesWildcard('a?', 'a')).toBe(false)
+  expect(matchesWildcard(`${'*a'.repeat(30)}b`, 'a'.repeat(2000))).toBe(false)
 })
 
 test('accept-new puts a key on file once, and a changed one is still refused', () => {
   const file = join(folder, 'new', 'known_hosts')
   const at = (address: string, port: number) =>
     aWay({ known: { address, port }, knownHostsFiles: [file], hostKeys: 'accept-new' })
-  const trust = trustFiles()
+  const trust = createHostKeyStore()
   expect(trust.check(at('m1', 2222), blob(ed))).toBeUndefined()
   expect(trust.check(at('m1', 2222), blob(ed))).toBeUndefined()
   expect(readFileSync(file, 'utf8')).toBe(`[m1]:2222 ${ed}\n`)
@@ -125,17 +125,17 @@ test('accept-new puts a key on file once, and a changed one is still refused', (
   expect(refused?.message).toContain('has changed')
   expect(refused?.message).toContain(fingerprint(blob(ed)))
   expect(refused?.message).toContain(fingerprint(blob(other)))
-  expect(trustFiles().check(at('m1', 2222), blob(other))?.message).toContain(`${file}:1`)
+  expect(createHostKeyStore().check(at('m1', 2222), blob(other))?.message).toContain(`${file}:1`)
   writeFileSync(file, `m0 ${ed}`)
-  expect(trustFiles().check(at('m1', 22), blob(ed))).toBeUndefined()
-  expect(readFileSync(file, 'utf8')).toBe(`m0 ${ed}\n${knownHostsLine('m1', 22, blob(ed))}`)
+  expect(createHostKeyStore().check(at('m1', 22), blob(ed))).toBeUndefined()
+  expect(readFileSync(file, 'utf8')).toBe(`m0 ${ed}\n${formatKnownHostsLine('m1', 22, blob(ed))}`)
 })
 
 test('strict refuses a key that is not on file and says how to put it there', () => {
-  const refused = trustFiles().check(aWay({ knownHostsFiles: [join(folder, 'none')] }), blob(ed))
+  const refused = createHostKeyStore().check(aWay({ knownHostsFiles: [join(folder, 'none')] }), blob(ed))
   expect(refused?.message).toContain(fingerprint(blob(ed)))
   expect(refused?.help).toContain('ssh-keyscan -p 22 m1 >> ')
   // A HostKeyAlias: under its address it would not be found there.
-  const alias = trustFiles().check(aWay({ known: { address: 'Blue', port: 22 } }), blob(ed))
+  const alias = createHostKeyStore().check(aWay({ known: { address: 'Blue', port: 22 } }), blob(ed))
   expect(alias?.help).toContain("ssh-keyscan -p 22 m1 | sed 's/^[^ ]*/blue/' >> ")
 })

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
-import { localUser } from '../../../src/hosts/login/localUser.ts'
-import { sshConfigReader } from '../../../src/hosts/login/sshConfig.ts'
+import { localUserName } from '../../../src/hosts/login/localUser.ts'
+import { createSshConfigReader } from '../../../src/hosts/login/sshConfig.ts'
 
 afterEach(() => {
   vi.unstubAllEnvs()
@@ -14,7 +14,7 @@ test('who has no name on this machine is told by their number', () => {
   const nameless = (): never => {
     throw new Error('uv_os_get_passwd returned ENOENT')
   }
-  expect(localUser(nameless)).toBe(String(process.getuid?.()))
+  expect(localUserName(nameless)).toBe(String(process.getuid?.()))
 })
 
 test('whether the configuration names the local user is found out without a folder that can be written to', async () => {
@@ -24,7 +24,7 @@ test('whether the configuration names the local user is found out without a fold
     const script = `#!/bin/sh\nif [ "$1" = -F ]; then grep '^User ' "$2"; else echo "user 1234"; fi\n`
     writeFileSync(program, script, { mode: 0o700 })
     vi.stubEnv('TMPDIR', '/proc')
-    const read = sshConfigReader({ program, me: '1234' })
+    const read = createSshConfigReader({ program, me: '1234' })
     expect((await read('m1', {}))?.user).toBeUndefined()
   } finally {
     rmSync(folder, { recursive: true })

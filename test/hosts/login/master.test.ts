@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { parseLog } from '../../../src/hosts/login/master.ts'
+import { parseHostKeyFromLog } from '../../../src/hosts/login/master.ts'
 import type { SshOptions } from '../../../src/hosts/login/options.ts'
 import { type Session, Unreachable } from '../../../src/hosts/session.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
@@ -35,13 +35,13 @@ const masters = ({ port }: Sshd): string[] =>
     .filter(line => line.includes(` -p ${String(port)} `) && line.includes(' -N -f '))
 
 test('a log of ssh -v: the key, and the key of a certificate', () => {
-  expect(parseLog('debug1: Server host key: ssh-ed25519 SHA256:abc\r\n')).toEqual({
+  expect(parseHostKeyFromLog('debug1: Server host key: ssh-ed25519 SHA256:abc\r\n')).toEqual({
     hostKey: 'ssh-ed25519 SHA256:abc',
   })
-  expect(parseLog('debug1: Server host key: ssh-rsa-cert-v01@openssh.com SHA256:x\n')).toEqual({
+  expect(parseHostKeyFromLog('debug1: Server host key: ssh-rsa-cert-v01@openssh.com SHA256:x\n')).toEqual({
     hostKey: 'ssh-rsa SHA256:x',
   })
-  expect(parseLog('')).toEqual({})
+  expect(parseHostKeyFromLog('')).toEqual({})
 })
 
 describe.skipIf(noSshd !== undefined)("this machine's ssh as the transport", { timeout: 60_000 }, () => {

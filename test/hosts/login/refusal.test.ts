@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ssh2 from 'ssh2'
 import { afterAll, afterEach, expect, test } from 'vitest'
-import { sshConfigReader } from '../../../src/hosts/login/sshConfig.ts'
-import { masterFailure } from '../../../src/hosts/login/masterFailure.ts'
+import { createSshConfigReader } from '../../../src/hosts/login/sshConfig.ts'
+import { explainMasterFailure } from '../../../src/hosts/login/masterFailure.ts'
 import type { SshOptions } from '../../../src/hosts/login/options.ts'
-import { routeTo } from '../../../src/hosts/login/route.ts'
+import { resolveRoute } from '../../../src/hosts/login/route.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../src/plan/step.ts'
 
@@ -45,7 +45,7 @@ test('a server that keeps us out for a while is told as that, not only as MaxSta
   })
   const said =
     'debug1: kex_exchange_identification: banner line 0: Not allowed at this time\nkex_exchange_identification: Connection closed by remote host\n'
-  const failed = masterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 5 })
+  const failed = explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 5 })
   expect(failed.help).toContain('PerSourcePenalties')
 })
 
@@ -70,14 +70,14 @@ test.each([
   const program = join(folder, 'ssh')
   writeFileSync(program, `#!/bin/sh\necho "${said}" >&2\nexit 255\n`)
   chmodSync(program, 0o755)
-  const failed = await routeTo(host(), { ...options, config: sshConfigReader({ program }) }, folder).catch(
+  const failed = await resolveRoute(host(), { ...options, config: createSshConfigReader({ program }) }, folder).catch(
     (error: unknown) => error,
   )
   expect(failed).toMatchObject({
     message: expect.stringContaining(said) as string,
     help: expect.stringContaining(help) as string,
   })
-  const master = masterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 5 })
+  const master = explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 5 })
   expect(master.help).toContain(help)
 })
 
@@ -96,7 +96,7 @@ test('%k is the name as it was asked for, unless there is an alias', async () =>
   }
   const named = { ...host(), address: 'm1' }
   const keys = async (more: object) =>
-    (await routeTo(named, { ...options, config: () => Promise.resolve({ ...config, ...more }) }, folder))
+    (await resolveRoute(named, { ...options, config: () => Promise.resolve({ ...config, ...more }) }, folder))
       .identities
   expect(await keys({})).toEqual([{ file: '/keys/m1', wanted: false }])
   expect(await keys({ hostKeyAlias: 'alias' })).toEqual([{ file: '/keys/alias', wanted: false }])

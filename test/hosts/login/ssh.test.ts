@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import ssh2 from 'ssh2'
-import { readonly } from '../../../src/hosts/readonly.ts'
+import { connectReadOnly } from '../../../src/hosts/readonly.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../src/plan/step.ts'
 import { toy, toyHost } from '../toySession.ts'
@@ -186,7 +186,7 @@ test('sessions of one host share a connection, and the last one drops it', async
 
 test('a read-only session lets questions through and nothing else', async () => {
   const host = toyHost()
-  const look = await readonly(host.connect)(toy)
+  const look = await connectReadOnly(host.connect)(toy)
   expect(await look.probe([{ argv: ['x'], env: {} }], { timeoutMs: 1 })).toHaveLength(1)
   await expect(look.exec({ argv: ['rm'], env: {} }, { job: 'j', ...quiet })).rejects.toThrow(
     /read-only session/,

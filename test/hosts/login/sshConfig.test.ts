@@ -6,8 +6,8 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SshOptions } from '../../../src/hosts/login/options.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
-import { expandTokens, parseSshConfig, sshConfigReader } from '../../../src/hosts/login/sshConfig.ts'
-import { parseHop, routeTo } from '../../../src/hosts/login/route.ts'
+import { expandTokens, parseSshConfig, createSshConfigReader } from '../../../src/hosts/login/sshConfig.ts'
+import { parseJumpHop, resolveRoute } from '../../../src/hosts/login/route.ts'
 import type { Host } from '../../../src/plan/step.ts'
 
 const noSsh = ['/usr/bin/ssh', '/usr/local/bin/ssh'].some(path => existsSync(path))
@@ -61,13 +61,13 @@ const options = (more: Partial<SshOptions> = {}): SshOptions => ({
   connectTimeoutSeconds: 1,
   host: () => undefined,
   secret: () => '',
-  config: sshConfigReader({ file }),
+  config: createSshConfigReader({ file }),
   open: { h: ['user', 'port'] },
   ...more,
 })
 
 test.skipIf(noSsh !== undefined)('what the playbook leaves open is as ssh itself has it', async () => {
-  expect(await routeTo(host('m1'), options(), '/home/me')).toEqual({
+  expect(await resolveRoute(host('m1'), options(), '/home/me')).toEqual({
     address: 'm1.example.com',
     port: 2201,
     user: 'deploy',
@@ -90,7 +90,7 @@ test.skipIf(noSsh !== undefined)('what the playbook leaves open is as ssh itself
 })
 
 test.skipIf(noSsh !== undefined)('the playbook wins, and ssh is told what it says', async () => {
-  const way = await routeTo(
+  const way = await resolveRoute(
     host('m1', { user: 'deploy', identityFile: '~/mine' }),
     options({ open: {}, knownHostsFiles: ['~/known'], hostKeys: 'strict', agent: '/run/agent' }),
     '/home/me',
@@ -104,32 +104,32 @@ test.skipIf(noSsh !== undefined)('the playbook wins, and ssh is told what it say
     agent: '/run/agent',
   })
   // `Match user deploy` holds because the playbook says deploy.
-  const matched = await routeTo(host('m1', { user: 'deploy' }), options({ open: {} }), '/home/me')
+  const matched = await resolveRoute(host('m1', { user: 'deploy' }), options({ open: {} }), '/home/me')
   expect(matched.identities).toEqual([{ file: '~/.ssh/deploy_m1.example.com', wanted: false }])
 })
 
 test.skipIf(noSsh !== undefined)('a jump of the playbook is the only way there', async () => {
-  expect((await routeTo(host('m1', { jump: 'j' }), options(), '/')).proxy).toBeUndefined()
+  expect((await resolveRoute(host('m1', { jump: 'j' }), options(), '/')).proxy).toBeUndefined()
 })
 
 test.skipIf(noSsh !== undefined)('a ProxyCommand has its tokens put in', async () => {
-  expect(await routeTo(host('p1', { user: 'deploy' }), options({ open: {} }), '/')).toMatchObject({
+  expect(await resolveRoute(host('p1', { user: 'deploy' }), options({ open: {} }), '/')).toMatchObject({
     proxy: { command: 'nc --proxy p1:22 deploy %' },
     family: 6,
     bindAddress: '::1',
   })
   // This ssh refuses such a user itself; older ones do not.
   const config = () => Promise.resolve(parseSshConfig('hostname p1\nproxycommand nc %r\n', 'p1'))
-  const evil = routeTo(host('p1', { user: '$(id)' }), options({ open: {}, config }), '/')
+  const evil = resolveRoute(host('p1', { user: '$(id)' }), options({ open: {}, config }), '/')
   await expect(evil).rejects.toThrow('unsafe in a ProxyCommand')
 })
 
 test.skipIf(noSsh !== undefined)('nobody is named: the default of the playbook holds', async () => {
-  expect(await routeTo(host('elsewhere'), options(), '/')).toMatchObject({ user: 'root', port: 22 })
+  expect(await resolveRoute(host('elsewhere'), options(), '/')).toMatchObject({ user: 'root', port: 22 })
 })
 
 test.skipIf(noSsh !== undefined)('what decides whom we trust and cannot be followed is refused', async () => {
-  const error: unknown = await routeTo(host('odd'), options(), '/').catch((why: unknown) => why)
+  const error: unknown = await resolveRoute(host('odd'), options(), '/').catch((why: unknown) => why)
   expect(error).toBeInstanceOf(Unreachable)
   expect(String(error)).toContain('RevokedHostKeys /etc/ssh/revoked')
   expect((error as Unreachable).help).toContain('ssh.transport: openssh')
@@ -138,15 +138,15 @@ test.skipIf(noSsh !== undefined)('what decides whom we trust and cannot be follo
 test.skipIf(noSsh !== undefined)('a configuration that ssh refuses is refused with its words', async () => {
   const broken = join(folder, 'broken')
   writeFileSync(broken, 'Host *\n  Nonsense yes\n')
-  const at = options({ config: sshConfigReader({ file: broken }) })
-  await expect(routeTo(host('m1'), at, '/')).rejects.toThrow(/broken.*line 2.*nonsense/i)
+  const at = options({ config: createSshConfigReader({ file: broken }) })
+  await expect(resolveRoute(host('m1'), at, '/')).rejects.toThrow(/broken.*line 2.*nonsense/i)
 })
 
 test.skipIf(noSsh !== undefined)('a host is asked about once, and never taken for an option', async () => {
   const log = join(folder, 'calls')
   const program = join(folder, 'ssh')
   writeFileSync(program, `#!/bin/sh\necho "$*" >>${log}\nexec ssh "$@"\n`, { mode: 0o755 })
-  const read = sshConfigReader({ program, file })
+  const read = createSshConfigReader({ program, file })
   await Promise.all([
     read('m1', { user: 'a' }),
     read('m1', { user: 'a' }),
@@ -176,11 +176,11 @@ test.skipIf(noSsh !== undefined).each(isPlain)(
     writeFileSync(at, text)
     writeFileSync(log, '')
     writeFileSync(program, `#!/bin/sh\necho "$*" >>${log}\nexec ssh "$@"\n`, { mode: 0o755 })
-    const read = sshConfigReader({ program, file: at })
+    const read = createSshConfigReader({ program, file: at })
     const names = ['m1', 'm2', '198.51.100.7']
     const answers = await Promise.all(names.map(name => read(name, { user: 'root' })))
     expect(readFileSync(log, 'utf8').trim().split('\n')).toHaveLength(isOne ? 1 : 3)
-    const own = names.map(name => sshConfigReader({ file: at })(name, { user: 'root' }))
+    const own = names.map(name => createSshConfigReader({ file: at })(name, { user: 'root' }))
     expect(answers).toEqual(await Promise.all(own))
     // Written in a way that ssh changes, it is asked about by itself.
     expect((await read('198.51.7', { user: 'root' }))?.hostname).toBe(
@@ -190,9 +190,9 @@ test.skipIf(noSsh !== undefined).each(isPlain)(
 )
 
 test('without an ssh on this machine there is no configuration, and the defaults hold', async () => {
-  const read = sshConfigReader({ program: join(folder, 'no-such-ssh') })
+  const read = createSshConfigReader({ program: join(folder, 'no-such-ssh') })
   expect(await read('m1', {})).toBeUndefined()
-  expect(await routeTo(host('[2001:db8::1]'), options({ config: read }), '/home/me')).toMatchObject({
+  expect(await resolveRoute(host('[2001:db8::1]'), options({ config: read }), '/home/me')).toMatchObject({
     address: '2001:db8::1',
     user: 'root',
     port: 22,
@@ -219,9 +219,9 @@ test('tokens', () => {
 })
 
 test('hops', () => {
-  expect(parseHop('ssh://bob@[::1]:22/')).toEqual({ user: 'bob', address: '::1', port: 22 })
-  expect(parseHop('fe80::1')).toEqual({ address: 'fe80::1' })
-  expect(parseHop('a@b@c:22')).toEqual({ user: 'a@b', address: 'c', port: 22 })
+  expect(parseJumpHop('ssh://bob@[::1]:22/')).toEqual({ user: 'bob', address: '::1', port: 22 })
+  expect(parseJumpHop('fe80::1')).toEqual({ address: 'fe80::1' })
+  expect(parseJumpHop('a@b@c:22')).toEqual({ user: 'a@b', address: 'c', port: 22 })
 })
 
 test('no text makes the reader fail', () => {
@@ -229,7 +229,7 @@ test('no text makes the reader fail', () => {
     fc.property(fc.string({ unit: 'binary' }), text => {
       const config = parseSshConfig(text, 'asked')
       expect(config.port).toBeGreaterThan(0)
-      parseHop(text)
+      parseJumpHop(text)
     }),
   )
 })
@@ -249,7 +249,7 @@ test('a user id without an account has no configuration, and is told so once', a
   const program = join(folder, 'ssh-for-nobody')
   writeFileSync(program, '#!/bin/sh\necho "No user exists for uid 12345" >&2\nexit 255\n', { mode: 0o755 })
   const said: string[] = []
-  const read = sshConfigReader({ program, warn: text => said.push(text) })
+  const read = createSshConfigReader({ program, warn: text => said.push(text) })
   expect(await read('a', {})).toBeUndefined()
   expect(await read('b', {})).toBeUndefined()
   expect(said).toEqual([expect.stringContaining('No user exists for uid 12345')])

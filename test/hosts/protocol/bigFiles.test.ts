@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { BLOCK_BYTES } from '../../../src/hosts/protocol/calls.ts'
 import { localLink, SHELLS } from '../localShell.ts'
 
@@ -14,7 +14,7 @@ afterAll(() => {
 
 describe.each(SHELLS)('big files under %s', (name, command) => {
   const link = localLink(command)
-  const session = remoteSession(link, () => link.close())
+  const session = createRemoteSession(link, () => link.close())
   afterAll(() => session.close())
   const file = join(folder, `${name}.bin`)
   const whole = randomBytes(3 * BLOCK_BYTES + 1234)

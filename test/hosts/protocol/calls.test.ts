@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { callReader } from '../../../src/twin/readCalls.ts'
+import { createCallParser } from '../../../src/twin/readCalls.ts'
 import {
-  type Call,
-  encode,
+  type AgentCall,
+  encodeCall,
   escapeBytes,
-  jobFolder,
+  jobFolderName,
   unescapeBytes,
 } from '../../../src/hosts/protocol/calls.ts'
 
@@ -20,7 +20,7 @@ const line = fc
   .map(({ stdin, ...rest }) => (stdin === undefined ? rest : { ...rest, stdin }))
 const id = fc.nat(1000)
 const job = fc.stringMatching(/^[a-z0-9/@.: é%-]{1,40}$/)
-const call: fc.Arbitrary<Call> = fc.oneof(
+const call: fc.Arbitrary<AgentCall> = fc.oneof(
   fc.record({ call: fc.constant('probe' as const), id, seconds: fc.nat(99), line }),
   fc.record({ call: fc.constant('job' as const), id, name: job, seconds: fc.nat(99), line }),
   fc.record({
@@ -44,9 +44,9 @@ const call: fc.Arbitrary<Call> = fc.oneof(
 test('what is encoded is read back, however the text is cut', () => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 6 }), fc.integer({ min: 1, max: 50 }), (calls, size) => {
-      const text = calls.map(encode).join('')
-      const read = callReader()
-      const seen: Call[] = []
+      const text = calls.map(encodeCall).join('')
+      const read = createCallParser()
+      const seen: AgentCall[] = []
       for (let at = 0; at < text.length; at += size) seen.push(...read(text.slice(at, at + size)))
       expect(seen).toEqual(calls)
     }),
@@ -64,7 +64,7 @@ test('bytes survive, and only printable ASCII, tab and newline stand for themsel
 })
 
 test('a message never has an end before its closing brace, so half of one is a syntax error to any shell', () => {
-  const text = encode({ call: 'probe', id: 1, seconds: 5, line: { argv: ['rm', '-rf', '/a/b'], env: {} } })
+  const text = encodeCall({ call: 'probe', id: 1, seconds: 5, line: { argv: ['rm', '-rf', '/a/b'], env: {} } })
   expect(text).toBe('{ rb_probe 1 5 - 0 rm -rf /a/b; }\n')
 })
 
@@ -77,32 +77,32 @@ test('what encode does not write is refused', () => {
     '{ rb_data a; }; ls; }\n',
     '{ rb_data "a"; }\n',
   ]) {
-    expect(() => callReader()(text), text).toThrow(SyntaxError)
+    expect(() => createCallParser()(text), text).toThrow(SyntaxError)
   }
 })
 
 test('bad input is refused before anything is sent', () => {
-  const probe = (argv: string[], env = {}): Call => ({
+  const probe = (argv: string[], env = {}): AgentCall => ({
     call: 'probe',
     id: 0,
     seconds: 1,
     line: { argv, env },
   })
-  expect(() => encode(probe([]))).toThrow(/at least one word/)
-  expect(() => encode(probe(['a\0']))).toThrow(/NUL/)
+  expect(() => encodeCall(probe([]))).toThrow(/at least one word/)
+  expect(() => encodeCall(probe(['a\0']))).toThrow(/NUL/)
   for (const bad of ['rb_nonce', 'A-B', '1A', '', 'A=B']) {
-    expect(() => encode(probe(['a'], { [bad]: 'x' })), bad).toThrow(/environment variable/)
+    expect(() => encodeCall(probe(['a'], { [bad]: 'x' })), bad).toThrow(/environment variable/)
   }
 })
 
 test("a job's folder is one safe name, and different jobs have different ones", () => {
-  expect(jobFolder('01H/dtr.join@dtr-2/1.0')).toBe('01H%2Fdtr.join@dtr-2%2F1.0')
-  expect(jobFolder('..')).toBe('%2E.')
-  expect(jobFolder("a'b$c*(~)!")).toMatch(/^[A-Za-z0-9._@%-]+$/)
-  expect(() => jobFolder('')).toThrow(RangeError)
+  expect(jobFolderName('01H/dtr.join@dtr-2/1.0')).toBe('01H%2Fdtr.join@dtr-2%2F1.0')
+  expect(jobFolderName('..')).toBe('%2E.')
+  expect(jobFolderName("a'b$c*(~)!")).toMatch(/^[A-Za-z0-9._@%-]+$/)
+  expect(() => jobFolderName('')).toThrow(RangeError)
   // A long host name, a step that is called by a whole sentence: all of them are names that a playbook may have.
   const long = `20261122-181540-registry-11c07e.step.command@${'a'.repeat(60)}.example.com:${'é-'.repeat(30)}`
-  const folders = [`${long}.1.0`, `${long}.1.1`].map(jobFolder)
+  const folders = [`${long}.1.0`, `${long}.1.1`].map(jobFolderName)
   expect(new Set(folders).size).toBe(2)
   for (const folder of folders) {
     expect(folder.length).toBeLessThanOrEqual(200)
@@ -112,7 +112,7 @@ test("a job's folder is one safe name, and different jobs have different ones", 
     fc.property(word, word, (a, b) => {
       const folder = (text: string): string | undefined => {
         try {
-          return jobFolder(text)
+          return jobFolderName(text)
         } catch {
           return undefined
         }

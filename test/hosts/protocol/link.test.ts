@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import type { Connection } from '../../../src/hosts/login/connection.ts'
-import { createLink } from '../../../src/hosts/protocol/link.ts'
+import type { SshConnection } from '../../../src/hosts/login/connection.ts'
+import { createHostLink } from '../../../src/hosts/protocol/link.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { type Shell, ShellLost } from '../../../src/hosts/protocol/shell.ts'
 import { failure } from '../twinServers.ts'
 
 test('a host that lets us in and then hangs until the line is given up is not said to have a bad network', async () => {
   let connections = 0
-  const hangs = (): Promise<Connection> => {
+  const hangs = (): Promise<SshConnection> => {
     connections += 1
     return Promise.resolve({
       shell: () => Promise.reject(new ShellLost(false, '')),
@@ -16,7 +16,7 @@ test('a host that lets us in and then hangs until the line is given up is not sa
       close: () => undefined,
     })
   }
-  const link = createLink('m1', hangs, {
+  const link = createHostLink('m1', hangs, {
     reconnectSeconds: 0,
     refused: said => new Unreachable('m1', 'connect', `no shell: ${said}`, ''),
   })
@@ -29,13 +29,13 @@ test('a host that has answered, and for a moment can start no shell, is asked ag
   const shell = { closed: () => false, close: () => undefined } as Shell
   const none = (): Promise<Shell> => Promise.reject(new ShellLost(false, 'sh: Cannot fork'))
   const opened = [() => Promise.resolve(shell), none, none, none, () => Promise.resolve(shell)]
-  const connection: Connection = {
+  const connection: SshConnection = {
     shell: () => (opened.shift() ?? none)(),
     forward: () => Promise.reject(new Error('none')),
     closed: () => false,
     close: () => undefined,
   }
-  const link = createLink('m1', () => Promise.resolve(connection), {
+  const link = createHostLink('m1', () => Promise.resolve(connection), {
     reconnectSeconds: 20,
     refused: said => new Unreachable('m1', 'connect', `no shell: ${said}`, ''),
   })

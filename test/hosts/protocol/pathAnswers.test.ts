@@ -2,15 +2,15 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { pathAnswers, pathAsked } from '../../../src/hosts/protocol/pathAnswers.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
-import { pathLook, type PathQuestion } from '../../../src/plan/pathLook.ts'
+import { splitPathResults, toCombinablePathQuery } from '../../../src/hosts/protocol/pathAnswers.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
+import { buildPathProbe, type PathQuestion } from '../../../src/plan/pathLook.ts'
 import { localLink, SHELLS } from '../localShell.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-paths-'))
 const names = ['file', 'empty', 'folder', 'link', 'dangling', 'nothing', 'file/below', 'a b', "it's", 'b\\c']
 const questions: readonly PathQuestion[] = ['there', 'path', 'file']
-const line = (asks: PathQuestion, name: string) => ({ argv: pathLook(asks, join(folder, name)), env: {} })
+const line = (asks: PathQuestion, name: string) => ({ argv: buildPathProbe(asks, join(folder, name)), env: {} })
 
 beforeAll(() => {
   for (const name of ['file', 'a b', "it's", 'b\\c']) writeFileSync(join(folder, name), `${name}\n`)
@@ -25,7 +25,7 @@ afterAll(() => {
 
 describe.each(SHELLS)('under %s', (_, command) => {
   it('questions about paths that are put together are answered as each by itself', async () => {
-    const session = remoteSession(localLink(command), () => undefined)
+    const session = createRemoteSession(localLink(command), () => undefined)
     const lines = names.flatMap(name => questions.map(asks => line(asks, name)))
     const odd = { argv: ['echo', 'another question'], env: {} }
     const options = { timeoutMs: 10_000 }
@@ -41,13 +41,13 @@ it('what is not said for certain is left open', () => {
   const asked = (asks: PathQuestion) => ({ asks, path: '/x' })
   const all = questions.map(asked)
   const open = [undefined, undefined, undefined]
-  expect(pathAnswers(all, { stdout: '', stderr: '' })).toEqual(open)
-  expect(pathAnswers(all, { stdout: '', stderr: "stat: cannot statx '/x': Permission denied\n" })).toEqual(
+  expect(splitPathResults(all, { stdout: '', stderr: '' })).toEqual(open)
+  expect(splitPathResults(all, { stdout: '', stderr: "stat: cannot statx '/x': Permission denied\n" })).toEqual(
     open,
   )
-  expect(pathAnswers(all, { stdout: 'regular file|644|root|ro', stderr: '' })).toEqual(open)
+  expect(splitPathResults(all, { stdout: 'regular file|644|root|ro', stderr: '' })).toEqual(open)
   // A file whose text could not be read has no digest, and is no folder.
-  expect(pathAnswers(all, { stdout: 'regular file|644|root|root|/x\n', stderr: '' })[2]).toBeUndefined()
-  expect(pathAsked({ argv: pathLook('path', "/it's"), env: {} })).toBeUndefined()
-  expect(pathAsked({ argv: ['stat', '/x'], env: {} })).toBeUndefined()
+  expect(splitPathResults(all, { stdout: 'regular file|644|root|root|/x\n', stderr: '' })[2]).toBeUndefined()
+  expect(toCombinablePathQuery({ argv: buildPathProbe('path', "/it's"), env: {} })).toBeUndefined()
+  expect(toCombinablePathQuery({ argv: ['stat', '/x'], env: {} })).toBeUndefined()
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { NoRoom, shellPool } from '../../../src/hosts/protocol/pool.ts'
+import { ChannelRefused, createShellPool } from '../../../src/hosts/protocol/pool.ts'
 import type { Shell } from '../../../src/hosts/protocol/shell.ts'
 
 function fakeShell(): Shell & { end(): void } {
@@ -17,7 +17,7 @@ function fakeShell(): Shell & { end(): void } {
 const turn = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
 /** Runs `count` tasks that all wait for `release`, and counts how many run at once. */
-function load(pool: ReturnType<typeof shellPool>, count: number) {
+function load(pool: ReturnType<typeof createShellPool>, count: number) {
   let running = 0
   const seen = { most: 0, shells: new Set<Shell>() }
   let release: () => void = () => undefined
@@ -37,7 +37,7 @@ function load(pool: ReturnType<typeof shellPool>, count: number) {
 
 test('one shell serves one task after the other', async () => {
   let opened = 0
-  const pool = shellPool(() => {
+  const pool = createShellPool(() => {
     opened += 1
     return Promise.resolve(fakeShell())
   })
@@ -46,7 +46,7 @@ test('one shell serves one task after the other', async () => {
 })
 
 test('at most 8 at once, the others wait their turn', async () => {
-  const pool = shellPool(() => Promise.resolve(fakeShell()))
+  const pool = createShellPool(() => Promise.resolve(fakeShell()))
   const { seen, release, all } = load(pool, 30)
   await turn()
   release()
@@ -57,8 +57,8 @@ test('at most 8 at once, the others wait their turn', async () => {
 
 test('shrinks to the room there is', async () => {
   let opened = 0
-  const pool = shellPool(() =>
-    ++opened > 2 ? Promise.reject(new NoRoom('open failed')) : Promise.resolve(fakeShell()),
+  const pool = createShellPool(() =>
+    ++opened > 2 ? Promise.reject(new ChannelRefused('open failed')) : Promise.resolve(fakeShell()),
   )
   const { seen, release, all } = load(pool, 10)
   await turn()
@@ -69,13 +69,13 @@ test('shrinks to the room there is', async () => {
 })
 
 test('no room at all is an error, not a wait', async () => {
-  const pool = shellPool(() => Promise.reject(new NoRoom('open failed')))
+  const pool = createShellPool(() => Promise.reject(new ChannelRefused('open failed')))
   await expect(pool.use(() => Promise.resolve())).rejects.toThrow('open failed')
 })
 
 test('a shell that died is not used again', async () => {
   const shells: (Shell & { end(): void })[] = []
-  const pool = shellPool(() => {
+  const pool = createShellPool(() => {
     const shell = fakeShell()
     shells.push(shell)
     return Promise.resolve(shell)

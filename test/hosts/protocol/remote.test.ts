@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest'
-import type { Link } from '../../../src/hosts/protocol/link.ts'
-import { shellPool } from '../../../src/hosts/protocol/pool.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import type { HostLink } from '../../../src/hosts/protocol/link.ts'
+import { createShellPool } from '../../../src/hosts/protocol/pool.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { type Shell, ShellLost } from '../../../src/hosts/protocol/shell.ts'
-import type { Call } from '../../../src/hosts/protocol/calls.ts'
+import type { AgentCall } from '../../../src/hosts/protocol/calls.ts'
 
 interface Script {
-  readonly sent: (readonly Call[])[]
-  readonly link: Link
+  readonly sent: (readonly AgentCall[])[]
+  readonly link: HostLink
 }
 
 /**
@@ -19,7 +19,7 @@ function scripted(
   greeted = true,
   said = 'x',
 ): Script {
-  const sent: (readonly Call[])[] = []
+  const sent: (readonly AgentCall[])[] = []
   const left = [...answers]
   const shell: Shell = {
     ask(calls, wanted, sink, _limit, ends) {
@@ -39,8 +39,8 @@ function scripted(
     closed: () => false,
     close: () => undefined,
   }
-  const pool = shellPool(() => Promise.resolve(shell))
-  const link: Link = {
+  const pool = createShellPool(() => Promise.resolve(shell))
+  const link: HostLink = {
     connection: () => Promise.reject(new Error('none')),
     async use(task) {
       for (let tries = 0; ; tries++) {
@@ -58,14 +58,14 @@ function scripted(
 }
 
 const line = { argv: ['work'], env: {} }
-const kinds = (calls: readonly Call[] | undefined): string[] => (calls ?? []).map(({ call }) => call)
-const session = (script: Script) => remoteSession(script.link, () => undefined)
+const kinds = (calls: readonly AgentCall[] | undefined): string[] => (calls ?? []).map(({ call }) => call)
+const session = (script: Script) => createRemoteSession(script.link, () => undefined)
 const run = (script: Script, lines: string[] = []) =>
   session(script).exec(line, { job: 'j', timeoutMs: 5000, onLine: (_, text) => lines.push(text) })
 
 test('questions are divided among shells that have nothing to do, and answered in their order', async () => {
   const sent: string[][] = []
-  const wordOf = (call: Call | undefined): string =>
+  const wordOf = (call: AgentCall | undefined): string =>
     call?.call === 'probe' ? (call.line.argv[0] ?? '') : '0 0\n'
   const shell: Shell = {
     ask(calls, wanted, sink, _limit, ends) {
@@ -81,16 +81,16 @@ test('questions are divided among shells that have nothing to do, and answered i
     closed: () => false,
     close: () => undefined,
   }
-  const pool = shellPool(() => Promise.resolve(shell))
-  const use: Link['use'] = task => pool.use(found => task(found, pool, () => undefined))
-  const link: Link = {
+  const pool = createShellPool(() => Promise.resolve(shell))
+  const use: HostLink['use'] = task => pool.use(found => task(found, pool, () => undefined))
+  const link: HostLink = {
     connection: () => Promise.reject(new Error('none')),
     ...{ use, idle: () => pool.idle(), close: () => undefined },
   }
   const ask = async (words: readonly string[], onLease?: () => void) => {
     sent.length = 0
     const lines = words.map(word => ({ argv: [word], env: {} }))
-    const exits = await remoteSession(link, () => undefined).probe(lines, {
+    const exits = await createRemoteSession(link, () => undefined).probe(lines, {
       timeoutMs: 5000,
       ...(onLease && { onLease }),
     })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { mark, scanner } from '../../../src/hosts/protocol/scan.ts'
+import { formatMarker, createMarkerScanner } from '../../../src/hosts/protocol/scan.ts'
 
 const NONCE = '0123456789abcdef'
 
@@ -10,7 +10,7 @@ interface Seen {
 }
 
 function scanAll(stream: Uint8Array, size: number): Seen {
-  const scan = scanner(NONCE)
+  const scan = createMarkerScanner(NONCE)
   const seen: Seen = { bytes: [], marks: [] }
   for (let at = 0; at < stream.length; at += size) {
     for (const piece of scan(stream.subarray(at, at + size))) {
@@ -38,7 +38,7 @@ test('arbitrary output between marks survives, however it is cut', () => {
   fc.assert(
     fc.property(fc.array(output, { maxLength: 5 }), fc.integer({ min: 1, max: 40 }), (outputs, size) => {
       const stream = Buffer.concat(
-        outputs.flatMap((bytes, i) => [Buffer.from(bytes), Buffer.from(mark(NONCE, ['e', String(i)]))]),
+        outputs.flatMap((bytes, i) => [Buffer.from(bytes), Buffer.from(formatMarker(NONCE, ['e', String(i)]))]),
       )
       let at = 0
       const marks = outputs.map((bytes, i) => `${String((at += bytes.length))} e ${String(i)}`)
@@ -48,7 +48,7 @@ test('arbitrary output between marks survives, however it is cut', () => {
 })
 
 test('output is passed on at once, but for an end that may begin a mark', () => {
-  const scan = scanner(NONCE)
+  const scan = createMarkerScanner(NONCE)
   expect(scan(Buffer.from('a line\n'))).toEqual([{ bytes: Buffer.from('a line\n') }])
   expect(scan(Buffer.from(`x\u0001${NONCE.slice(0, 3)}`))).toEqual([{ bytes: Buffer.from('x') }])
   expect(scan(Buffer.from('no'))).toEqual([{ bytes: Buffer.from(`\u0001${NONCE.slice(0, 3)}no`) }])

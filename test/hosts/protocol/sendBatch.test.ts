@@ -12,7 +12,7 @@ import {
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { fileFact, pathFact, thereFact } from '../../../src/catalog/steps/paths.ts'
+import { fileFact, pathFact, existsFact } from '../../../src/catalog/steps/paths.ts'
 import { abortJob } from '../../../src/hosts/protocol/abort.ts'
 import type {
   BatchCheck,
@@ -22,9 +22,9 @@ import type {
   BatchStop,
 } from '../../../src/hosts/protocol/batch.ts'
 import { Fenced } from '../../../src/hosts/agent/lease.ts'
-import type { Link } from '../../../src/hosts/protocol/link.ts'
-import type { Pool } from '../../../src/hosts/protocol/pool.ts'
-import { remoteSession } from '../../../src/hosts/protocol/remote.ts'
+import type { HostLink } from '../../../src/hosts/protocol/link.ts'
+import type { ShellPool } from '../../../src/hosts/protocol/pool.ts'
+import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { type Shell, ShellLost } from '../../../src/hosts/protocol/shell.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -107,7 +107,7 @@ interface Under {
 function eachShell(): readonly Under[] {
   return SHELLS.map(([name, command]) => {
     const link = localLink(command)
-    const session = remoteSession(link, () => link.close())
+    const session = createRemoteSession(link, () => link.close())
     afterAll(() => session.close())
     return {
       command,
@@ -289,12 +289,12 @@ underEach(
         goal: [fileIs],
         effects: [{ write: text, content: Buffer.from('text\n'), mode: '0640' }],
       },
-      { needs: [], goal: [seen(thereFact, text, true)], effects: [sh('false')] },
+      { needs: [], goal: [seen(existsFact, text, true)], effects: [sh('false')] },
       { needs: [], goal: [seen(pathFact, path('nowhere'), null)], effects: [sh('false')] },
     ]
     const answers: unknown[] = []
     const { hearing, told } = listener()
-    const facts = [pathFact, fileFact, thereFact, pathFact]
+    const facts = [pathFact, fileFact, existsFact, pathFact]
     const keep = (at: number, exits: readonly Exit[]): void => {
       answers.push(...exits.map(exit => facts[at]?.parse(exit, undefined)))
     }
@@ -371,7 +371,7 @@ underEach(
     const [first, second] = [path('bin1'), path('bin2')]
     for (const one of [first, second]) mkdirSync(one)
     const paths = `PATH=${first}:${second}:${process.env['PATH'] ?? ''}`
-    const own = remoteSession(localLink(['env', paths, ...command]), () => undefined)
+    const own = createRemoteSession(localLink(['env', paths, ...command]), () => undefined)
     const says = (word: string): string => `#!/bin/sh\necho ${word}\n`
     const put = (to: string, word: string): BatchEffect => ({
       write: to,
@@ -466,7 +466,7 @@ async function proveLimits(shell: Under): Promise<void> {
 /** Ends a command as a person does, from beside. Nobody says then how it ended, here or as a job. */
 async function proveAbort({ command, path, session }: Under): Promise<void> {
   const job = newJob()
-  const beside = remoteSession(localLink(command), () => undefined)
+  const beside = createRemoteSession(localLink(command), () => undefined)
   const { hearing, told } = listener()
   let aborted: Promise<unknown> = Promise.resolve()
   const aborting: BatchListener = {
@@ -503,18 +503,18 @@ function silentHost(upSeconds: number) {
       return Promise.resolve('late')
     },
   }
-  const link: Partial<Link> = {
+  const link: Partial<HostLink> = {
     async use(task) {
       for (let times = 0; times < 5; times++)
         try {
-          return await task(shell as Shell, {} as Pool, () => undefined)
+          return await task(shell as Shell, {} as ShellPool, () => undefined)
         } catch (error) {
           if (!(error instanceof ShellLost)) throw error
         }
       throw new Error('told to be lost')
     },
   }
-  return { session: remoteSession(link as Link, () => undefined), sent: () => sent }
+  return { session: createRemoteSession(link as HostLink, () => undefined), sent: () => sent }
 }
 
 test.each([

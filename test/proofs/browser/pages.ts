@@ -1,14 +1,14 @@
-import { simulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { reportOfSaved, toSave } from '../../../src/workflow/review/planFile.ts'
-import { offline } from '../../../src/workflow/reach/survey.ts'
+import { getPlanReport, buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
+import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { planHtml } from '../../../src/views/html.ts'
+import { renderPlanHtml } from '../../../src/views/html.ts'
 import { changes, planOf } from '../../changes/changes.ts'
 
 /** One page to be looked at, and texts that have to be seen on it whatever the colours and the paper. */
@@ -26,7 +26,7 @@ const io = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as I
 export async function pages(): Promise<readonly Page[]> {
   const bare = async (name: string): Promise<SavedPlan> => {
     const playbook = await loadValidPlaybook(`playbooks/${name}.yml`, io)
-    return toSave(playbook, offline(playbook.topology, playbook.digest, products), 'offline')
+    return buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
   }
   const change = async (name: string): Promise<SavedPlan> => {
     const found = changes.find(one => one.name === name)
@@ -58,9 +58,9 @@ async function found(
   present: SavedPlan['present'] = {},
 ): Promise<SavedPlan> {
   const playbook = await loadValidPlaybook('playbooks/dtr-ha.yml', io)
-  const { estate } = await simulatedHosts(playbook, playbook)
+  const { estate } = await createSimulatedHosts(playbook, playbook)
   happens(estate)
-  return toSave(playbook, await surveySimulated(playbook, estate), 'live', {
+  return buildSavedPlan(playbook, await surveySimulated(playbook, estate), 'live', {
     present,
     at: '2026-01-01T00:00:00.000Z',
   })
@@ -81,7 +81,7 @@ function page(name: string, saved: SavedPlan, more: readonly string[] = []): Pag
   const hosts = Object.keys(saved.plan.hosts)
   return {
     name,
-    html: planHtml(reportOfSaved(saved), saved.playbook),
+    html: renderPlanHtml(getPlanReport(saved), saved.playbook),
     expected: [saved.digest, 'Hosts', 'Quorum timeline', 'In order', ...hosts, ...more],
     hidden: ['hunter2'],
   }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, expect, it } from 'vitest'
-import { imagesIn } from '../../../src/workflow/bundle/archive.ts'
+import { readImageArchive } from '../../../src/workflow/bundle/archive.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'archive-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -25,16 +25,16 @@ it.each([
   ['a gzip layer and its unpacked form', compressed, compressed.length + plain.length],
   ['a zstd layer by an estimate', Buffer.from('28b52ffd000000000000', 'hex'), 50],
 ])('counts %s', async (_, layer, bytes) => {
-  expect(await imagesIn(writeArchive(layer))).toEqual({
+  expect(await readImageArchive(writeArchive(layer))).toEqual({
     names: ['docker/ucp:3.2.6'],
     unpackedBytes: bytes + 2,
   })
 })
 
 it('rejects a damaged layer, a truncated archive and another kind of file', async () => {
-  expect(await imagesIn(writeArchive(Buffer.from(compressed).fill(0xff, 10, 200)))).toBeUndefined()
+  expect(await readImageArchive(writeArchive(Buffer.from(compressed).fill(0xff, 10, 200)))).toBeUndefined()
   const path = writeArchive(compressed)
   truncateSync(path, 200_000)
-  expect(await imagesIn(path)).toBeUndefined()
-  expect(await imagesIn(join(folder, 'manifest.json'))).toBeUndefined()
+  expect(await readImageArchive(path)).toBeUndefined()
+  expect(await readImageArchive(join(folder, 'manifest.json'))).toBeUndefined()
 })

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { OpenImageCopy } from '../../../src/run/images.ts'
-import { imageCopier } from '../../../src/workflow/images/copyImages.ts'
-import { steadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { createImageCopier } from '../../../src/workflow/images/copyImages.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 import { missing, OCI_INDEX, RealRegistry } from './real.ts'
 
 if (missing !== undefined) process.stdout.write(`copying images is not tried: ${missing}\n`)
 
-const copyImages = imageCopier(steadyClock())
+const copyImages = createImageCopier(createSteadyClock())
 
 describe.skipIf(missing !== undefined)('copying between real registries', () => {
   let old: RealRegistry
@@ -103,7 +103,7 @@ describe.skipIf(missing !== undefined)('the last pass', () => {
         into: { url: young.url, members: [`127.0.0.1:${String(young.port)}`] },
         ...{ also: [], except: [], last: true as const },
       }
-      const real = steadyClock()
+      const real = createSteadyClock()
       let waits = 0
       // What is pushed while it still takes pushes has to come along.
       const clock = {
@@ -120,7 +120,7 @@ describe.skipIf(missing !== undefined)('the last pass', () => {
           await old.start({ storage })
         },
       }
-      const done = await imageCopier(clock)(what)
+      const done = await createImageCopier(clock)(what)
       expect(waits).toBe(1)
       expect(done).toMatchObject({ images: 2, copied: 2, compared: 2 })
       expect(await young.isWhole('team/app', 'late')).toBe(true)

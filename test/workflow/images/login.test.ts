@@ -3,13 +3,13 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { OpenImageCopy } from '../../../src/run/images.ts'
-import { imageCopier } from '../../../src/workflow/images/copyImages.ts'
-import { challengeOf } from '../../../src/workflow/images/login.ts'
-import { steadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { createImageCopier } from '../../../src/workflow/images/copyImages.ts'
+import { parseAuthChallenge } from '../../../src/workflow/images/login.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 import { missing, RealRegistry } from './real.ts'
 import { tokenAuth, TokenFront } from './tokenFront.ts'
 
-const copyImages = imageCopier(steadyClock(), 3000)
+const copyImages = createImageCopier(createSteadyClock(), 3000)
 
 describe.skipIf(missing !== undefined)('a registry with tokens and an API of its own', () => {
   /** Nobody has to log in here; its images are those of the one behind the front. */
@@ -140,14 +140,14 @@ describe.skipIf(missing !== undefined)('a registry with tokens and an API of its
 describe('a challenge', () => {
   it('is read with commas in its parts', () => {
     expect(
-      challengeOf('Bearer realm="https://r/auth",service="a, b",scope="repository:team/app:pull,push"'),
+      parseAuthChallenge('Bearer realm="https://r/auth",service="a, b",scope="repository:team/app:pull,push"'),
     ).toEqual({
       scheme: 'bearer',
       realm: 'https://r/auth',
       service: 'a, b',
       scope: 'repository:team/app:pull,push',
     })
-    expect(challengeOf('Negotiate')).toBeUndefined()
-    expect(challengeOf(null)).toBeUndefined()
+    expect(parseAuthChallenge('Negotiate')).toBeUndefined()
+    expect(parseAuthChallenge(null)).toBeUndefined()
   })
 })

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { OpenImageRegistry } from '../../../src/run/images.ts'
-import { imageCopier } from '../../../src/workflow/images/copyImages.ts'
-import { steadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { createImageCopier } from '../../../src/workflow/images/copyImages.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 import { Members, missing } from '../../catalog/registry/real.ts'
 import { RealRegistry } from './real.ts'
 
 const ca = readFileSync(new URL('../../../playbooks/files/registry-ca.pem', import.meta.url), 'utf8')
-const copyImages = imageCopier(steadyClock(), 1000)
+const copyImages = createImageCopier(createSteadyClock(), 1000)
 
 describe.skipIf(missing !== undefined)('members over TLS, with users', () => {
   const members = new Members()

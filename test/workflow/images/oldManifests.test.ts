@@ -1,9 +1,9 @@
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { registryConfig } from '../../../src/catalog/registry/config.ts'
-import { imageCopier } from '../../../src/workflow/images/copyImages.ts'
-import { steadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { renderRegistryConfig } from '../../../src/catalog/registry/config.ts'
+import { createImageCopier } from '../../../src/workflow/images/copyImages.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 import { example } from '../../catalog/dtr/onTwin.ts'
 import { IMAGE, missing, RealRegistry } from './real.ts'
 
@@ -40,7 +40,7 @@ function signedManifest(name: string, blobSum: string): string {
 describe.skipIf(missing !== undefined)('images of schema 1, and with foreign layers', () => {
   const [old, ours, strict] = [new RealRegistry(), new RealRegistry(), new RealRegistry()]
   const copyInto = (target: RealRegistry) =>
-    imageCopier(steadyClock())({
+    createImageCopier(createSteadyClock())({
       copy: { url: old.url, members: [`127.0.0.1:${old.port}`] },
       into: { url: target.url, members: [`127.0.0.1:${target.port}`] },
       also: [],
@@ -58,7 +58,7 @@ describe.skipIf(missing !== undefined)('images of schema 1, and with foreign lay
 
   beforeAll(async () => {
     const topology = example('registry-ha')
-    const config = topology.registry && registryConfig(topology, topology.registry)
+    const config = topology.registry && renderRegistryConfig(topology, topology.registry)
     const { validation, compatibility } = parse(typeof config === 'string' ? config : '') as Record<
       string,
       unknown

@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { withCertificates } from '../../../src/workflow/reach/certificates.ts'
+import { addCertificateFindings } from '../../../src/workflow/reach/certificates.ts'
 import { checkPlaybook, loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { offline } from '../../../src/workflow/reach/survey.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { heard } from '../../cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-own-certificates-'))
 const file = join(folder, 'dtr-5-s3.yml')
-const right = readFileSync(join(packageRoot(), 'playbooks/dtr-5-s3.yml'), 'utf8')
+const right = readFileSync(join(findPackageRoot(), 'playbooks/dtr-5-s3.yml'), 'utf8')
 
 beforeAll(() => {
-  cpSync(join(packageRoot(), 'playbooks/files'), join(folder, 'files'), { recursive: true })
+  cpSync(join(findPackageRoot(), 'playbooks/files'), join(folder, 'files'), { recursive: true })
 })
 afterAll(() => {
   rmSync(folder, { recursive: true })
@@ -29,13 +29,13 @@ it('refuses the key of another certificate in validate, and in a plan that would
     expect.objectContaining({ code: 'RB0218', severity: 'error', line: 48 }),
   )
   const playbook = await loadValidPlaybook(file, heard(folder).io)
-  const bare = offline(playbook.topology, playbook.digest, products)
-  expect(withCertificates(bare, playbook).findings).toContainEqual(
+  const bare = surveyOffline(playbook.topology, playbook.digest, products)
+  expect(addCertificateFindings(bare, playbook).findings).toContainEqual(
     expect.objectContaining({ code: 'RB0218', severity: 'error' }),
   )
   // A cluster that stands with it can still be repaired.
   const standing = { ...bare, plan: { ...bare.plan, steps: [] } }
-  expect(withCertificates(standing, playbook).findings).toContainEqual(
+  expect(addCertificateFindings(standing, playbook).findings).toContainEqual(
     expect.objectContaining({ code: 'RB0218', severity: 'warning' }),
   )
 })
@@ -43,13 +43,13 @@ it('refuses the key of another certificate in validate, and in a plan that would
 it('compares a key that is no file once it has been read', async () => {
   writeFileSync(file, right.replace('file:files/dtr-key.pem', 'env:DTR_KEY'))
   const playbook = await loadValidPlaybook(file, heard(folder).io)
-  const bare = offline(playbook.topology, playbook.digest, products)
+  const bare = surveyOffline(playbook.topology, playbook.digest, products)
   const codes = (name: string): readonly string[] =>
-    withCertificates(bare, playbook, () => readFileSync(join(folder, 'files', name), 'utf8'))
+    addCertificateFindings(bare, playbook, () => readFileSync(join(folder, 'files', name), 'utf8'))
       .findings.map(({ code }) => code)
       .filter(code => code === 'RB0218')
   expect(codes('ca.pem')).toEqual(['RB0218', 'RB0218'])
-  expect(withCertificates(bare, playbook).findings.map(({ code }) => code)).not.toContain('RB0218')
+  expect(addCertificateFindings(bare, playbook).findings.map(({ code }) => code)).not.toContain('RB0218')
 })
 
 it('looks at them too where the plan is from one playbook to the next', async () => {

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest'
-import { compile } from '../../../src/catalog/compile.ts'
-import { findings } from '../../../src/catalog/steps/rules.ts'
+import { compilePlan } from '../../../src/catalog/compile.ts'
+import { checkStepsAgainstFacts } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { leaveOut } from '../../../src/workflow/reach/leaveOut.ts'
+import { excludeHosts } from '../../../src/workflow/reach/leaveOut.ts'
 import { products, seen as facts, step, topologyOf } from '../../catalog/steps/toy.ts'
 
 beforeAll(loadStepTools)
@@ -15,9 +15,9 @@ it('asks nothing of a host that is left out, but what others need of it', () => 
   const asked = { some: { argv: ['cat', '/x'], host: 'm2', format: 'text' } } as const
   const codes = (steps: Parameters<typeof topologyOf>[0]): readonly (string | undefined)[] => {
     const topology = topologyOf(steps, { facts: asked }, hosts)
-    const plan = compile(topology, 'x', products, facts)
-    const survey = { plan, facts, findings: findings(topology, facts), refs: [] }
-    return leaveOut(survey, ['m2'])
+    const plan = compilePlan(topology, 'x', products, facts)
+    const survey = { plan, facts, findings: checkStepsAgainstFacts(topology, facts), refs: [] }
+    return excludeHosts(survey, ['m2'])
       .findings.filter(({ severity }) => severity === 'error')
       .map(({ code, host }) => `${code} ${host ?? ''}`)
   }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { playbookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
-import { withPlaybookFindings } from '../../../src/workflow/reach/playbookFindings.ts'
-import { offline } from '../../../src/workflow/reach/survey.ts'
+import { addPlaybookFindings } from '../../../src/workflow/reach/playbookFindings.ts'
+import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
 
 const PLAYBOOK = `runbook: 1
 name: test
@@ -21,10 +21,10 @@ it('gives a plan every finding of validate, once', () => {
     PLAYBOOK,
     'site.yml',
     () => 'missing',
-    playbookRules,
+    checkPlaybookRules,
   )
   if (!topology || !digest || !findings) throw new Error(JSON.stringify(diagnostics))
-  const seen = withPlaybookFindings(offline(topology, digest, products), { topology, findings, folder: '.' })
+  const seen = addPlaybookFindings(surveyOffline(topology, digest, products), { topology, findings, folder: '.' })
   const codes = seen.findings.map(({ code }) => code).sort()
   expect(codes).toEqual(diagnostics.map(({ code }) => code).sort())
   expect(codes).toEqual(expect.arrayContaining(['RB0210', 'RB0611', 'RB1017']))

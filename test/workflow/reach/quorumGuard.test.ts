@@ -1,25 +1,25 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { guardQuorums } from '../../../src/workflow/reach/quorumGuard.ts'
-import { survey } from '../../../src/workflow/reach/survey.ts'
-import { canonical } from '../../../src/plan/canonical.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
+import { canonicalJson } from '../../../src/plan/canonical.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
-import { summaryText } from '../../../src/views/summary.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
+import { renderRunSummary } from '../../../src/views/summary.ts'
 import { changes, playbooksOf } from '../../changes/changes.ts'
 import { example } from '../../sweep/examples.ts'
 
 /** Engines are to be upgraded, and one of three managers is dead: with each of the two others the swarm would stand still. */
 const change = changes.find(one => one.name === 'upgrade-engines')
 let topology: Topology
-let stage: Stage
+let stage: SimulationSetup
 
 beforeAll(async () => {
   if (!change) throw new Error('the change is gone')
@@ -32,11 +32,11 @@ beforeAll(async () => {
 })
 
 async function planned(of: Topology) {
-  const clock = virtualClock(stage.estate.clockMs)
+  const clock = createVirtualClock(stage.estate.clockMs)
   const connect = connectTwin(structuredClone(stage.estate), stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await survey(of, 'playbook', products, world, openSessions(of.hosts, connect), ['m3'])
+  const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), ['m3'])
   return guardQuorums(seen, ['m3'], of)
 }
 
@@ -48,7 +48,7 @@ describe('a step that would cost a group its majority', () => {
     expect(found[0]?.message).toBe('docker.upgrade@m1 would leave swarm raft with 1 of 3 up: no majority')
     expect(found[0]?.help).toContain('accept RB0868')
     // And nothing does it: the run ends with the step held back.
-    const { run } = await play(plan, stage, {})
+    const { run } = await simulateRun(plan, stage, {})
     expect(run.held?.map(one => one.step)).toContain('docker.upgrade@m1')
     expect(plan.quorums.every(quorum => quorum.mayBreak === undefined)).toBe(true)
   })
@@ -62,13 +62,13 @@ describe('a step that would cost a group its majority', () => {
       expect(one.severity).toBe('note')
       expect(one.message).toContain(`(accepted: ${reason})`)
     }
-    expect(canonical(plan)).toContain(`"mayBreak":"${reason}"`)
-    expect(preview(plan, facts).some(one => (one.lowest['swarm raft']?.spare ?? 0) < 0)).toBe(true)
-    const { run, events } = await play(plan, stage, {})
+    expect(canonicalJson(plan)).toContain(`"mayBreak":"${reason}"`)
+    expect(forecastPlan(plan, facts).some(one => (one.lowest['swarm raft']?.spare ?? 0) < 0)).toBe(true)
+    const { run, events } = await simulateRun(plan, stage, {})
     expect(run.held).toBeUndefined()
     expect(run.steps.get('docker.upgrade@m1')?.state).toBe('done')
     const began = events.find(event => event.kind === 'run-started') as Event & { overrides?: object[] }
     expect(began.overrides).toContainEqual({ quorum: 'swarm raft', reason })
-    expect(summaryText({ plan, run, events, next: '' } as never)).toContain(reason)
+    expect(renderRunSummary({ plan, run, events, next: '' } as never)).toContain(reason)
   })
 })

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Finding } from '../../../src/plan/finding.ts'
-import { loginRefused } from '../../../src/hosts/login/refusal.ts'
-import { requireAllowed, requireReachable } from '../../../src/workflow/reach/readHosts.ts'
+import { loginRefusedError } from '../../../src/hosts/login/refusal.ts'
+import { requireNoErrorFindings, requireReachable } from '../../../src/workflow/reach/readHosts.ts'
 import type { Quit } from '../../../src/workflow/terminal/exit.ts'
 
 const found = (code: string, severity: Finding['severity'], host?: string): Finding => ({
@@ -16,7 +16,7 @@ const found = (code: string, severity: Finding['severity'], host?: string): Find
 /** How a refusal ends that was shown under hundreds of lines of plan. */
 function refusal(findings: readonly Finding[]): string {
   try {
-    requireAllowed({ findings })
+    requireNoErrorFindings({ findings })
   } catch (error) {
     return (error as Quit).message
   }
@@ -48,10 +48,10 @@ it('says once what keeps us from all hosts behind a bastion that wants a code be
     wantsMore: true,
     unusable: [],
   }
-  const behind = (): [string, ReturnType<typeof loginRefused>][] =>
+  const behind = (): [string, ReturnType<typeof loginRefusedError>][] =>
     ['m1', 'm2', 'd1'].map(name => [
       name,
-      loginRefused({ host: 'bastion', where: 'bastion (ops@192.0.2.1:22)', ...tried }, ''),
+      loginRefusedError({ host: 'bastion', where: 'bastion (ops@192.0.2.1:22)', ...tried }, ''),
     ])
   let said = ''
   try {

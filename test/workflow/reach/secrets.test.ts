@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readSecrets, secretsIn } from '../../../src/workflow/reach/secrets.ts'
+import { readSecrets, listSecretReferences } from '../../../src/workflow/reach/secrets.ts'
 
 let folder = ''
 beforeAll(() => {
@@ -29,7 +29,7 @@ const read = (...references: string[]) =>
 describe('secretsIn', () => {
   it('finds every reference once, however deep', () => {
     expect(
-      secretsIn([
+      listSecretReferences([
         { a: { secret: 'env:B' }, b: [{ json: { secret: 'env:A' } }, { secret: 'env:B' }] },
         null,
         'env:C',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { namingSlowHosts } from '../../../src/workflow/reach/slowHosts.ts'
+import { reportSlowHostsDuring } from '../../../src/workflow/reach/slowHosts.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { Sessions } from '../../../src/run/world.ts'
 
@@ -13,7 +13,7 @@ it('names hosts that keep us waiting, and nobody when all answer', async () => {
   }
   let said = ''
   const ask = (hosts: readonly string[]): Promise<unknown> =>
-    namingSlowHosts(
+    reportSlowHostsDuring(
       sessions,
       text => void (said += text),
       watched =>

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { usedHosts } from '../../../src/catalog/usedHosts.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import { play } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { secondRun } from '../../cli/secondRun.ts'
 import { example } from '../../sweep/examples.ts'
 
@@ -13,10 +13,10 @@ test.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site'])(
   'a second apply of %s asks every host once, runs nothing and asks no more',
   async name => {
     const { plan, stage } = await example(name)
-    const { estate } = await play(plan, stage, {})
-    const { topology, digest } = await checkPlaybook(`${packageRoot()}/playbooks/${name}.yml`)
+    const { estate } = await simulateRun(plan, stage, {})
+    const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
     if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
-    const clock = virtualClock(estate.clockMs)
+    const clock = createVirtualClock(estate.clockMs)
     const connect = connectTwin(estate, stage.models, clock)
     const ask = () => Promise.reject(new Error('nobody is there'))
     const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }

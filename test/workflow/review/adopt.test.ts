@@ -1,26 +1,26 @@
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { engineState, nodeOf } from '../../../src/catalog/docker/estate.ts'
-import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { playbookRules } from '../../../src/catalog/rules.ts'
-import { twinUcp } from '../../../src/catalog/ucp/estate.ts'
-import { adopt, type MakeWorld } from '../../../src/workflow/review/adopt.ts'
+import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/estate.ts'
+import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { adoptCluster, type WorldFactory } from '../../../src/workflow/review/adopt.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { survey } from '../../../src/workflow/reach/survey.ts'
-import { readonly } from '../../../src/hosts/readonly.ts'
-import { preview } from '../../../src/plan/preview.ts'
-import { type Draft, draftText } from '../../../src/playbook/draft.ts'
+import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
+import { connectReadOnly } from '../../../src/hosts/readonly.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { type Draft, renderDraft } from '../../../src/playbook/draft.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
-import { localReader } from '../../../src/playbook/read.ts'
+import { createLocalReader } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { normal } from '../../../src/twin/ends.ts'
-import { play, type Stage } from '../../../src/twin/play.ts'
+import { normalizeEstate } from '../../../src/twin/ends.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { apply, contained } from '../../catalog/registry/applied.ts'
 import { canary } from '../../sweep/canary.ts'
 import { example } from '../../sweep/examples.ts'
@@ -28,8 +28,8 @@ import { example } from '../../sweep/examples.ts'
 const io = { env: { UCP_ADMIN_PASSWORD: 'x', MKE_ADMIN_PASSWORD: 'x' } } as unknown as Io
 
 /** The twin as hosts that can only be looked at. A host that is named by its address is the one that has it. */
-function looking(estate: Estate, stage: Stage): MakeWorld {
-  const clock = virtualClock(estate.clockMs)
+function looking(estate: Estate, stage: SimulationSetup): WorldFactory {
+  const clock = createVirtualClock(estate.clockMs)
   const twin = connectTwin(estate, stage.models, clock, { guardProbes: true })
   const addresses = new Map<string, string>()
   for (const [name, host] of Object.entries(estate.hosts)) {
@@ -39,7 +39,7 @@ function looking(estate: Estate, stage: Stage): MakeWorld {
   return topology => ({
     ...stage,
     hosts: topology.hosts,
-    connect: readonly(host =>
+    connect: connectReadOnly(host =>
       twin(estate.hosts[host.name] ? host : { ...host, name: addresses.get(host.address) ?? host.name }),
     ),
     clock,
@@ -49,7 +49,7 @@ function looking(estate: Estate, stage: Stage): MakeWorld {
 }
 
 /** A person has copied the certificates that a draft names. */
-const copied = localReader(fileURLToPath(new URL('../../../playbooks', import.meta.url)))
+const copied = createLocalReader(fileURLToPath(new URL('../../../playbooks', import.meta.url)))
 
 async function adopted(
   name: string,
@@ -65,11 +65,11 @@ async function adopted(
   said: string
 }> {
   const { plan, stage } = await example(name)
-  const { estate } = await play(plan, stage, {})
+  const { estate } = await simulateRun(plan, stage, {})
   change(estate)
   // Asked for its audit log, a pretend host makes an empty one.
   for (const host of Object.values(estate.hosts)) host.custody ??= { leases: [], audit: [], kept: {} }
-  const before = normal(estate)
+  const before = normalizeEstate(estate)
   const make = looking(estate, stage)
   const manager =
     plan.hosts[
@@ -77,7 +77,7 @@ async function adopted(
         ''
     ]
   const password = name === 'msr-2.9-mke-3' ? 'env:MKE_ADMIN_PASSWORD' : 'env:UCP_ADMIN_PASSWORD'
-  const draft = await adopt(
+  const draft = await adoptCluster(
     {
       address: manager?.address ?? '',
       ssh: { user: 'root' },
@@ -90,21 +90,21 @@ async function adopted(
     make,
     { ...io, env },
   )
-  const text = draftText(draft, 'x.json')
-  const { topology, digest, diagnostics } = readPlaybook(text, 'x.yml', copied, playbookRules)
+  const text = renderDraft(draft, 'x.json')
+  const { topology, digest, diagnostics } = readPlaybook(text, 'x.yml', copied, checkPlaybookRules)
   const said = diagnostics.map(({ severity, code, message }) => `${severity} ${code} ${message}`).join('\n')
   const todo = draft.remarks.filter(one => one.todo).map(one => `${one.path.join('.')}: ${one.text}`)
   if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], said }
   const world = make(topology, stage.secret)
-  const seen = await survey(topology, digest, products, world, openSessions(topology.hosts, world.connect))
-  expect(normal(estate) === before).toBe(true)
+  const seen = await surveyHosts(topology, digest, products, world, openSessions(topology.hosts, world.connect))
+  expect(normalizeEstate(estate) === before).toBe(true)
   return {
     draft,
     text,
     topology,
     todo,
     said,
-    run: preview(seen.plan, seen.facts)
+    run: forecastPlan(seen.plan, seen.facts)
       .filter(one => one.will !== 'hold')
       .map(one => one.step),
   }
@@ -153,7 +153,7 @@ describe('adopt', () => {
 
   it('writes the range that the pods have, of which the plan would say else that it is another one', async () => {
     const { topology, run } = await adopted('dtr-ha', estate => {
-      const found = twinUcp(estate)
+      const found = getSimulatedUcp(estate)
       if (found) found.toml = found.toml.replace('192.168.0.0/16', '172.20.0.0/16')
     })
     expect(topology?.ucp?.podCidr).toBe('172.20.0.0/16')
@@ -196,7 +196,7 @@ describe('adopt', () => {
 
   it('of an open registry in containers names their image', async () => {
     const { inContainer } = contained()
-    const { estate: other } = await apply(inContainer, bareEstate(inContainer), canary)
+    const { estate: other } = await apply(inContainer, createBareEstate(inContainer), canary)
     const { topology, run, text } = await adopted(
       'registry-ha',
       estate => Object.assign(estate, structuredClone(other)),
@@ -240,7 +240,7 @@ describe('adopt', () => {
     const { plan, stage } = await example('minimal')
     const seed = { address: '198.51.100.21', ssh: {}, folder: '/', head: [] }
     const admin = { username: 'admin', password: { secret: 'env:UCP_ADMIN_PASSWORD' } }
-    await expect(adopt({ ...seed, admin }, looking(stage.estate, stage), io)).rejects.toMatchObject({
+    await expect(adoptCluster({ ...seed, admin }, looking(stage.estate, stage), io)).rejects.toMatchObject({
       exit: 'usage',
       message: expect.stringMatching(/no manager of a swarm/) as string,
     })
@@ -250,7 +250,7 @@ describe('adopt', () => {
   it('of a manager that is locked says so, and what to type', async () => {
     const lock = (estate: Estate): void => {
       for (const host of Object.keys(estate.hosts))
-        if (nodeOf(estate, host)) engineState(estate, host).halted = { state: 'locked', said: 'locked' }
+        if (findNodeOfHost(estate, host)) ensureEngineState(estate, host).halted = { state: 'locked', said: 'locked' }
     }
     await expect(adopted('minimal', lock)).rejects.toMatchObject({
       message: expect.stringMatching(/^the swarm on .* is locked/) as string,

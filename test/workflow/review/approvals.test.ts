@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { digest } from '../../../src/plan/canonical.ts'
-import { savedBytes, savedPlan } from '../../../src/plan/saved.ts'
+import { serializeSavedPlan, createSavedPlan } from '../../../src/plan/saved.ts'
 import { approvalsPath, approvePlan, requireApprovals } from '../../../src/workflow/review/approvals.ts'
-import { readSaved } from '../../../src/workflow/review/planFile.ts'
+import { loadSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { converting } from '../../catalog/steps/converting.ts'
 import { heard } from '../../cli/heard.ts'
@@ -28,9 +28,9 @@ const git = (...words: string[]): void => {
 }
 const key = (name: string): string => readFileSync(join(folder, `${name}.pub`), 'utf8').trim()
 const sign = (by: string, file = by, of = 'plan.json'): void =>
-  approvePlan(of, readSaved(of, io()), by, join(folder, file), io())
+  approvePlan(of, loadSavedPlan(of, io()), by, join(folder, file), io())
 const check = (of = 'plan.json', base = 'main'): void =>
-  requireApprovals({ file: of, approvalsFrom: base }, 'site.yml', readSaved(of, io()), io())
+  requireApprovals({ file: of, approvalsFrom: base }, 'site.yml', loadSavedPlan(of, io()), io())
 
 function save(name: string, steps = plan.steps, facts = bare): void {
   const made = { ...plan, steps, from: { ...plan.from, facts: digest(Object.fromEntries(facts)) } }
@@ -42,7 +42,7 @@ function save(name: string, steps = plan.steps, facts = bare): void {
     places: {},
     present: {},
   }
-  writeFileSync(join(folder, name), savedBytes(savedPlan({ ...what, plan: made, facts })))
+  writeFileSync(join(folder, name), serializeSavedPlan(createSavedPlan({ ...what, plan: made, facts })))
 }
 
 beforeAll(() => {
@@ -110,7 +110,7 @@ describe('approvals', () => {
     const stolen = readFileSync(join(folder, approvalsPath('plan.json')), 'utf8')
     writeFileSync(
       join(folder, approvalsPath('other.json')),
-      stolen.replace(readSaved('plan.json', io()).digest, readSaved('other.json', io()).digest),
+      stolen.replace(loadSavedPlan('plan.json', io()).digest, loadSavedPlan('other.json', io()).digest),
     )
     expect(() => check('other.json')).toThrow(/0 of 2/)
   })
@@ -132,7 +132,7 @@ describe('approvals', () => {
 
   it('in CI need a branch whose rules hold, wherever there are rules', () => {
     expect(() =>
-      requireApprovals({ file: 'plan.json' }, 'site.yml', readSaved('plan.json', io()), io()),
+      requireApprovals({ file: 'plan.json' }, 'site.yml', loadSavedPlan('plan.json', io()), io()),
     ).toThrow(/of which branch/)
     expect(() => check('plan.json', 'nosuch')).toThrow(/is not in this checkout/)
     expect(() => check('plan.json', '--help')).toThrow(/is no branch/)

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest'
-import { demoClock } from '../../../src/workflow/review/demoClock.ts'
+import { createDemoClock } from '../../../src/workflow/review/demoClock.ts'
 
 const real = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 
 describe('demoClock', () => {
   it('stands still while nobody waits', async () => {
-    const clock = demoClock(1000, 100)
+    const clock = createDemoClock(1000, 100)
     await real(20)
     expect(clock.now()).toBe(1000)
   })
 
   it('wakes sleepers in order, at their time, much sooner than ours', async () => {
-    const clock = demoClock(0, 1000)
+    const clock = createDemoClock(0, 1000)
     const begun = performance.now()
     const woken: [string, number][] = []
     const sleep = (name: string, ms: number): Promise<void> =>
@@ -25,7 +25,7 @@ describe('demoClock', () => {
   })
 
   it('moves on smoothly while somebody waits, and never past the next waking', async () => {
-    const clock = demoClock(0, 10)
+    const clock = createDemoClock(0, 10)
     const asleep = clock.sleep(500)
     await real(20)
     expect(clock.now()).toBeGreaterThan(0)

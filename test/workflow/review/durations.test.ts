@@ -2,14 +2,14 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { keptDurations } from '../../../src/workflow/review/durations.ts'
-import { newRun } from '../../../src/workflow/runs/runFolder.ts'
+import { readRecentDurations } from '../../../src/workflow/review/durations.ts'
+import { createRunFolder } from '../../../src/workflow/runs/runFolder.ts'
 import { digest } from '../../../src/plan/canonical.ts'
 import { openJournal } from '../../../src/run/journal.ts'
-import { planDocument } from '../../../src/views/json.ts'
-import { planMarkdown } from '../../../src/views/markdown.ts'
-import { planHtml } from '../../../src/views/html.ts'
-import { planText } from '../../../src/views/text.ts'
+import { renderPlanJson } from '../../../src/views/json.ts'
+import { renderPlanMarkdown } from '../../../src/views/markdown.ts'
+import { renderPlanHtml } from '../../../src/views/html.ts'
+import { renderPlanText } from '../../../src/views/text.ts'
 import { bare, plan, report } from '../../views/sample.ts'
 
 let runsDir = ''
@@ -30,7 +30,7 @@ function keep(day: number, joinSeconds: number): string {
     named: 'site.yml',
     ssh: { knownHostsFiles: [], hostKeys: 'strict' as const, connectTimeoutSeconds: 10 },
   }
-  const folder = newRun(runsDir, plan, origin, startMs)
+  const folder = createRunFolder(runsDir, plan, origin, startMs)
   const journal = openJournal(folder.journal)
   const steps = plan.steps.filter(step => step.kind === 'group.join')
   const run = { run: folder.id, plan: digest(plan), name: 'site', steps: plan.steps.length }
@@ -46,26 +46,26 @@ function keep(day: number, joinSeconds: number): string {
 
 describe('the estimate', () => {
   it('is the catalog’s where nothing has run yet', () => {
-    expect(keptDurations(join(runsDir, 'none'))).toEqual({})
-    expect(planText(report(bare))).toContain('about 3 min (slow: 9 min)')
-    expect(planText(report(bare))).not.toContain('earlier runs')
+    expect(readRecentDurations(join(runsDir, 'none'))).toEqual({})
+    expect(renderPlanText(report(bare))).toContain('about 3 min (slow: 9 min)')
+    expect(renderPlanText(report(bare))).not.toContain('earlier runs')
   })
 
   it('is by what such steps took in the runs kept here, and says so', () => {
     keep(1, 6)
     const torn = keep(2, 12)
-    const paces = keptDurations(runsDir)
+    const paces = readRecentDurations(runsDir)
     // 60 seconds are typical in the catalog; six were seen, three of 6 s and three of 12 s.
     expect(paces).toEqual({ 'group.join': { p50: 0.1, p90: 0.2, steps: 6 } })
     const learnt = { ...report(bare), paces }
-    expect(planText(learnt)).toMatch(/about 1 min \(slow: 2 min\),\s+3 of the steps by earlier runs here/)
-    expect(planText(learnt)).toContain('[node-2, under 1 min, interrupts]')
-    for (const form of [planMarkdown(learnt, { degree: 0, playbook: 'x' }), planHtml(learnt, 'x')])
+    expect(renderPlanText(learnt)).toMatch(/about 1 min \(slow: 2 min\),\s+3 of the steps by earlier runs here/)
+    expect(renderPlanText(learnt)).toContain('[node-2, under 1 min, interrupts]')
+    for (const form of [renderPlanMarkdown(learnt, { degree: 0, playbook: 'x' }), renderPlanHtml(learnt, 'x')])
       expect(form).toContain('3 of the steps by earlier runs here')
-    const { estimate } = JSON.parse(planDocument(learnt)) as { estimate: unknown }
+    const { estimate } = JSON.parse(renderPlanJson(learnt)) as { estimate: unknown }
     expect(estimate).toMatchObject({ p50Seconds: 43, p90Seconds: 106, learnt: 3 })
     // A run that cannot be read says nothing, and stops nobody.
     appendFileSync(torn, '{"kind":"nonsense"}\n')
-    expect(keptDurations(runsDir)).toEqual({ 'group.join': { p50: 0.1, p90: 0.1, steps: 3 } })
+    expect(readRecentDurations(runsDir)).toEqual({ 'group.join': { p50: 0.1, p90: 0.1, steps: 3 } })
   })
 })

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { fileChanges } from '../../../src/views/fileChange.ts'
-import { presentFiles } from '../../../src/workflow/review/presentFiles.ts'
+import { listFileChanges } from '../../../src/views/fileChange.ts'
+import { readCurrentFiles } from '../../../src/workflow/review/presentFiles.ts'
 import { stageOf, step, topologyOf } from '../../catalog/steps/toy.ts'
 
 beforeAll(loadStepTools)
@@ -19,8 +19,8 @@ it.each<[string, string, string]>([
   if (host) host.files['/etc/a'] = { content: 'a\npassword hunter3\nold\nb\n', mode }
   const { plan, facts } = await stage.plan()
   const sessions = openSessions(topology.hosts, stage.world.connect)
-  const present = await presentFiles({ plan, facts, findings: [] } as never, stage.world, sessions)
-  const [change] = plan.steps.flatMap(one => fileChanges(one, new Map(Object.entries(present))))
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, stage.world, sessions)
+  const [change] = plan.steps.flatMap(one => listFileChanges(one, new Map(Object.entries(present))))
   expect(change).toMatchObject({ path: '/etc/a', added: 1, removed: 1 })
   expect(change?.diff.split('\n').slice(3).join('\n')).toBe(expected)
   expect(JSON.stringify([plan, [...facts], present])).not.toContain('hunter3')

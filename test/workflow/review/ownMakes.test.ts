@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { rehearsePlan, simulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { rehearsePlan, createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-makes-'))
@@ -34,7 +34,7 @@ async function rehearsed(lines: readonly string[], most = 8) {
   const file = join(folder, 'site.yml')
   writeFileSync(file, `${lines.join('\n')}\n`)
   const playbook = await loadValidPlaybook(file, io)
-  const hosts = await simulatedHosts(playbook)
+  const hosts = await createSimulatedHosts(playbook)
   const seen = await surveySimulated(playbook, hosts.estate)
   return rehearsePlan(playbook, { ...seen, level: 'live' }, hosts, { most, seed: 1 })
 }

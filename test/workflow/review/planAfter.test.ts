@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { readSaved } from '../../../src/workflow/review/planFile.ts'
+import { loadSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { heard } from '../../cli/heard.ts'
 import { typed } from '../../cli/readLine.ts'
 
@@ -25,7 +25,7 @@ async function planChange(before: readonly string[], after: readonly string[]): 
   const said = heard(folder)
   const argv = ['plan', 'new.yml', '--offline', '--after', 'old.yml', '--out', 'plan.json']
   expect(await typed(argv, said.io), said.err).toBe(0)
-  expect(() => readSaved('plan.json', said.io)).not.toThrow()
+  expect(() => loadSavedPlan('plan.json', said.io)).not.toThrow()
   return said.out
 }
 

@@ -6,19 +6,19 @@ import { plan, type PlanArgs } from '../../../src/cli/verbs/plan.ts'
 import { readSavedPlan } from '../../../src/plan/saved.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { render } from '../../../src/workflow/review/planFile.ts'
+import { renderPlan } from '../../../src/workflow/review/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
 import {
-  drawNumbers,
+  sampleIntegers,
   rehearsePlan,
-  simulatedHosts,
+  createSimulatedHosts,
   surveySimulated,
 } from '../../../src/workflow/review/rehearsal.ts'
 import { Quit } from '../../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 
-const playbooks = join(packageRoot(), 'playbooks')
+const playbooks = join(findPackageRoot(), 'playbooks')
 let folder = ''
 beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'runbook-rehearsal-'))))
 afterAll(() => {
@@ -60,7 +60,7 @@ describe('plan --rehearse', () => {
     const read = readSavedPlan(text)
     expect(read.rehearsed).toMatchObject({ injected: 25, seed: 3, stuck: [] })
     for (const format of planFormats) {
-      const form = (await render(read, format, noPaint)).replaceAll(/\s+/g, ' ')
+      const form = (await renderPlan(read, format, noPaint)).replaceAll(/\s+/g, ' ')
       // GitLab's widget takes exactly three members and shows an error for any other.
       if (format === 'gitlab') expect(Object.keys(JSON.parse(form) as object)).toHaveLength(3)
       else if (format === 'json')
@@ -79,9 +79,9 @@ describe('plan --rehearse', () => {
   it('refuses to rehearse a plan on hosts that it is not for', async () => {
     const silent = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io
     const playbook = await loadValidPlaybook(join(playbooks, 'minimal.yml'), silent)
-    const built = await simulatedHosts(playbook, playbook)
+    const built = await createSimulatedHosts(playbook, playbook)
     const seen = await surveySimulated(playbook, built.estate)
-    const bare = await simulatedHosts(playbook)
+    const bare = await createSimulatedHosts(playbook)
     const refused = rehearsePlan(playbook, { ...seen, level: 'live' }, bare, { most: 1, seed: 1 })
     await expect(refused).rejects.toThrow(Quit)
     await expect(refused).rejects.toThrow(/cannot be rehearsed from bare hosts: there, .* would run too/)
@@ -94,7 +94,7 @@ describe('plan --rehearse', () => {
     const { rehearsed } = read
     if (rehearsed === undefined) throw new Error('it was not rehearsed')
     const stuck = { ...read, rehearsed: { ...rehearsed, stuck: ['refused at call 3 of 9: stuck at x'] } }
-    const md = await render(stuck, 'md', noPaint)
+    const md = await renderPlan(stuck, 'md', noPaint)
     expect(md).toMatch(/^### 🔴/)
     expect(md).toContain('- refused at call 3 of 9: stuck at x')
     writeFileSync(saved, '')
@@ -112,10 +112,10 @@ describe('plan --rehearse', () => {
 
 describe('drawNumbers', () => {
   it('draws as many different ones as asked, the same for the same seed', () => {
-    const drawn = drawNumbers(1000, 50, 4)
+    const drawn = sampleIntegers(1000, 50, 4)
     expect(drawn.size).toBe(50)
     expect([...drawn].every(one => one >= 0 && one < 1000)).toBe(true)
-    expect([...drawNumbers(1000, 50, 4)]).toEqual([...drawn])
-    expect([...drawNumbers(1000, 50, 5)]).not.toEqual([...drawn])
+    expect([...sampleIntegers(1000, 50, 4)]).toEqual([...drawn])
+    expect([...sampleIntegers(1000, 50, 5)]).not.toEqual([...drawn])
   })
 })

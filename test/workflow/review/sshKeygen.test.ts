@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { sshKeygen } from '../../../src/workflow/review/sshKeygen.ts'
+import { runSshKeygen } from '../../../src/workflow/review/sshKeygen.ts'
 
 it('gives the reason of one that ends before it has read its input', () => {
   const [bin, path] = [mkdtempSync(join(tmpdir(), 'runbook-bin-')), process.env['PATH']]
@@ -11,7 +11,7 @@ it('gives the reason of one that ends before it has read its input', () => {
   process.env['PATH'] = `${bin}:${path ?? ''}`
   try {
     // More than a pipe holds, so that writing it fails for certain.
-    expect(() => sshKeygen(['-Y', 'verify'], 'x'.repeat(1_000_000))).toThrow(/No user exists/)
+    expect(() => runSshKeygen(['-Y', 'verify'], 'x'.repeat(1_000_000))).toThrow(/No user exists/)
   } finally {
     process.env['PATH'] = path
     rmSync(bin, { recursive: true })

@@ -1,31 +1,31 @@
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { addNode, swarmOf } from '../../../src/catalog/docker/estate.ts'
+import { addNode, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
 import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { peekBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { bareHost, osOf } from '../../../src/catalog/os/bareHost.ts'
-import { twinUcp } from '../../../src/catalog/ucp/estate.ts'
+import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
+import { createBareHost, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
-import { simulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
-import { toSave } from '../../../src/workflow/review/planFile.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { requireSamePlan } from '../../../src/workflow/review/stale.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 
 /** A plan is saved, something moves, and the plan is refused with what moved. That nothing is done then: verbs.test.ts. */
 
-const file = join(packageRoot(), 'playbooks/dtr-ha.yml')
+const file = join(findPackageRoot(), 'playbooks/dtr-ha.yml')
 let good: ValidPlaybook
 let estate: Estate
 let saved: SavedPlan
 const seenOf = async (now: Estate): Promise<SavedPlan> =>
-  toSave(good, await surveySimulated(good, now), 'live', { at: '2026-01-01T00:00:00.000Z' })
+  buildSavedPlan(good, await surveySimulated(good, now), 'live', { at: '2026-01-01T00:00:00.000Z' })
 
 beforeAll(async () => {
   good = await loadValidPlaybook(file, { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io)
-  estate = (await simulatedHosts(good, good)).estate
+  estate = (await createSimulatedHosts(good, good)).estate
   saved = await seenOf(estate)
 })
 
@@ -36,7 +36,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     'a host: its service was switched off at boot',
     e => {
-      const docker = osOf(e, 'w1').services['docker']
+      const docker = getOsState(e, 'w1').services['docker']
       if (docker) docker.enabled = false
     },
     /moved since: w1\n {2}\S+@w1.* was true, is false/,
@@ -44,8 +44,8 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     'membership: somebody joined a node',
     e => {
-      const id = swarmOf(e, 'm1')?.id ?? ''
-      e.hosts['x9'] = bareHost('x9', '198.51.100.99', { engine: '19.03.5' })
+      const id = findSwarmOfHost(e, 'm1')?.id ?? ''
+      e.hosts['x9'] = createBareHost('x9', '198.51.100.99', { engine: '19.03.5' })
       addNode(e, 'x9', id, 'worker', '198.51.100.99')
     },
     /moved since: .*m1/,
@@ -60,7 +60,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     'a version: an engine was upgraded by hand',
     e => {
-      osOf(e, 'm2').packages['docker-ee'] = '5:19.03.15~3-0~ubuntu-bionic'
+      getOsState(e, 'm2').packages['docker-ee'] = '5:19.03.15~3-0~ubuntu-bionic'
     },
     /moved since: m2\n[^]*19\.03\.15/,
   ],
@@ -99,7 +99,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     "a certificate: UCP's lacks a name that it had",
     e => {
-      const ucp = twinUcp(e)
+      const ucp = getSimulatedUcp(e)
       if (ucp) ucp.sans = ucp.sans.filter(name => name !== 'ucp.example.com')
     },
     /moved since: [^]*ucp\.webcertificate@m1 .*missing was \[\], is \["ucp\.example\.com"\]/,
@@ -107,7 +107,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     "a manager's engine: it was stopped",
     e => {
-      const docker = osOf(e, 'm3').services['docker']
+      const docker = getOsState(e, 'm3').services['docker']
       if (docker) docker.active = false
     },
     /moved since: [^\n]*m3/,
@@ -120,7 +120,7 @@ describe('a saved plan is stale when something moved', () => {
     expect(() => {
       requireSamePlan(saved, now)
     }).not.toThrow()
-    expect([twinUcp(estate), peekBalancer(estate, 'lb1')]).not.toContain(undefined)
+    expect([getSimulatedUcp(estate), getSimulatedBalancer(estate, 'lb1')]).not.toContain(undefined)
   })
 
   it.each(drifts)('%s', async (_, change, says) => {
@@ -136,7 +136,7 @@ describe('a saved plan is stale when something moved', () => {
 
   it('the playbook', async () => {
     const other = { ...good, digest: 'f'.repeat(64) }
-    const now = toSave(other, await surveySimulated(other, estate), 'live')
+    const now = buildSavedPlan(other, await surveySimulated(other, estate), 'live')
     expect(() => {
       requireSamePlan(saved, now)
     }).toThrow(/the playbook was changed since/)

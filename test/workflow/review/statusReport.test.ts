@@ -3,19 +3,19 @@ import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { engineState, swarmOf } from '../../../src/catalog/docker/estate.ts'
-import { osOf } from '../../../src/catalog/os/bareHost.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
-import { nextCommands } from '../../../src/workflow/review/nextCommands.ts'
-import { exitOfStatus, reportOf } from '../../../src/workflow/review/statusReport.ts'
-import { survey } from '../../../src/workflow/reach/survey.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { suggestNextCommands } from '../../../src/workflow/review/nextCommands.ts'
+import { statusExitCode, buildStatusReport } from '../../../src/workflow/review/statusReport.ts'
+import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { statusDocument, type StatusReport, statusText } from '../../../src/views/status.ts'
+import { renderStatusJson, type StatusReport, renderStatusText } from '../../../src/views/status.ts'
 import { built, playbook, stageOf } from '../../matrix/pairs.ts'
 import { starts } from '../../matrix/starts.ts'
 import { LOCKED } from '../../catalog/ucp/onTwin.ts'
@@ -29,12 +29,12 @@ beforeAll(async () => {
 
 async function reported(estate: Estate, of: Topology = topology): Promise<StatusReport> {
   const stage = stageOf(estate)
-  const clock = virtualClock(estate.clockMs)
+  const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(estate, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
-  return await reportOf(of, await survey(of, 'x', products, world, sessions), 'site.yml', world, sessions)
+  return await buildStatusReport(of, await surveyHosts(of, 'x', products, world, sessions), 'site.yml', world, sessions)
 }
 
 /** The whole cluster after one of the matrix's changes, some time later: self-reports have grown old by then. */
@@ -48,13 +48,13 @@ async function after(name: string, seconds = 300): Promise<StatusReport> {
 }
 
 const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(
-  JSON.parse(readFileSync(join(packageRoot(), 'schemas/status.schema.json'), 'utf8')) as object,
+  JSON.parse(readFileSync(join(findPackageRoot(), 'schemas/status.schema.json'), 'utf8')) as object,
 )
 
 describe('reportOf', () => {
   it('calls a cluster healthy that is as declared, with versions, ages, ends and margins', async () => {
     const report = await after('three replicas', 40)
-    expect(exitOfStatus(report)).toBe(0)
+    expect(statusExitCode(report)).toBe(0)
     expect(report.health.map(({ product, verdict, versions }) => [product, verdict, versions])).toEqual([
       ['Docker Engine', ['healthy'], [expect.stringMatching(/^19\.03/)]],
       ['UCP', ['healthy'], ['3.2.6']],
@@ -65,7 +65,7 @@ describe('reportOf', () => {
     expect(report.next).toEqual([])
     const overdue = [{ drill: 'storage-loss', file: 'drills/storage-loss.yml', everyDays: 90 }]
     // Typed out of habit it breaks nothing: the plan names the command that does.
-    expect(nextCommands({ ...report, overdue }, 'site.yml')).toEqual([
+    expect(suggestNextCommands({ ...report, overdue }, 'site.yml')).toEqual([
       'runbook drill plan drills/storage-loss.yml --mode live',
     ])
     const replicas = report.rows.filter(row => row.item.startsWith('DTR replica'))
@@ -82,7 +82,7 @@ describe('reportOf', () => {
       ended.map(() => ['RB0818', 'warning']),
     )
     expect(report.findings[1]?.help).toContain('`runbook plan site.yml`')
-    expect(validate(JSON.parse(statusDocument(report))), JSON.stringify(validate.errors)).toBe(true)
+    expect(validate(JSON.parse(renderStatusJson(report))), JSON.stringify(validate.errors)).toBe(true)
   })
 
   it('calls DTR degraded while its replicas are healthy and clients get nothing through the balancer', async () => {
@@ -141,14 +141,14 @@ describe('reportOf', () => {
     expect(found?.recipe).toBeTruthy()
     if (allowed !== undefined) expect(found?.allows).toContain(allowed)
     expect(report.recipes ?? []).toEqual(recipes)
-    expect(exitOfStatus(report)).toBe(code)
-    expect(validate(JSON.parse(statusDocument(report))), JSON.stringify(validate.errors)).toBe(true)
+    expect(statusExitCode(report)).toBe(code)
+    expect(validate(JSON.parse(renderStatusJson(report))), JSON.stringify(validate.errors)).toBe(true)
   })
 
   it('names a recipe before apply where apply would only wait', async () => {
     const report = await after('three, one stopped')
     const next = (recipe: string): string | undefined =>
-      nextCommands({ ...report, findings: [], recipes: [recipe] }, 'site.yml')[0]
+      suggestNextCommands({ ...report, findings: [], recipes: [recipe] }, 'site.yml')[0]
     expect(next('storage-loss')).toBe('runbook recover storage-loss site.yml --dry-run')
     expect(next('dtr-replica-loss')).toBe('runbook plan site.yml')
   })
@@ -156,12 +156,12 @@ describe('reportOf', () => {
   it('is never well beside an error', async () => {
     const estate = structuredClone(whole)
     const [host = ''] = topology.ucp?.managers ?? []
-    osOf(estate, host).freeDiskMb = 0
+    getOsState(estate, host).freeDiskMb = 0
     estate.clockMs += 40_000
     const report = await reported(estate)
     expect(report.findings.filter(one => one.code !== 'RB0818')).toMatchObject([{ severity: 'error', host }])
-    expect(statusText(report)).toMatch(/^\S+: degraded\n/)
-    expect(exitOfStatus(report)).toBe(18)
+    expect(renderStatusText(report)).toMatch(/^\S+: degraded\n/)
+    expect(statusExitCode(report)).toBe(18)
   })
 
   describe('where managers are locked after a restart, or in error', () => {
@@ -169,7 +169,7 @@ describe('reportOf', () => {
     const halted = async (state: 'locked' | 'error', hosts: readonly string[]): Promise<StatusReport> => {
       const estate = structuredClone(whole)
       const said = state === 'locked' ? LOCKED : EXPIRED
-      for (const host of hosts) engineState(estate, host).halted = { state, said }
+      for (const host of hosts) ensureEngineState(estate, host).halted = { state, said }
       estate.clockMs += 60_000
       return await reported(estate)
     }
@@ -185,7 +185,7 @@ describe('reportOf', () => {
       '%s on %j: exit %d, %s, and nothing removes or replaces them',
       async (state, hosts, code, is, up) => {
         const report = await halted(state, hosts)
-        expect(exitOfStatus(report)).toBe(code)
+        expect(statusExitCode(report)).toBe(code)
         expect(report.health[0]).toMatchObject({ product: 'Docker Engine', state: is })
         expect(report.quorums['swarm raft']).toMatchObject({ up, members: 3 })
         expect(report.recipes).toEqual(state === 'locked' ? ['ucp-locked'] : undefined)
@@ -197,14 +197,14 @@ describe('reportOf', () => {
         expect(new Set(report.next)).toEqual(
           new Set([`runbook explain ${rule}`, ...(state === 'locked' ? [recovery] : [])]),
         )
-        const shown = statusText(report)
+        const shown = renderStatusText(report)
         expect(shown).not.toMatch(
           /not installed|not in the swarm|none is stored|recover ucp-[mqt]|absent\.nodes|replaced|leave/,
         )
         expect(shown).toContain(state === 'locked' ? 'docker swarm unlock' : 'journalctl -u docker')
         // The balancer's view of them is what is left to do.
         expect(report.drift.filter(({ step }) => /^(ucp|docker)\./.test(step))).toEqual([])
-        expect(validate(JSON.parse(statusDocument(report))), JSON.stringify(validate.errors)).toBe(true)
+        expect(validate(JSON.parse(renderStatusJson(report))), JSON.stringify(validate.errors)).toBe(true)
       },
     )
 
@@ -212,7 +212,7 @@ describe('reportOf', () => {
       const estate = structuredClone(whole)
       const bare = await built('bare')
       Object.assign(estate.hosts, { m1: structuredClone(bare.hosts['m1']) })
-      for (const host of ['m2', 'm3']) engineState(estate, host).halted = { state: 'locked', said: LOCKED }
+      for (const host of ['m2', 'm3']) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
       const report = await reported(estate)
       expect(report.drift.filter(({ step }) => step.startsWith('ucp.'))).toEqual([])
       expect(report.recipes).toEqual(['ucp-locked'])
@@ -230,7 +230,7 @@ describe('reportOf', () => {
     const report = await after('three, two ghosts (majority lost for good)')
     expect(report.recipes).toEqual(['dtr-majority-loss'])
     expect(report.next[0]).toBe('runbook recover dtr-majority-loss site.yml --dry-run')
-    expect(statusText(report)).toMatch(/Recipe that fits\n {2}dtr-majority-loss/)
+    expect(renderStatusText(report)).toMatch(/Recipe that fits\n {2}dtr-majority-loss/)
     const one = await after('three, a manager cannot be reached')
     expect(one.next.at(-1)).toMatch(/^runbook recover ucp-manager-loss site\.yml --without m\d --dry-run$/)
     // An apply without that host would do nothing, and be advised again.
@@ -240,7 +240,7 @@ describe('reportOf', () => {
   it('of bare hosts says that nothing is installed, and of a finding first its page', async () => {
     const bare = await reported(await built('bare'))
     expect(bare.health.map(one => one.state)).toEqual(['absent', 'absent', 'absent'])
-    expect(exitOfStatus(bare)).toBe(18)
+    expect(statusExitCode(bare)).toBe(18)
     const report = await after('three, another client name')
     expect(report.next[0]).toMatch(/^runbook (explain RB\d{4}|plan)/)
   })
@@ -254,7 +254,7 @@ describe('reportOf', () => {
       .join('.')
     const row = async (license: string): Promise<StatusReport['rows'][number] | undefined> => {
       const estate = structuredClone(whole)
-      const swarm = swarmOf(estate, 'm1')?.swarm
+      const swarm = findSwarmOfHost(estate, 'm1')?.swarm
       if (swarm) swarm.configs['com.docker.license-0'] = license
       return (await reported(estate)).rows.find(one => one.item === 'UCP licence')
     }

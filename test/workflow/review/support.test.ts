@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { ProductHealth } from '../../../src/catalog/product.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { supportOf } from '../../../src/workflow/review/support.ts'
+import { reportSupportDates } from '../../../src/workflow/review/support.ts'
 import { playbook } from '../../matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
@@ -13,7 +13,7 @@ const runs = (product: string, ...versions: readonly string[]): ProductHealth =>
   wanted: versions[0] ?? '',
 })
 const on = (day: string, health: ProductHealth, of: Topology = topology) =>
-  supportOf(of, [health], Date.parse(day))
+  reportSupportDates(of, [health], Date.parse(day))
 
 describe('supportOf', () => {
   const msr = runs('DTR', '2.9.20')

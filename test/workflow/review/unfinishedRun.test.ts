@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type StatusReport, statusText } from '../../../src/views/status.ts'
+import { type StatusReport, renderStatusText } from '../../../src/views/status.ts'
 import { addUnfinishedRun } from '../../../src/workflow/review/unfinishedRun.ts'
 
 const report: StatusReport = {
@@ -15,7 +15,7 @@ function heldBy(run: string, ageSeconds: number): StatusReport {
 }
 
 it('names a run that broke off, and advises only to resume it', () => {
-  expect(statusText(heldBy('workflow', 600))).toContain('Run workflow (ann@desk, noon) broke off')
+  expect(renderStatusText(heldBy('workflow', 600))).toContain('Run workflow (ann@desk, noon) broke off')
   // The folder test/workflow stands for a run that was begun on this machine.
   expect(heldBy('workflow', 600).next).toEqual(['runbook resume workflow'])
   expect(heldBy('begun-elsewhere', 600).next).toEqual(['runbook resume --from-host m1 site.yml'])

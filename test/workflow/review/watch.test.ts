@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { watch } from '../../../src/workflow/review/watch.ts'
+import { watchStatus } from '../../../src/workflow/review/watch.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 
@@ -46,7 +46,7 @@ async function watched(
     }
     return Promise.resolve({ ...report, name: `look ${seen}` })
   }
-  const last = await watch(look, { everySeconds: 0, json, signal: end.signal }, io)
+  const last = await watchStatus(look, { everySeconds: 0, json, signal: end.signal }, io)
   expect(last.name).toBe(`look ${looks}`)
   return { out, drawn }
 }

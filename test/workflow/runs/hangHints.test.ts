@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { Event } from '../../../src/run/event.ts'
-import { lines } from '../../../src/views/lines.ts'
+import { createLogView } from '../../../src/views/lines.ts'
 import { withHangHints } from '../../../src/workflow/runs/hangHints.ts'
 import { example } from '../../sweep/examples.ts'
 
@@ -17,7 +17,7 @@ function hintedSeconds(eventsAt: (second: number) => readonly object[], reattach
   const write = (text: string): void => {
     if (text === `  runbook abort RUN ${JOIN}\n`) hinted.push(second)
   }
-  const view = withHangHints(lines(plan, write), plan, 'RUN', reattached)
+  const view = withHangHints(createLogView(plan, write), plan, 'RUN', reattached)
   for (; second <= 900; second += 10) {
     const at = new Date(second * 1000).toISOString()
     for (const event of eventsAt(second)) view.show({ at, step: JOIN, host: 'd3', ...event } as Event)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { inDoubtCommands } from '../../../src/workflow/runs/inDoubt.ts'
+import { formatInDoubtAdvice } from '../../../src/workflow/runs/inDoubt.ts'
 import type { Failure } from '../../../src/run/event.ts'
 import type { StepRun } from '../../../src/run/fold.ts'
 
@@ -11,13 +11,13 @@ const steps = (failure: Failure) =>
 
 it('names the step that is in doubt, and asks a host that was out of reach first', () => {
   const help = 'resume'
-  const lost = inDoubtCommands(
+  const lost = formatInDoubtAdvice(
     { steps: steps({ why: 'unreachable', host: 'a', detail: 'gone', help }) },
     'run-1',
   )
   expect(lost).toMatch(/^When a is reachable again, .*\n {2}runbook resume run-1\nLook at the host/)
   const shown = 'web join'
-  const gone = inDoubtCommands(
+  const gone = formatInDoubtAdvice(
     { steps: steps({ why: 'in-doubt', host: 'a', op: 0, shown, detail: 'gone' }) },
     'run-1',
   )
@@ -27,7 +27,7 @@ it('names the step that is in doubt, and asks a host that was out of reach first
 it('asks nobody about a step that only a store or an answer was missing for', () => {
   const help = 'resume'
   expect(
-    inDoubtCommands(
+    formatInDoubtAdvice(
       { steps: steps({ why: 'interrupted', host: 'a', detail: 'the disk is full', help }) },
       'run-1',
     ),

@@ -1,21 +1,21 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { processIo } from '../../../src/cli/processIo.ts'
+import { createProcessIo } from '../../../src/cli/processIo.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { virtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { simulatedHosts, stageFor, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
-import { lockHosts, requireUnlocked, self, unlockHosts } from '../../../src/workflow/runs/lock.ts'
-import { packageRoot } from '../../../src/workflow/terminal/package.ts'
+import { createSimulatedHosts, createSimulationStage, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { lockHosts, requireUnlocked, identifyController, unlockHosts } from '../../../src/workflow/runs/lock.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 
 it('names what goes on with a run, and what goes on with a drill', async () => {
-  const io = { ...processIo(false, true), err: () => undefined }
-  const playbook = await loadValidPlaybook(join(packageRoot(), 'playbooks', 'minimal.yml'), io)
-  const { estate } = await simulatedHosts(playbook)
+  const io = { ...createProcessIo(false, true), err: () => undefined }
+  const playbook = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'minimal.yml'), io)
+  const { estate } = await createSimulatedHosts(playbook)
   const { plan } = await surveySimulated(playbook, estate)
-  const connect = connectTwin(estate, stageFor(playbook, estate).models, virtualClock(estate.clockMs))
+  const connect = connectTwin(estate, createSimulationStage(playbook, estate).models, createVirtualClock(estate.clockMs))
   const sessions = openSessions(playbook.topology.hosts, connect)
   const left = async (run: string, more: { readonly drill?: true }): Promise<void> => {
     const held = await lockHosts(['m1'], plan, sessions, {
@@ -35,7 +35,7 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   // One that was killed here a moment ago: there is nothing to wait for.
   const last = estate.hosts['m1']?.custody?.leases.at(-1)
   if (last === undefined) throw new Error('m1 has no lease')
-  const killed = { table: self({}).process.table, pid: spawnSync('true').pid }
+  const killed = { table: identifyController({}).process.table, pid: spawnSync('true').pid }
   last.record = JSON.stringify({ ...(JSON.parse(last.record) as object), process: killed })
   delete last.ended
   await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest'
 import { stringify } from 'yaml'
-import { reach } from '../../../src/workflow/runs/fetchRun.ts'
+import { connectToPlaybookHosts } from '../../../src/workflow/runs/fetchRun.ts'
 import { lockHosts, unlockHosts } from '../../../src/workflow/runs/lock.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { simulateCluster } from '../../../src/workflow/review/simulated.ts'
-import { keptRun } from '../../../src/workflow/runs/runFolder.ts'
+import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
 import { abandon } from '../../../src/cli/verbs/abandon.ts'
 import { abort } from '../../../src/cli/verbs/abort.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
@@ -343,9 +343,9 @@ it('is gone on with after a backup and single commands, and not where one of the
   const site = await cluster(['one', 'two'], words => ended(words === 'two' ? code : 0))
   expect(await site.applying()).toBe(15)
   const [run = ''] = site.runs()
-  const { plan } = keptRun(join(site.io.cwd, 'runs'), run)
+  const { plan } = loadRun(join(site.io.cwd, 'runs'), run)
   const between = async (other: string, backup: boolean, result: string): Promise<void> => {
-    const { sessions } = await reach('site.yml', site.io)
+    const { sessions } = await connectToPlaybookHosts('site.yml', site.io)
     const options = { run: other, backup, lockTimeoutSeconds: 0, io: site.io }
     await unlockHosts(await lockHosts(['h1'], plan, sessions, options), 'released', result, site.io)
     await sessions.closeAll()
@@ -395,9 +395,9 @@ it('a run that was killed between taking its hosts and its first record can be g
   const site = await cluster(['one'], () => ended(code))
   expect(await site.applying()).toBe(15)
   const [run = ''] = site.runs()
-  const { at, plan } = keptRun(join(site.io.cwd, 'runs'), run)
+  const { at, plan } = loadRun(join(site.io.cwd, 'runs'), run)
   rmSync(at.journal)
-  const { sessions } = await reach('site.yml', site.io)
+  const { sessions } = await connectToPlaybookHosts('site.yml', site.io)
   const held = await lockHosts(['h1', 'h2'], plan, sessions, { run, lockTimeoutSeconds: 0, io: site.io })
   await unlockHosts(held, 'left', 'killed', site.io)
   await sessions.closeAll()

@@ -12,21 +12,21 @@ import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { keptDurations } from '../../../src/workflow/review/durations.ts'
+import { readRecentDurations } from '../../../src/workflow/review/durations.ts'
 import {
-  adoptRun,
-  giveUp,
-  keptRun,
-  newRun,
-  type Origin,
-  runIds,
-  typedRun,
+  storeFetchedRun,
+  markAbandoned,
+  loadRun,
+  createRunFolder,
+  type RunOrigin,
+  listRunIds,
+  formatRunArgument,
 } from '../../../src/workflow/runs/runFolder.ts'
 import { packageVersion } from '../../../src/workflow/terminal/package.ts'
 import { openJournal } from '../../../src/run/journal.ts'
 import { events, plan } from '../../views/sample.ts'
 
-const origin: Origin = {
+const origin: RunOrigin = {
   format: 'runbook.run/1',
   playbook: '/x/site.yml',
   named: 'site.yml',
@@ -39,7 +39,7 @@ beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'runbook-runs-'))))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 function start(runsDir: string, ms: number, playbook = origin.playbook): string {
-  const at = newRun(runsDir, plan, { ...origin, playbook }, ms)
+  const at = createRunFolder(runsDir, plan, { ...origin, playbook }, ms)
   const journal = openJournal(at.journal)
   for (const event of events.slice(0, 3)) journal.append(event)
   journal.close()
@@ -56,7 +56,7 @@ describe('runs', () => {
       '20260102-150505-site-1',
     ])
     expect([...ids].sort()).toEqual(ids)
-    const kept = keptRun(runs, undefined)
+    const kept = loadRun(runs, undefined)
     expect(kept.at.id).toBe(ids[2])
     expect(kept.plan).toEqual(plan)
     expect(kept.origin).toEqual({ ...origin, tool: packageVersion() })
@@ -64,18 +64,18 @@ describe('runs', () => {
     expect(statSync(kept.at.folder).mode & 0o777).toBe(0o700)
     for (const name of ['plan.json', 'run.json', 'journal.jsonl'])
       expect(statSync(join(kept.at.folder, name)).mode & 0o777).toBe(0o600)
-    expect(keptRun(runs, ids[0]).at.id).toBe(ids[0])
+    expect(loadRun(runs, ids[0]).at.id).toBe(ids[0])
   })
 
   it('takes the run that was begun last for the newest, also after the clock was set back', () => {
     const runs = join(folder, 'back')
     const ids = [nowMs, nowMs - 3_600_000, nowMs - 3_500_000].map(ms => start(runs, ms))
-    expect(runIds(runs)).toEqual(ids)
-    expect(keptRun(runs, undefined).at.id).toBe(ids[2])
+    expect(listRunIds(runs)).toEqual(ids)
+    expect(loadRun(runs, undefined).at.id).toBe(ids[2])
   })
 
   it('does not take a run for one that never began whose fetching was cut short, and fetches it whole later', () => {
-    const from = keptRun(join(folder, 'there'), start(join(folder, 'there'), nowMs))
+    const from = loadRun(join(folder, 'there'), start(join(folder, 'there'), nowMs))
     const { id, journal } = from.at
     const runs = join(folder, 'here')
     const files = { plan: from.plan, origin: from.origin, journal: readFileSync(journal) }
@@ -92,7 +92,7 @@ describe('runs', () => {
       syncBuiltinESMExports()
       let isWhole = true
       try {
-        adoptRun(runs, id, files)
+        storeFetchedRun(runs, id, files)
       } catch {
         isWhole = false
       } finally {
@@ -101,8 +101,8 @@ describe('runs', () => {
       }
       if (existsSync(join(runs, id, 'plan.json')))
         expect(existsSync(join(runs, id, 'journal.jsonl'))).toBe(true)
-      adoptRun(runs, id, files)
-      expect(keptRun(runs, id).past.events).toEqual(from.past.events)
+      storeFetchedRun(runs, id, files)
+      expect(loadRun(runs, id).past.events).toEqual(from.past.events)
       if (isWhole) return
       rmSync(runs, { recursive: true })
     }
@@ -116,18 +116,18 @@ describe('runs', () => {
       exit: 'usage',
       message: expect.stringContaining(`unfinished runs: ${first} (site.yml)`) as string,
     }
-    expect(() => keptRun(runs, undefined)).toThrow(expect.objectContaining(asks) as Error)
-    expect(keptRun(runs, first).at.id).toBe(first)
-    giveUp(keptRun(runs, first).at)
-    expect(keptRun(runs, undefined).at.id).toBe(second)
+    expect(() => loadRun(runs, undefined)).toThrow(expect.objectContaining(asks) as Error)
+    expect(loadRun(runs, first).at.id).toBe(first)
+    markAbandoned(loadRun(runs, first).at)
+    expect(loadRun(runs, undefined).at.id).toBe(second)
   })
 
   it('takes one that was killed before its first record for the newest, and no half-made folder', () => {
     const runs = join(folder, 'killed')
     start(runs, nowMs)
-    const { id } = newRun(runs, plan, origin, nowMs + 60_000)
+    const { id } = createRunFolder(runs, plan, origin, nowMs + 60_000)
     mkdirSync(join(runs, '20260102-150605-site-1'))
-    expect(keptRun(runs, undefined)).toMatchObject({ at: { id }, past: { events: [] } })
+    expect(loadRun(runs, undefined)).toMatchObject({ at: { id }, past: { events: [] } })
   })
 
   it('gives a run elsewhere in the same second another id, as hosts know effects by it', () => {
@@ -143,7 +143,7 @@ describe('runs', () => {
       exit: 'usage',
       message: expect.stringContaining(`cannot save the run in ${runs}`) as string,
     }
-    expect(() => newRun(runs, unwritable, origin, nowMs)).toThrow(expect.objectContaining(refused) as Error)
+    expect(() => createRunFolder(runs, unwritable, origin, nowMs)).toThrow(expect.objectContaining(refused) as Error)
     expect(readdirSync(runs)).toEqual([])
   })
 
@@ -152,25 +152,25 @@ describe('runs', () => {
     writeFileSync(file, '')
     const said = (what: string): Error =>
       expect.objectContaining({ exit: 'usage', message: expect.stringContaining(what) as string }) as Error
-    expect(() => keptRun(file, undefined)).toThrow(said(`the runs in ${file} cannot be read: ENOTDIR`))
+    expect(() => loadRun(file, undefined)).toThrow(said(`the runs in ${file} cannot be read: ENOTDIR`))
     const files = { plan, origin, journal: Buffer.from('') }
     expect(() => {
-      adoptRun(join(file, 'runs'), 'x', files)
+      storeFetchedRun(join(file, 'runs'), 'x', files)
     }).toThrow(said('cannot save the run in'))
-    expect(keptDurations(file)).toEqual({})
+    expect(readRecentDurations(file)).toEqual({})
   })
 
   it('names a run so that the command finds it: with its folder, unless that is the usual one', () => {
     const at = (runsDir: string) => ({ id: 'x', folder: join(runsDir, 'x'), journal: '' })
-    expect(typedRun(at('/site/.runbook/runs'), '/site')).toBe('x')
-    expect(typedRun(at('/srv/my runs'), '/site')).toBe("x --runs-dir '/srv/my runs'")
+    expect(formatRunArgument(at('/site/.runbook/runs'), '/site')).toBe('x')
+    expect(formatRunArgument(at('/srv/my runs'), '/site')).toBe("x --runs-dir '/srv/my runs'")
   })
 
   it('says which runs there are', () => {
     const runs = join(folder, 'b')
-    expect(() => keptRun(runs, undefined)).toThrow(/there is no run in/)
+    expect(() => loadRun(runs, undefined)).toThrow(/there is no run in/)
     const id = start(runs, nowMs)
-    expect(() => keptRun(runs, '../../etc')).toThrow(
+    expect(() => loadRun(runs, '../../etc')).toThrow(
       expect.objectContaining({ exit: 'usage', help: `runs, the newest first: ${id}` }) as Error,
     )
   })
@@ -179,7 +179,7 @@ describe('runs', () => {
     const runs = join(folder, 'c')
     const id = start(runs, nowMs)
     writeFileSync(join(runs, id, 'run.json'), '{"format":"runbook.run/9"}')
-    expect(() => keptRun(runs, undefined)).toThrow(
+    expect(() => loadRun(runs, undefined)).toThrow(
       /has the format runbook.run\/9, but this version reads runbook.run\/1/,
     )
   })

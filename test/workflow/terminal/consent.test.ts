@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { consent, requireName } from '../../../src/workflow/terminal/consent.ts'
+import { confirmPlan, requireClusterName } from '../../../src/workflow/terminal/consent.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { preview } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
 import { Quit } from '../../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { noPaint } from '../../../src/views/layout.ts'
@@ -15,7 +15,7 @@ async function asked(answer: string, rows: number, more: Partial<Io> = {}): Prom
   const question = (): Promise<string> => Promise.resolve(answer)
   const person = heard('/', { interactive: true, terminal, question, ...more })
   const finding = { code: 'RB0999', severity: 'warning', message: 'look', path: [] } as const
-  await consent(report(half, { findings: [{ finding }] }), person.io)
+  await confirmPlan(report(half, { findings: [{ finding }] }), person.io)
   return person.err
 }
 
@@ -41,7 +41,7 @@ it('asks for the name where what cannot be undone runs only because of an earlie
     return Promise.resolve('y')
   }
   const { io } = heard('/', { interactive: true, question })
-  const agreed = consent({ ...report(bare), plan, facts, outlooks: preview(plan, facts) }, io)
+  const agreed = confirmPlan({ ...report(bare), plan, facts, outlooks: forecastPlan(plan, facts) }, io)
   await expect(agreed).rejects.toMatchObject({ exit: 'unanswered' })
   expect(questions).toEqual(['\nNothing undoes 1 of these steps. Type toy to go on: '])
 })
@@ -56,13 +56,13 @@ it('says that nothing was changed when Ctrl-C is the answer', async () => {
 
 it('asks nothing about a plan in which nothing is to run', async () => {
   const person = heard('/')
-  await consent({ ...report(bare), outlooks: [] }, person.io)
+  await confirmPlan({ ...report(bare), outlooks: [] }, person.io)
   expect(person.err).toBe('')
 })
 
 it('advises to name the cluster by a flag that the command knows', async () => {
-  const help = async (args: Parameters<typeof requireName>[2]): Promise<unknown> =>
-    requireName(report(half), 'All goes', args, heard('/').io).catch((error: unknown) => (error as Quit).help)
+  const help = async (args: Parameters<typeof requireClusterName>[2]): Promise<unknown> =>
+    requireClusterName(report(half), 'All goes', args, heard('/').io).catch((error: unknown) => (error as Quit).help)
   expect(await help({})).toBe('confirm in advance with --yes-name site')
   // `resume --replan` of a reset or a restore.
   expect(await help({ continues: ['run'] })).toBe('confirm in advance with --yes')

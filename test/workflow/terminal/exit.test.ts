@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { exitOfRun, exits, Quit } from '../../../src/workflow/terminal/exit.ts'
+import { exitCodeOfRun, exits, Quit } from '../../../src/workflow/terminal/exit.ts'
 
 describe('exit codes', () => {
   it('are what scripts rely on', () => {
@@ -34,7 +34,7 @@ describe('exit codes', () => {
     ['stopped', 'SIGTERM', 143],
     [undefined, undefined, 130],
   ] as const)('a run that is %s after %s ends with %d', (outcome, signal, code) =>
-    expect(exitOfRun(outcome, signal)).toBe(code),
+    expect(exitCodeOfRun(outcome, signal)).toBe(code),
   )
 
   it('carry a message and a way on', () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buildSync } from 'esbuild'
 import { afterEach, describe, expect, it } from 'vitest'
-import { type Interrupt, onInterrupt } from '../../../src/workflow/terminal/signals.ts'
+import { type Interrupt, handleInterrupts } from '../../../src/workflow/terminal/signals.ts'
 
 /** Starts a program at a terminal of its own, closes that once the program has said something, and prints its exit code, or minus the signal. */
 const CLOSED_TERMINAL = `
@@ -26,7 +26,7 @@ afterEach(() => interrupt?.release())
 describe('onInterrupt', () => {
   it('stops gently at the first signal, at once at the second, and not at all at SIGHUP', () => {
     const told: string[] = []
-    interrupt = onInterrupt(
+    interrupt = handleInterrupts(
       signal => told.push(`first ${signal}`),
       signal => told.push(`second ${signal}`),
     )
@@ -41,7 +41,7 @@ describe('onInterrupt', () => {
 
   it('leaves no listener behind', () => {
     const before = process.listenerCount('SIGINT')
-    onInterrupt(
+    handleInterrupts(
       () => {},
       () => {},
     ).release()

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { steadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 
 const HOUR_MS = 3_600_000
 
 /** A machine's clock, and one that nobody can set. */
 function machine() {
   const time = { wallMs: 10 * HOUR_MS, passedMs: 5 }
-  const clock = steadyClock(
+  const clock = createSteadyClock(
     () => time.wallMs,
     () => time.passedMs,
   )

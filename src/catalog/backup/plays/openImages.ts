@@ -1,26 +1,26 @@
-import { answerTo, ask, type Facts, type Question } from '../../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts, type Question } from '../../../plan/fact.ts'
 import type { Finding } from '../../../plan/finding.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { plain } from '../../os/steps.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { folderOf } from '../../registry/config.ts'
+import { storageFolder } from '../../registry/config.ts'
 import { askMember } from '../../registry/facts.ts'
 import { folderScript } from '../../registry/scripts.ts'
-import { swarmIn } from '../../swarm/swarmIn.ts'
-import { stored } from '../facts.ts'
+import { getClusterSpec } from '../../swarm/swarmIn.ts'
+import { storedImagesFact } from '../facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../openScripts.ts'
 import { restoreFindings } from '../restoreFindings.ts'
 import { ROOM } from '../scripts.ts'
-import { fetch, type Found, folderOf as spoolOf } from './restore.ts'
-import { LONG_SECONDS } from './verify.ts'
+import { fetchArchive, type RestoreSource, restoreFolderOf } from './restore.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from './verify.ts'
 
 /** Returns the member and folder to which images are restored; undefined for object storage. */
-function placeOf({
+function findImageFolder({
   registry,
   storage,
 }: Topology): { readonly host: HostName; readonly at: string } | undefined {
-  const at = folderOf(storage)
+  const at = storageFolder(storage)
   const [host] = registry?.hosts ?? []
   return host === undefined || at === undefined ? undefined : { host, at }
 }
@@ -29,33 +29,33 @@ function placeOf({
  * Queries whether the storage has images, by default on the first member.
  * @param set the backup set that may be partly restored; '' for any
  */
-export function askImages(
+export function queryStoredImages(
   topology: Topology,
   set = '',
   host?: HostName,
 ): Question<'some' | 'begun' | 'restored'> | undefined {
-  const place = placeOf(topology)
-  return place && ask(stored, host ?? place.host, { at: place.at, set })
+  const place = findImageFolder(topology)
+  return place && factQuery(storedImagesFact, host ?? place.host, { at: place.at, set })
 }
 
-export function asksStored(topology: Topology, source: Found): readonly FactRef[] {
-  const question = askImages(topology, source.set.set)
+export function imageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
+  const question = queryStoredImages(topology, source.set.set)
   return question === undefined || (source.set.images?.kind ?? 'elsewhere') === 'elsewhere' ? [] : [question]
 }
 
 /** True if a member serves from storage that is not known to be empty, whose images are newer than the backup. */
-function stands(topology: Topology, facts: Facts, { set }: Found): boolean {
+function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
   const { registry } = topology
-  const question = askImages(topology, set.set)
-  if (question && answerTo(question, facts) === null) return false
-  return registry?.hosts.some(host => answerTo(askMember(registry, host), facts)?.serves) === true
+  const question = queryStoredImages(topology, set.set)
+  if (question && lookUpAnswer(question, facts) === null) return false
+  return registry?.hosts.some(host => lookUpAnswer(askMember(registry, host), facts)?.serves) === true
 }
 
 /** Reports why the set's images cannot or will not be restored. */
-export function openRestoreFindings(topology: Topology, facts: Facts, source: Found): readonly Finding[] {
+export function checkRegistryRestore(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { images, cluster, set, registry, parts } = source.set
   const isAlone = !parts.includes('swarm')
-  if (isAlone && (!topology.registry || swarmIn(topology)))
+  if (isAlone && (!topology.registry || getClusterSpec(topology)))
     return [
       restoreFindings.find(
         'RB0531',
@@ -65,7 +65,7 @@ export function openRestoreFindings(topology: Topology, facts: Facts, source: Fo
       ),
     ]
   if (!registry || !topology.registry) return []
-  const question = askImages(topology, set)
+  const question = queryStoredImages(topology, set)
   if (isAlone && cluster !== topology.name)
     return [
       restoreFindings.find(
@@ -84,7 +84,7 @@ export function openRestoreFindings(topology: Topology, facts: Facts, source: Fo
         'restore onto a folder or an NFS export, then move the images by `runbook migrate`',
       ),
     ]
-  if (images?.kind === 'copy' && question && isAlone && answerTo(question, facts) === 'some')
+  if (images?.kind === 'copy' && question && isAlone && lookUpAnswer(question, facts) === 'some')
     return [
       restoreFindings.find(
         'RB0536',
@@ -93,37 +93,37 @@ export function openRestoreFindings(topology: Topology, facts: Facts, source: Fo
         'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both',
       ),
     ]
-  if (images?.kind === 'snapshot' && stands(topology, facts, source))
+  if (images?.kind === 'snapshot' && isRegistryServing(topology, facts, source))
     return [
       restoreFindings.find(
         'RB0535',
         ['registry'],
         `the registry stands, so its images are left as they are, and snapshot ${set} is not brought back`,
-        `what was pushed since would be lost; who wants that gives the command on ${images.host}: ${words(images.restore, source).join(' ')}`,
+        `what was pushed since would be lost; who wants that gives the command on ${images.host}: ${substituteSetName(images.restore, source).join(' ')}`,
       ),
     ]
   return []
 }
 
 /** Extends the registry's play so that the images are restored before any member starts. */
-export function withImages(source: Found, play: Play): Play {
+export function withImageRestore(source: RestoreSource, play: Play): Play {
   return context => {
     const steps = play(context)
     const isMember = ({ kind }: Step): boolean => kind === 'registry.member'
     const before = steps.filter(step => !isMember(step))
     const needs = before.length > 0 ? before.map(({ id }) => id) : context.after
-    const restoreStep = imagesBack(context, source, needs)
+    const restoreStep = buildImageRestoreStep(context, source, needs)
     if (!restoreStep) return steps
     const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, restoreStep.id] })
     return [...before, restoreStep, ...steps.filter(isMember).map(afterRestore)]
   }
 }
 
-function imagesBack({ topology, facts }: Context, source: Found, needs: readonly StepId[]): Step | undefined {
+function buildImageRestoreStep({ topology, facts }: Context, source: RestoreSource, needs: readonly StepId[]): Step | undefined {
   const { images } = source.set
-  const common = { ...plain, section: 'Restore', needs, takes: { p50Seconds: 600, p90Seconds: 7200 } }
+  const common = { ...stepDefaults, section: 'Restore', needs, takes: { p50Seconds: 600, p90Seconds: 7200 } }
   if (images?.kind === 'snapshot')
-    return stands(topology, facts, source)
+    return isRegistryServing(topology, facts, source)
       ? undefined
       : {
           ...common,
@@ -131,26 +131,26 @@ function imagesBack({ topology, facts }: Context, source: Found, needs: readonly
           kind: 'restore.snapshot',
           title: `Restore the images from snapshot ${source.set.set}`,
           host: images.host,
-          run: [{ exec: { argv: words(images.restore, source) }, timeoutSeconds: LONG_SECONDS }],
+          run: [{ exec: { argv: substituteSetName(images.restore, source) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }],
           goal: [],
           opaque: true,
           withinSeconds: 0,
           risk: 'irreversible',
           inDoubt: 'ask',
         }
-  const place = placeOf(topology)
-  const question = askImages(topology, source.set.set)
+  const place = findImageFolder(topology)
+  const question = queryStoredImages(topology, source.set.set)
   if (images?.kind !== 'copy' || !place || !question || !topology.registry) return undefined
-  if (answerTo(question, facts) === 'some') return undefined
+  if (lookUpAnswer(question, facts) === 'some') return undefined
   const { host, at } = place
   const { registry } = topology
   // New hosts see the storage only after mounting it, and the images may turn out to be intact.
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
-    registry.hosts.every(member => answerTo(askMember(registry, member), facts) === null)
-  const asked = mayHaveSurvived ? ask(stored, host, { at, set: source.set.set, keepsImages: true }) : question
+    registry.hosts.every(member => lookUpAnswer(askMember(registry, member), facts) === null)
+  const asked = mayHaveSurvived ? factQuery(storedImagesFact, host, { at, set: source.set.set, keepsImages: true }) : question
   const done: Check = { ...asked, is: 'restored' }
-  const folder = spoolOf(source)
+  const folder = restoreFolderOf(source)
   const uid = String(topology.registry.uid)
   return {
     ...common,
@@ -167,10 +167,10 @@ function imagesBack({ topology, facts }: Context, source: Found, needs: readonly
         exec: { argv: ['sh', '-c', folderScript, 'runbook-registry-folder', at, uid] },
         timeoutSeconds: 60,
       },
-      fetch(source, 'images'),
+      fetchArchive(source, 'images'),
       {
         exec: { argv: ['sh', '-c', RESTORE_OPEN_IMAGES, 'runbook-restore-open-images', folder, at, uid] },
-        timeoutSeconds: LONG_SECONDS,
+        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
       },
     ],
     goal: [done],
@@ -178,6 +178,6 @@ function imagesBack({ topology, facts }: Context, source: Found, needs: readonly
   }
 }
 
-function words(argv: readonly string[], { set }: Found): readonly string[] {
+function substituteSetName(argv: readonly string[], { set }: RestoreSource): readonly string[] {
   return argv.map(word => word.replaceAll('{set}', set.set))
 }

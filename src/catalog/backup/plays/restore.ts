@@ -1,40 +1,40 @@
 import type { Check, HostName, Op, Step, StepId, StoreAddress } from '../../../plan/step.ts'
-import { atLeast } from '../../../plan/version.ts'
+import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { ReplicaSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { engineRuns } from '../../docker/engine.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
 import {
   certificateFlags,
-  dockerRun,
-  exportFlags,
+  bootstrapperCommand,
+  nfsMigrationFlags,
   reconfigureCommand,
-  RUN_LIMIT_SECONDS,
+  BOOTSTRAPPER_TIMEOUT_SECONDS,
 } from '../../dtr/commands.ts'
-import { mountsAs } from '../../dtr/mount.ts'
-import { wantedStorage } from '../../dtr/plays/objectStorage.ts'
-import { askSettings, managerOf, wantedOf } from '../../dtr/questions.ts'
-import { runScript } from '../../dtr/scripts.ts'
-import { plain } from '../../os/steps.ts'
+import { mountOptionsCheck } from '../../dtr/mount.ts'
+import { publicStorageSettings } from '../../dtr/plays/objectStorage.ts'
+import { askSettings, chooseHealthyManager, asDtrTopology } from '../../dtr/questions.ts'
+import { guardedRunScript } from '../../dtr/scripts.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
-import { managerChecks } from '../../ucp/cluster.ts'
-import { askBootstrapper, flagsFor, onSocket } from '../../ucp/commands.ts'
-import { isKept, LEDGER } from '../facts.ts'
+import { ucpManagerChecks } from '../../ucp/cluster.ts'
+import { askBootstrapper, pickExtraFlags, installerRunArgs } from '../../ucp/commands.ts'
+import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import {
-  BROUGHT_BACK,
+  MARK_IMAGES_RESTORED,
   CLEAR,
-  FED,
+  FEED_ARCHIVE,
   RESTORE_IMAGES,
   RESTORE_SWARM,
   ROOM,
-  STRIKE_OLD,
+  REMOVE_RESTORED_NODES,
   UNLOCK_KEY,
-  WANTED,
+  MARK_IMAGES_PENDING,
 } from '../scripts.ts'
-import { type BackupSet, fileOf, type PartName } from '../set.ts'
-import { LONG_SECONDS, recordOf } from './verify.ts'
+import { type BackupSet, archiveFileName, type PartName } from '../set.ts'
+import { ARCHIVE_TIMEOUT_SECONDS, buildBackupRecord } from './verify.ts'
 
 /** A verified backup set in its store. */
-export interface Found {
+export interface RestoreSource {
   readonly set: BackupSet
   readonly store: StoreAddress
   /** The recorded digest of each part. */
@@ -48,20 +48,20 @@ export interface Found {
 }
 
 /** Returns the folder on the hosts in which a set is staged for the restore. */
-export function folderOf({ spool, set }: Found): string {
+export function restoreFolderOf({ spool, set }: RestoreSource): string {
   return `${spool}/restore-${set.set}`
 }
 
 /** Returns the operation that downloads one archive of the set to a host. */
-export function fetch(source: Found, part: PartName): Op {
-  const file = fileOf(part)
+export function fetchArchive(source: RestoreSource, part: PartName): Op {
+  const file = archiveFileName(part)
   return {
     fetch: `${source.set.set}/${file}`,
-    to: `${folderOf(source)}/${file}`,
+    to: `${restoreFolderOf(source)}/${file}`,
     mode: '0600',
     sha256: source.sha256[part] ?? '',
     store: source.store,
-    timeoutSeconds: LONG_SECONDS,
+    timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
     ...(part === 'ucp' && source.passphrase !== undefined && { passphrase: source.passphrase }),
   }
 }
@@ -70,16 +70,16 @@ export function fetch(source: Found, part: PartName): Op {
  * Restores the swarm on the host it was backed up from, which becomes the only manager.
  * @param outlived surviving workers, which stay in the restored swarm
  */
-export function restoreSwarm(
+export function restoreSwarmStep(
   topology: Topology,
-  source: Found,
+  source: RestoreSource,
   needs: readonly StepId[],
   outlived: readonly HostName[],
 ): Step {
   const { host, address, clusterId } = source.set.swarm
-  const folder = folderOf(source)
+  const folder = restoreFolderOf(source)
   return {
-    ...plain,
+    ...stepDefaults,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
     title: `Restore the swarm from set ${source.set.set} on ${host}, its only manager for now`,
@@ -87,28 +87,28 @@ export function restoreSwarm(
     host,
     needs,
     requires: [
-      engineRuns(topology.docker, host),
+      engineRunningCheck(topology.docker, host),
       ...(topology.ucp ? [{ fact: 'ucp.node', host, is: null }] : []),
     ],
     run: [
-      fetch(source, 'papers'),
+      fetchArchive(source, 'papers'),
       { exec: { argv: ['sh', '-c', UNLOCK_KEY, 'runbook-restore-key', folder] }, timeoutSeconds: 60 },
-      fetch(source, 'swarm'),
+      fetchArchive(source, 'swarm'),
       {
         exec: { argv: ['sh', '-c', RESTORE_SWARM, 'runbook-restore-swarm', folder, address] },
         timeoutSeconds: 900,
       },
       // Record the set, so that `apply` does not install an empty DTR before DTR is restored.
       {
-        write: `${LEDGER}/${source.set.set}.json`,
-        content: `${JSON.stringify(recordOf(source.set, true))}\n`,
+        write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
+        content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
         mode: '0600',
       },
       ...(topology.ucp
         ? []
         : [
             {
-              exec: { argv: ['sh', '-c', STRIKE_OLD, 'runbook-restore-nodes', ...outlived] },
+              exec: { argv: ['sh', '-c', REMOVE_RESTORED_NODES, 'runbook-restore-nodes', ...outlived] },
               timeoutSeconds: 900,
             },
           ]),
@@ -130,17 +130,17 @@ export function restoreSwarm(
  * Restores UCP. The archive is decrypted in transit, so the passphrase never reaches the host.
  * @param outlived surviving workers, which stay in the restored swarm
  */
-export function restoreUcp(
+export function restoreUcpStep(
   topology: Topology,
   ucp: UcpSpec,
-  source: Found,
+  source: RestoreSource,
   needs: readonly StepId[],
   outlived: readonly HostName[],
 ): Step {
   const { host } = source.set.swarm
-  const folder = folderOf(source)
+  const folder = restoreFolderOf(source)
   return {
-    ...plain,
+    ...stepDefaults,
     id: `restore.ucp@${host}`,
     kind: 'restore.ucp',
     title: `Restore UCP ${ucp.version} from set ${source.set.set} on ${host}`,
@@ -148,26 +148,26 @@ export function restoreUcp(
     host,
     needs,
     requires: [
-      engineRuns(topology.docker, host),
+      engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
       { ...askBootstrapper(host), is: null },
     ],
     run: [
       { exec: { argv: ['sh', '-c', CLEAR, 'runbook-restore-clear', ...outlived] }, timeoutSeconds: 900 },
-      fetch(source, 'ucp'),
+      fetchArchive(source, 'ucp'),
       {
         exec: {
           argv: [
-            ...['sh', '-c', FED, 'runbook-restore-ucp', `${folder}/${fileOf('ucp')}`],
-            ...onSocket(['-i', '--log-driver', 'none']),
-            ...[ucp.image, 'restore', ...flagsFor(ucp, ['--force-minimums'])],
+            ...['sh', '-c', FEED_ARCHIVE, 'runbook-restore-ucp', `${folder}/${archiveFileName('ucp')}`],
+            ...installerRunArgs(['-i', '--log-driver', 'none']),
+            ...[ucp.image, 'restore', ...pickExtraFlags(ucp, ['--force-minimums'])],
           ],
         },
         timeoutSeconds: 3600,
         failsOn: FATAL_LINE,
       },
     ],
-    goal: managerChecks(ucp, host, host),
+    goal: ucpManagerChecks(ucp, host, host),
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 180, p90Seconds: 900 },
@@ -175,12 +175,12 @@ export function restoreUcp(
 }
 
 /** Turns DTR's install step into a restore of its metadata, with the same preconditions and goal. */
-export function restoreDtr({ topology, facts }: Context, source: Found, install: Step): Step {
-  const wanted = wantedOf(topology)
+export function restoreDtrStep({ topology, facts }: Context, source: RestoreSource, install: Step): Step {
+  const wanted = asDtrTopology(topology)
   const replica = wanted?.dtr.replicas.find(spec => spec.host === install.host)
   if (!wanted || !replica) return install
-  const run = { ...wanted, manager: managerOf(wanted, facts) }
-  const command = dockerRun(
+  const run = { ...wanted, manager: chooseHealthyManager(wanted, facts) }
+  const command = bootstrapperCommand(
     run,
     'restore',
     [
@@ -194,31 +194,31 @@ export function restoreDtr({ topology, facts }: Context, source: Found, install:
       String(replica.httpPort),
       '--replica-https-port',
       String(replica.httpsPort),
-      ...storageFlags(topology),
+      ...restoreStorageFlags(topology),
       ...certificateFlags(wanted.dtr),
-      ...flagsFor(wanted.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
+      ...pickExtraFlags(wanted.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
     ],
     // It is undocumented whether the archive's certificate is used, so pass the playbook's certificate explicitly.
     wanted.dtr.certificates?.key,
     ['-i', '--log-driver', 'none'],
   )
-  const file = `${folderOf(source)}/${fileOf('dtr')}`
+  const file = `${restoreFolderOf(source)}/${archiveFileName('dtr')}`
   const isInstallCommand = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('install')
   const at = install.run.findIndex(isInstallCommand)
   const exec: Op = {
     exec: {
       ...command,
       argv: [
-        ...['sh', '-c', runScript, 'runbook-dtr-restore', replica.id],
-        ...['sh', '-c', FED, 'runbook-restore-dtr', file],
+        ...['sh', '-c', guardedRunScript, 'runbook-dtr-restore', replica.id],
+        ...['sh', '-c', FEED_ARCHIVE, 'runbook-restore-dtr', file],
         ...command.argv,
       ],
     },
-    timeoutSeconds: LONG_SECONDS,
+    timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
     failsOn: FATAL_LINE,
   }
   const markPending: Op = {
-    exec: { argv: ['sh', '-c', WANTED, 'runbook-restore-wanted', folderOf(source)] },
+    exec: { argv: ['sh', '-c', MARK_IMAGES_PENDING, 'runbook-restore-wanted', restoreFolderOf(source)] },
     timeoutSeconds: 60,
   }
   return {
@@ -228,7 +228,7 @@ export function restoreDtr({ topology, facts }: Context, source: Found, install:
     title: `Restore the registry's metadata from set ${source.set.set} as replica ${replica.id} on ${replica.host}`,
     run: [
       ...install.run.slice(0, at),
-      fetch(source, 'dtr'),
+      fetchArchive(source, 'dtr'),
       ...(source.set.images?.kind === 'snapshot' ? [markPending] : []),
       exec,
       ...install.run.slice(at + 1),
@@ -239,19 +239,19 @@ export function restoreDtr({ topology, facts }: Context, source: Found, install:
 }
 
 /** Returns the check that the metadata is restored on this host and the image snapshot is still pending. */
-export function wantsSnapshot(host: HostName, source: Found): Check {
-  return isKept(host, folderOf(source), 'images.wanted')
+export function snapshotPendingCheck(host: HostName, source: RestoreSource): Check {
+  return archiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }
 
 /** Restores the set's images. This follows the metadata restore, which creates the replica's volume. */
-export function restoreImages(
+export function restoreImageSteps(
   topology: Topology,
-  source: Found,
+  source: RestoreSource,
   replica: ReplicaSpec,
   needs: readonly StepId[],
 ): readonly Step[] {
   const { images } = source.set
-  const folder = folderOf(source)
+  const folder = restoreFolderOf(source)
   const done: Check = {
     fact: 'backup.part',
     host: replica.host,
@@ -259,7 +259,7 @@ export function restoreImages(
     is: { kept: true },
   }
   const common = {
-    ...plain,
+    ...stepDefaults,
     section: 'Restore',
     needs,
     requires: [],
@@ -283,10 +283,10 @@ export function restoreImages(
             },
             timeoutSeconds: 60,
           },
-          fetch(source, 'images'),
+          fetchArchive(source, 'images'),
           {
             exec: { argv: ['sh', '-c', RESTORE_IMAGES, 'runbook-restore-images', folder, replica.id, place] },
-            timeoutSeconds: LONG_SECONDS,
+            timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
           },
         ],
       },
@@ -305,11 +305,11 @@ export function restoreImages(
       run: [
         {
           exec: { argv: restore.map(word => word.replaceAll('{set}', source.set.set)) },
-          timeoutSeconds: LONG_SECONDS,
+          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
         },
         {
           exec: {
-            argv: ['sh', '-c', BROUGHT_BACK, 'runbook-restore-mark', folder, replica.id],
+            argv: ['sh', '-c', MARK_IMAGES_RESTORED, 'runbook-restore-mark', folder, replica.id],
           },
           on: replica.host,
           timeoutSeconds: 60,
@@ -325,21 +325,21 @@ export function restoreImages(
  * Returns the one storage flag that `dtr restore` requires from 2.6 on. Object stores keep the archive's settings.
  * `restore` takes no NFS mount options, so such an export is attached afterwards by `reconfigure`.
  */
-function storageFlags({ storage, dtr }: Topology): readonly string[] {
+function restoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
   if (storage.kind === 'nfs' && storage.options === undefined) return ['--nfs-storage-url', storage.url]
-  return dtr && atLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []
+  return dtr && isVersionAtLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []
 }
 
 /** Attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts. */
-export function ontoExport({ topology, facts }: Context, restored: Step): readonly Step[] {
-  const wanted = wantedOf(topology)
+export function attachNfsExportSteps({ topology, facts }: Context, restored: Step): readonly Step[] {
+  const wanted = asDtrTopology(topology)
   const replica = wanted?.dtr.replicas.find(spec => spec.host === restored.host)
   const { storage } = topology
   if (!wanted || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
-  const run = { ...wanted, manager: managerOf(wanted, facts) }
+  const run = { ...wanted, manager: chooseHealthyManager(wanted, facts) }
   const { host } = replica
-  const mounted = mountsAs(storage, replica)
+  const mounted = mountOptionsCheck(storage, replica)
   return [
     {
       ...restored,
@@ -349,14 +349,14 @@ export function ontoExport({ topology, facts }: Context, restored: Step): readon
       needs: [restored.id],
       run: [
         {
-          exec: reconfigureCommand(run, replica, exportFlags(storage)),
-          timeoutSeconds: 2 * RUN_LIMIT_SECONDS,
+          exec: reconfigureCommand(run, replica, nfsMigrationFlags(storage)),
+          timeoutSeconds: 2 * BOOTSTRAPPER_TIMEOUT_SECONDS,
           failsOn: FATAL_LINE,
         },
       ],
       goal: [
         ...restored.goal,
-        { ...askSettings(wanted, replica), is: { storage: wantedStorage(storage) } },
+        { ...askSettings(wanted, replica), is: { storage: publicStorageSettings(storage) } },
         ...(mounted === undefined ? [] : [mounted]),
       ],
       takes: { p50Seconds: 90, p90Seconds: 900 },

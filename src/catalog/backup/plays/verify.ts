@@ -1,14 +1,14 @@
 import type { Check, HostName, Json, Op, Step, StepId } from '../../../plan/step.ts'
-import { plain } from '../../os/steps.ts'
-import { isKept, LEDGER } from '../facts.ts'
-import type { Making } from '../plan.ts'
-import { type BackupSet, fileOf, type PartName, proofOf, setProof } from '../set.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
+import type { BackupContext } from '../plan.ts'
+import { type BackupSet, archiveFileName, type PartName, expectedArchiveContents, expectedSetFields } from '../set.ts'
 
 /** Timeout for operations on archives, which can be many gigabytes. */
-export const LONG_SECONDS = 12 * 3600
+export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600
 
 /** Returns the record that managers keep of a set. A `restored` set does not count as a fresh backup. */
-export function recordOf(set: BackupSet, restored?: true): { readonly [key: string]: Json } {
+export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [key: string]: Json } {
   return {
     set: set.set,
     complete: true,
@@ -21,9 +21,9 @@ export function recordOf(set: BackupSet, restored?: true): { readonly [key: stri
 }
 
 /** Returns the step that reads the whole set back, verifies it, and records it on every manager. */
-export function verify(backup: Making, needs: readonly StepId[]): Step {
+export function verifyBackupStep(backup: BackupContext, needs: readonly StepId[]): Step {
   const { manager, managers, set, spec, folder, registry, open } = backup
-  const record = recordOf(set)
+  const record = buildBackupRecord(set)
   const hosts: { readonly [part in PartName]: HostName } = {
     papers: manager,
     swarm: backup.swarmHost ?? manager,
@@ -32,29 +32,29 @@ export function verify(backup: Making, needs: readonly StepId[]): Step {
     images: registry?.replica.host ?? open?.host ?? manager,
   }
   return {
-    ...plain,
+    ...stepDefaults,
     id: `backup.verify@${manager}`,
     kind: 'backup.verify',
     title: `Read all of set ${set.set} back, and mark it complete`,
     section: 'Backup',
     host: manager,
     needs,
-    requires: set.parts.map(part => isKept(hosts[part], folder, fileOf(part))),
+    requires: set.parts.map(part => archiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
     run: [
       {
         prove: [
-          { name: `${set.set}/set.json`, proof: setProof },
+          { name: `${set.set}/set.json`, proof: expectedSetFields },
           ...set.parts.map(part => ({
-            name: `${set.set}/${fileOf(part)}`,
-            proof: proofOf(part, set, spec.passphrase),
+            name: `${set.set}/${archiveFileName(part)}`,
+            proof: expectedArchiveContents(part, set, spec.passphrase),
           })),
         ],
         manifest: `${set.set}/SHA256SUMS`,
         store: spec.store,
-        timeoutSeconds: LONG_SECONDS,
+        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
       },
       ...managers.map((on): Op => ({
-        write: `${LEDGER}/${set.set}.json`,
+        write: `${BACKUP_RECORDS_DIR}/${set.set}.json`,
         content: `${JSON.stringify(record)}\n`,
         mode: '0600',
         on,

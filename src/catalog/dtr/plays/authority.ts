@@ -1,55 +1,55 @@
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
-import { recertify } from '../../ucp/plays/recertify.ts'
+import { replaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { reconfigureCommand } from '../commands.ts'
-import { askAsked } from '../questions.ts'
-import type { Making } from './converge.ts'
-import { section as ownSection } from './ready.ts'
-import { common, inTurn } from './reconfigure.ts'
+import { askLoginManager } from '../questions.ts'
+import type { DtrContext } from './converge.ts'
+import { DTR_SECTION } from './ready.ts'
+import { reconfigureStepDefaults, rollingReconfigureOps } from './reconfigure.ts'
 
 /** A shared heading keeps these steps together and in order in the printed plan. */
 const section = "Another authority for UCP's certificates"
 
-type Make = (needs: readonly StepId[]) => Step
+type StepFactory = (needs: readonly StepId[]) => Step
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. */
-export function authority(context: Making): readonly Make[] {
+export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] {
   const { renewal, losesItsManager } = context.intent
   const { certificates } = context.ucp
   if (!renewal)
     return losesItsManager
-      ? [needs => ({ ...tell(context, context.run.manager)(needs), section: ownSection })]
+      ? [needs => ({ ...switchLoginManagerStep(context, context.run.manager)(needs), section: DTR_SECTION })]
       : []
   if ('why' in renewal || !certificates) return []
   const { topology, ucp, facts } = context
   const { asks, detour, first, then } = renewal
   const renew =
-    (host: HostName, asked: HostName): Make =>
+    (host: HostName, asked: HostName): StepFactory =>
     needs => {
-      const step = recertify(topology, ucp, certificates, facts, host, needs)
-      return { ...step, section, requires: [...step.requires, isAsked(context, asked)] }
+      const step = replaceCertificateStep(topology, ucp, certificates, facts, host, needs)
+      return { ...step, section, requires: [...step.requires, usesLoginManagerCheck(context, asked)] }
     }
   return [
-    ...(detour ? [tell(context, asks)] : []),
+    ...(detour ? [switchLoginManagerStep(context, asks)] : []),
     ...first.map(host => renew(host, asks)),
-    ...(then ? [tell(context, then.ask, asks), renew(then.last, then.ask)] : []),
+    ...(then ? [switchLoginManagerStep(context, then.ask, asks), renew(then.last, then.ask)] : []),
   ]
 }
 
-function isAsked(context: Making, manager: HostName): Check {
-  return { ...askAsked(context, context.donor), is: { manager } }
+function usesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
+  return { ...askLoginManager(context, context.donor), is: { manager } }
 }
 
 /** Points DTR's logins at `manager` and trusts that manager's CA. An undo returns to `before`. */
-function tell(context: Making, manager: HostName, previousManager?: HostName): Make {
+function switchLoginManagerStep(context: DtrContext, manager: HostName, previousManager?: HostName): StepFactory {
   const { donor, wanted, run } = context
-  const contextFor = (host: HostName): Making => ({
+  const contextFor = (host: HostName): DtrContext => ({
     ...context,
     dtr: wanted.dtr,
     run: { ...run, dtr: wanted.dtr, manager: host },
   })
   const ops = (host: HostName) =>
-    inTurn(contextFor(host), reconfigureCommand(contextFor(host).run, donor, []))
-  const step = common(contextFor(manager), [])
+    rollingReconfigureOps(contextFor(host), reconfigureCommand(contextFor(host).run, donor, []))
+  const step = reconfigureStepDefaults(contextFor(manager), [])
   return needs => ({
     ...step,
     section,
@@ -60,14 +60,14 @@ function tell(context: Making, manager: HostName, previousManager?: HostName): M
     // A later step may switch managers again, so the first switch only promises a direct manager address.
     goal: [
       previousManager === undefined
-        ? { ...askAsked(context, donor), is: { direct: true } }
-        : isAsked(context, manager),
+        ? { ...askLoginManager(context, donor), is: { direct: true } }
+        : usesLoginManagerCheck(context, manager),
     ],
     ...(previousManager === undefined
       ? {}
       : {
           undo: {
-            goal: [isAsked(context, previousManager)],
+            goal: [usesLoginManagerCheck(context, previousManager)],
             run: ops(previousManager),
             withinSeconds: step.withinSeconds,
           },

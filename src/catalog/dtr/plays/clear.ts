@@ -1,27 +1,27 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askHelper } from '../questions.ts'
-import { clearScript } from '../scripts.ts'
-import type { Making } from './converge.ts'
-import { lane, section } from './ready.ts'
+import { removeHelperScript } from '../scripts.ts'
+import type { DtrContext } from './converge.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './ready.ts'
 
 /** Builds the step that removes an exited dtr-phase2 container, whose name would block the next installer run. */
-export function clear(_making: Making, replica: Pick<ReplicaSpec, 'host'>, needs: readonly StepId[]): Step {
+export function removeHelperStep(_making: DtrContext, replica: Pick<ReplicaSpec, 'host'>, needs: readonly StepId[]): Step {
   return {
     id: `dtr.clear@${replica.host}`,
     kind: 'dtr.clear',
     title: `Remove the helper container that an interrupted bootstrapper left on ${replica.host}`,
-    section,
+    section: DTR_SECTION,
     host: replica.host,
     needs,
     requires: [{ ...askHelper(replica), is: { running: false } }],
     during: [],
-    run: [{ exec: { argv: ['sh', '-c', clearScript, 'runbook-dtr-clear'] }, timeoutSeconds: 60 }],
+    run: [{ exec: { argv: ['sh', '-c', removeHelperScript, 'runbook-dtr-clear'] }, timeoutSeconds: 60 }],
     goal: [{ ...askHelper(replica), is: { running: false, left: false } }],
     withinSeconds: 10,
     risk: 'none',
     inDoubt: 'repeat',
-    lane,
+    lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }
 }

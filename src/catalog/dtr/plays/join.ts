@@ -1,18 +1,18 @@
 import type { Change, Check, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { putBack, takeOut } from '../../loadBalancer/bracket.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { isBackInService } from '../../docker/inService.ts'
-import { joinCommand, removeCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
-import { login } from '../facts.ts'
-import { askMark, askMember, askReplica, clusterIsWhole, isNotUnwell, replicaIsUp } from '../questions.ts'
-import { anewScript, leaveScript, wipeScript } from '../scripts.ts'
-import { type Making, replicaGoal } from './converge.ts'
-import { haveImage, isReadyNode, lane, readyForBootstrapper, section } from './ready.ts'
+import { backInServiceChecks } from '../../docker/inService.ts'
+import { joinCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { curlLoginConfig } from '../facts.ts'
+import { askInterruptedRun, askMember, askReplica, clusterHealthyCheck, healthyOrAbsentCheck, replicaUpChecks } from '../questions.ts'
+import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../scripts.ts'
+import { type DtrContext, replicaGoal } from './converge.ts'
+import { pullImageIfMissing, nodeReadyCheck, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
 
 /** Builds the step that adds a replica and waits until both it and the donor report a healthy cluster. */
-export function join(
-  context: Making,
+export function joinReplicaStep(
+  context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
   /** True if the replica replaces a member just removed, so its host must return to the load balancer. */
@@ -27,39 +27,39 @@ export function join(
           ...askMember(context, donor, replica.id),
           is: { ok: true, fresh: true, present: true, copies: true },
         },
-        ...isBackInService(context.topology, context.facts, replica.host, ['dtr']),
+        ...backInServiceChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
   const removal = removeCommand(run, donor, replica.id)
-  const marker = { fact: askMark(replica), pick: 'left' } as const
+  const marker = { fact: askInterruptedRun(replica), pick: 'left' } as const
   const removeFailedJoin = {
     ...removal,
     argv: [
-      ...['sh', '-c', anewScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id],
+      ...['sh', '-c', removeFailedJoinScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id],
       ...removal.argv,
     ],
-    stdin: login(ucp.adminUsername, ucp.adminPassword),
+    stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
   }
   return {
     id: `dtr.join@${replica.host}`,
     kind: 'dtr.join',
     title: `Join replica ${replica.id} on ${replica.host}`,
-    section,
+    section: DTR_SECTION,
     host: replica.host,
     needs,
     // If a member scheduled for removal has died since planning, a new plan must remove it first.
     requires: [
-      ...readyForBootstrapper(context),
-      isReadyNode(context, replica),
-      ...context.intent.leavers.map(member => isNotUnwell(context, donor, member.id)),
+      ...bootstrapperPreconditions(context),
+      nodeReadyCheck(context, replica),
+      ...context.intent.leavers.map(member => healthyOrAbsentCheck(context, donor, member.id)),
     ],
     during: [],
     run: [
-      { await: [answers(context, donor)], withinSeconds: 600 },
-      haveImage(context),
+      { await: [donorHealthyCheck(context, donor)], withinSeconds: 600 },
+      pullImageIfMissing(context),
       // Remove the member left by an interrupted join, because an unhealthy member blocks all joins.
-      { exec: removeFailedJoin, on: donor.host, timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
-      { await: [clusterIsWhole(context, donor)], withinSeconds: 600 },
+      { exec: removeFailedJoin, on: donor.host, timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE },
+      { await: [clusterHealthyCheck(context, donor)], withinSeconds: 600 },
       ...(wipeLeftovers
         ? [
             {
@@ -68,36 +68,36 @@ export function join(
             },
           ]
         : []),
-      { exec: joinCommand(run, replica, donor), timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
+      { exec: joinCommand(run, replica, donor), timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE },
       {
         await: [
-          ...replicaIsUp(context, replica),
-          clusterIsWhole(context, replica),
-          clusterIsWhole(context, donor),
+          ...replicaUpChecks(context, replica),
+          clusterHealthyCheck(context, replica),
+          clusterHealthyCheck(context, donor),
         ],
         withinSeconds: 600,
       },
       // The removal drained the host in the load balancer, so enable it again.
-      ...(isReplacement ? putBack(context.topology, context.facts, replica.host) : []),
+      ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
     ],
     goal: [...replicaGoal(context, replica), ...rejoinChecks],
     withinSeconds: 300,
     risk: 'none',
     // Safe to repeat: the script cleans up after an interrupted join, and a running job is reattached.
     inDoubt: 'repeat',
-    lane,
+    lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 150, p90Seconds: 300 },
-    undo: leaves(context, replica),
+    undo: undoJoin(context, replica),
   }
 }
 
 /** Returns a check that the donor itself is healthy, regardless of the other members. */
-function answers(context: Making, donor: ReplicaSpec): Check {
+function donorHealthyCheck(context: DtrContext, donor: ReplicaSpec): Check {
   return { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } }
 }
 
 /** Builds the undo of a join: removes the replica from the database if it is a member, then cleans its host. */
-function leaves(context: Making, replica: ReplicaSpec): Change {
+function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
   const { donor, run, ucp, topology, facts } = context
   const gone: Check = { ...askMember(context, donor, replica.id), is: null }
   const remove = removeCommand(run, donor, replica.id)
@@ -105,22 +105,22 @@ function leaves(context: Making, replica: ReplicaSpec): Change {
     goal: [gone, { ...askReplica(replica), is: null }],
     run: [
       {
-        await: [answers(context, donor)],
+        await: [donorHealthyCheck(context, donor)],
         withinSeconds: 120,
       },
-      ...takeOut(topology, facts, replica.host),
-      { ...haveImage(context), on: donor.host },
+      ...takeOutOfBalancers(topology, facts, replica.host),
+      { ...pullImageIfMissing(context), on: donor.host },
       {
         exec: {
           ...remove,
           argv: [
-            ...['sh', '-c', leaveScript, 'runbook-dtr-leave', String(donor.httpsPort), replica.id],
+            ...['sh', '-c', removeIfMemberScript, 'runbook-dtr-leave', String(donor.httpsPort), replica.id],
             ...remove.argv,
           ],
-          stdin: login(ucp.adminUsername, ucp.adminPassword),
+          stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
         },
         on: donor.host,
-        timeoutSeconds: RUN_LIMIT_SECONDS,
+        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
       { await: [gone], withinSeconds: 300 },

@@ -1,18 +1,18 @@
 import type { Check, Op, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { reconfigureCommand, removeCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
-import { login } from '../facts.ts'
-import { askCluster, askPing, stateOf } from '../questions.ts'
-import { tryScript, unlessLoginWorksScript } from '../scripts.ts'
-import type { Making } from './converge.ts'
-import { haveImage, readyForBootstrapper } from './ready.ts'
-import { common } from './reconfigure.ts'
+import { reconfigureCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { curlLoginConfig } from '../facts.ts'
+import { askCluster, askPing, replicaRunState } from '../questions.ts'
+import { ignoreFailureScript, unlessLoginWorksScript } from '../scripts.ts'
+import type { DtrContext } from './converge.ts'
+import { pullImageIfMissing, bootstrapperPreconditions } from './ready.ts'
+import { reconfigureStepDefaults } from './reconfigure.ts'
 
 /** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */
-export function moveLogins(context: Making, needs: readonly StepId[]): Step {
+export function moveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { donor, run, ucp } = context
-  const present = run.dtr.replicas.filter(replica => stateOf(replica, context.facts) === 'running')
+  const present = run.dtr.replicas.filter(replica => replicaRunState(replica, context.facts) === 'running')
   const goal: readonly Check[] = [
     { ...askCluster(context, donor), is: { writable: true } },
     ...present.map(replica => ({ ...askPing(replica), is: { database: true } })),
@@ -20,13 +20,13 @@ export function moveLogins(context: Making, needs: readonly StepId[]): Step {
   const dead = findDeadReplicas(context)
   const removal = dead.length === 0 ? '' : `Remove replica ${dead.join(', ')} for good, then make`
   return {
-    ...common(context, needs),
+    ...reconfigureStepDefaults(context, needs),
     id: `dtr.login@${donor.host}`,
     kind: 'dtr.login',
     title: `${removal || 'Make'} the registry check logins with UCP on ${run.manager}`,
-    requires: [...readyForBootstrapper(context), { ...askPing(donor), is: { database: true } }],
+    requires: [...bootstrapperPreconditions(context), { ...askPing(donor), is: { database: true } }],
     run: [
-      haveImage(context),
+      pullImageIfMissing(context),
       ...dead.map(id => tryToRemove(context, id)),
       moveLoginsIfFailing(context, donor),
     ],
@@ -35,41 +35,41 @@ export function moveLogins(context: Making, needs: readonly StepId[]): Step {
     withinSeconds: 120,
     ...(dead.length > 0 && { risk: 'irreversible' }),
     ...(dead.length === 0 &&
-      mayGetManagerBack(context) && { mayFollow: { checks: goal, hosts: ucp.managers } }),
+      hasFailingManagers(context) && { mayFollow: { checks: goal, hosts: ucp.managers } }),
   }
 }
 
 /** Runs `reconfigure` against the healthy manager, unless the replica accepts the administrator's login. */
-export function moveLoginsIfFailing({ run, ucp }: Making, replica: ReplicaSpec): Op {
+export function moveLoginsIfFailing({ run, ucp }: DtrContext, replica: ReplicaSpec): Op {
   const command = reconfigureCommand(run, replica, [])
   const guard = ['sh', '-c', unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)]
   return {
     exec: {
       ...command,
       argv: [...guard, ...command.argv],
-      stdin: login(ucp.adminUsername, ucp.adminPassword),
+      stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
     },
-    timeoutSeconds: RUN_LIMIT_SECONDS + 600 * run.dtr.replicas.length,
+    timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS + 600 * run.dtr.replicas.length,
     failsOn: FATAL_LINE,
   }
 }
 
-function mayGetManagerBack({ intent }: Making): boolean {
+function hasFailingManagers({ intent }: DtrContext): boolean {
   return intent.census.failingManagers.length > 0
 }
 
 /** Returns the ids of absent replicas that run nowhere. `reconfigure` fails while they are members. */
-function findDeadReplicas({ topology, intent }: Making): readonly string[] {
+function findDeadReplicas({ topology, intent }: DtrContext): readonly string[] {
   const isRunning = (id: string): boolean =>
     intent.census.carried.some(replica => replica.id === id && replica.running)
   return (topology.absent?.replicas ?? []).filter(id => !isRunning(id))
 }
 
 /** Removes a replica and ignores errors, because membership cannot be checked while logins fail. */
-function tryToRemove({ run, donor }: Making, id: string): Op {
+function tryToRemove({ run, donor }: DtrContext, id: string): Op {
   const command = removeCommand(run, donor, id)
   return {
-    exec: { ...command, argv: ['sh', '-c', tryScript, 'runbook-dtr-try', ...command.argv] },
-    timeoutSeconds: RUN_LIMIT_SECONDS,
+    exec: { ...command, argv: ['sh', '-c', ignoreFailureScript, 'runbook-dtr-try', ...command.argv] },
+    timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
   }
 }

@@ -1,40 +1,40 @@
-import { answerTo } from '../../../plan/fact.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Json, Step, StepId, Value } from '../../../plan/step.ts'
 import type { StorageSpec } from '../../../playbook/topology.ts'
-import { jsonBody } from '../../docker/api.ts'
-import { login } from '../facts.ts'
-import { isSamePlace } from '../changes.ts'
-import { askPing, askSettings, clusterIsWhole } from '../questions.ts'
-import { apiScript, steadyScript } from '../scripts.ts'
-import type { Making } from './converge.ts'
-import { section } from './ready.ts'
+import { buildJsonBody } from '../../docker/api.ts'
+import { curlLoginConfig } from '../facts.ts'
+import { isSameStorageLocation } from '../changes.ts'
+import { askPing, askSettings, clusterHealthyCheck } from '../questions.ts'
+import { apiScript, awaitStableHealthScript } from '../scripts.ts'
+import type { DtrContext } from './converge.ts'
+import { DTR_SECTION } from './ready.ts'
 
 type ObjectStorage = Exclude<StorageSpec, { kind: 'local' | 'path' | 'nfs' }>
 
-const COMMON = '"delete":{"enabled":true},"maintenance":{"readonly":{"enabled":false}}'
+const COMMON_STORAGE_JSON = '"delete":{"enabled":true},"maintenance":{"readonly":{"enabled":false}}'
 
 /** Builds the step that sets the object store while the registry is empty. A later change could erase all tags. */
-export function objectStorage(context: Making, needs: readonly StepId[]): readonly Step[] {
+export function planObjectStorage(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { donor, topology, ucp } = context
   const { storage } = topology
   if (storage.kind === 'local' || storage.kind === 'path' || storage.kind === 'nfs') return []
   const body: Value = {
-    join: [`{"storage":{${COMMON},`, ...driver(storage), '}}'],
+    join: [`{"storage":{${COMMON_STORAGE_JSON},`, ...storageDriverJson(storage), '}}'],
   }
   const path = '/api/v0/admin/settings/registry/simple'
-  const settings = answerTo(askSettings(context, donor), context.facts)
+  const settings = lookUpAnswer(askSettings(context, donor), context.facts)
   // For a registry in use, check only the setting: a storage outage must not trigger this step.
   const isInUse = settings?.empty === false
   const works: readonly Check[] = isInUse
     ? []
     : [{ ...askPing(donor), is: { code: 200, healthy: true, database: true } }]
-  const isElsewhere = settings?.storage !== undefined && !isSamePlace(storage, settings.storage)
+  const isElsewhere = settings?.storage !== undefined && !isSameStorageLocation(storage, settings.storage)
   return [
     {
       id: `dtr.storage@${donor.host}`,
       kind: 'dtr.storage',
       title: `Set the registry's storage to ${storage.kind} while it is empty`,
-      section,
+      section: DTR_SECTION,
       host: donor.host,
       needs,
       requires: [{ ...askSettings(context, donor), is: { empty: true } }],
@@ -46,21 +46,21 @@ export function objectStorage(context: Making, needs: readonly StepId[]): readon
               ...['sh', '-c', apiScript, 'runbook-dtr-api', 'PUT', String(donor.httpsPort), path],
               '200 201 202 204',
             ],
-            stdin: { join: [login(ucp.adminUsername, ucp.adminPassword), 'data = ', { json: body }, '\n'] },
+            stdin: { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), 'data = ', { json: body }, '\n'] },
           },
           timeoutSeconds: 120,
         },
         // Wait for stable health, because DTR accepts the settings even if it cannot reach the store.
         {
-          exec: { argv: ['sh', '-c', steadyScript, 'runbook-dtr-steady', String(donor.httpsPort)] },
+          exec: { argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', String(donor.httpsPort)] },
           timeoutSeconds: 300,
         },
-        { await: [...works, clusterIsWhole(context, donor)], withinSeconds: 120 },
+        { await: [...works, clusterHealthyCheck(context, donor)], withinSeconds: 120 },
       ],
       goal: [
         {
           ...askSettings(context, donor),
-          is: { storage: isElsewhere ? exactStorage(storage) : wantedStorage(storage) },
+          is: { storage: isElsewhere ? storageLocationSettings(storage) : publicStorageSettings(storage) },
         },
         ...works,
       ],
@@ -73,13 +73,13 @@ export function objectStorage(context: Making, needs: readonly StepId[]): readon
 }
 
 /** Builds the `storage` section of DTR's settings as JSON; undefined unless the storage is an object store. */
-export function storageSection(storage: StorageSpec): readonly Value[] | undefined {
+export function storageSectionJson(storage: StorageSpec): readonly Value[] | undefined {
   if (storage.kind === 'local' || storage.kind === 'path' || storage.kind === 'nfs') return undefined
-  return [`{${COMMON},`, ...driver(storage), '}']
+  return [`{${COMMON_STORAGE_JSON},`, ...storageDriverJson(storage), '}']
 }
 
 /** Returns the non-secret storage settings in the format of the `dtr.settings` fact. */
-export function wantedStorage(storage: StorageSpec): { readonly [key: string]: Json } {
+export function publicStorageSettings(storage: StorageSpec): { readonly [key: string]: Json } {
   switch (storage.kind) {
     case 'local':
       return { kind: 'local' }
@@ -99,18 +99,18 @@ export function wantedStorage(storage: StorageSpec): { readonly [key: string]: J
 }
 
 /** Returns the non-secret storage settings, including the root directory and endpoint if the playbook sets them. */
-export function exactStorage(storage: StorageSpec): { readonly [key: string]: Json } {
+export function storageLocationSettings(storage: StorageSpec): { readonly [key: string]: Json } {
   const root = 'rootDirectory' in storage ? storage.rootDirectory : ''
   const endpoint = storage.kind === 's3' ? (storage.endpoint ?? '') : ''
   return {
-    ...wantedStorage(storage),
+    ...publicStorageSettings(storage),
     ...(root === '' ? {} : { rootdirectory: root }),
     ...(endpoint === '' ? {} : { regionendpoint: endpoint }),
   }
 }
 
 /** Builds the storage driver's JSON, such as `"s3":{…}`. Secrets are inserted at run time. */
-function driver(storage: ObjectStorage): readonly Value[] {
+function storageDriverJson(storage: ObjectStorage): readonly Value[] {
   switch (storage.kind) {
     case 's3': {
       const { accessKey, secretKey, secure, skipVerify, v4auth } = storage
@@ -122,16 +122,16 @@ function driver(storage: ObjectStorage): readonly Value[] {
       }
       const keys = accessKey && secretKey ? { accesskey: accessKey, secretkey: secretKey } : {}
       const flags = `,"secure":${String(secure)},"skipverify":${String(skipVerify)},"v4auth":${String(v4auth)}}`
-      return ['"s3":', unclosed(jsonBody({ ...publicSettings, ...keys })), flags]
+      return ['"s3":', dropClosingBrace(buildJsonBody({ ...publicSettings, ...keys })), flags]
     }
     case 'azure': {
       const { accountName, accountKey, container, realm } = storage
-      return ['"azure":', jsonBody({ accountname: accountName, accountkey: accountKey, container, realm })]
+      return ['"azure":', buildJsonBody({ accountname: accountName, accountkey: accountKey, container, realm })]
     }
     case 'gcs':
       return [
         '"gcs":',
-        unclosed(jsonBody({ bucket: storage.bucket, rootdirectory: storage.rootDirectory })),
+        dropClosingBrace(buildJsonBody({ bucket: storage.bucket, rootdirectory: storage.rootDirectory })),
         // Embed the key as a JSON object; `keyfile` would have to be a path inside the registry's container.
         ',"credentials":',
         storage.keyFile,
@@ -144,13 +144,13 @@ function driver(storage: ObjectStorage): readonly Value[] {
         ...(domain !== undefined && { domain }),
         ...(region !== undefined && { region }),
       }
-      return ['"swift":', jsonBody({ authurl: authUrl, username, password, container, ...place })]
+      return ['"swift":', buildJsonBody({ authurl: authUrl, username, password, container, ...place })]
     }
   }
 }
 
 /** Drops the closing brace of a JSON object so that non-string members can be appended. */
-function unclosed(body: Value): Value {
+function dropClosingBrace(body: Value): Value {
   if (typeof body === 'object' && 'join' in body) return { join: body.join.slice(0, -1) }
   return body
 }

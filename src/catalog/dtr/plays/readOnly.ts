@@ -1,31 +1,31 @@
 import type { Change, Op, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { plain } from '../../os/steps.ts'
-import { login } from '../facts.ts'
-import { askSettings, type Wanted } from '../questions.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { curlLoginConfig } from '../facts.ts'
+import { askSettings, type DtrTopology } from '../questions.ts'
 import { apiScript } from '../scripts.ts'
 
 /** Builds the step that switches DTR's read-only mode on or off. Pulls work in both modes. */
-export function readOnly(
-  wanted: Wanted,
+export function readOnlyModeStep(
+  wanted: DtrTopology,
   replica: ReplicaSpec,
   isReadOnly: boolean,
   needs: readonly StepId[],
-): Pick<Step, 'id' | 'kind' | 'host' | 'needs' | 'undo'> & typeof plain & Change {
+): Pick<Step, 'id' | 'kind' | 'host' | 'needs' | 'undo'> & typeof stepDefaults & Change {
   const { host } = replica
   return {
-    ...plain,
+    ...stepDefaults,
     id: `dtr.${isReadOnly ? 'close' : 'open'}@${host}`,
     kind: isReadOnly ? 'dtr.close' : 'dtr.open',
     host,
     needs,
-    ...set(wanted, replica, isReadOnly),
+    ...setReadOnlyMode(wanted, replica, isReadOnly),
     // A rollback never makes the registry read-only again.
-    undo: isReadOnly ? set(wanted, replica, false) : { run: [], goal: [], withinSeconds: 0 },
+    undo: isReadOnly ? setReadOnlyMode(wanted, replica, false) : { run: [], goal: [], withinSeconds: 0 },
   }
 }
 
-function set(wanted: Wanted, replica: ReplicaSpec, isReadOnly: boolean): Change {
+function setReadOnlyMode(wanted: DtrTopology, replica: ReplicaSpec, isReadOnly: boolean): Change {
   const { ucp } = wanted
   const data = JSON.stringify(JSON.stringify({ readOnlyRegistry: isReadOnly }))
   const run: Op = {
@@ -34,7 +34,7 @@ function set(wanted: Wanted, replica: ReplicaSpec, isReadOnly: boolean): Change 
         ...['sh', '-c', apiScript, 'runbook-dtr-api', 'POST', String(replica.httpsPort)],
         ...['/api/v0/meta/settings', '200 202'],
       ],
-      stdin: { join: [login(ucp.adminUsername, ucp.adminPassword), `data = ${data}\n`] },
+      stdin: { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), `data = ${data}\n`] },
     },
     timeoutSeconds: 90,
   }

@@ -1,20 +1,20 @@
-import { ask } from '../../../plan/fact.ts'
+import { factQuery } from '../../../plan/fact.ts'
 import type { Check, Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { waitForPeers } from '../../docker/inService.ts'
-import { takeOut } from '../../loadBalancer/bracket.ts'
-import { engineIsOff, type SeenMember, type Stray } from '../members.ts'
-import { destroyCommand, removeCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
-import { half, login } from '../facts.ts'
-import { askMember, askReplica, isNotUnwell } from '../questions.ts'
-import { unknownScript } from '../scripts.ts'
-import type { Making } from './converge.ts'
-import { haveImage, lane, readyForBootstrapper, section } from './ready.ts'
+import { takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { isEngineStopped, type ObservedMember, type StrayReplica } from '../members.ts'
+import { destroyCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
+import { askMember, askReplica, healthyOrAbsentCheck } from '../questions.ts'
+import { assertNotMemberScript } from '../scripts.ts'
+import type { DtrContext } from './converge.ts'
+import { pullImageIfMissing, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
 
 /** Builds the step that drains a member and removes it. Removing a healthy member requires all others to be healthy. */
-export function remove(
-  context: Making,
-  member: SeenMember,
+export function removeReplicaStep(
+  context: DtrContext,
+  member: ObservedMember,
   staying: readonly string[],
   needs: readonly StepId[],
   /** True if the same replica id joins again later in the plan. */
@@ -32,47 +32,47 @@ export function remove(
     id: `dtr.remove@${donor.host}:${member.id}`,
     kind: 'dtr.remove',
     title: `Remove ${isHealthy ? '' : `${member.state} `}replica ${member.id}${where} for good`,
-    section,
+    section: DTR_SECTION,
     host: donor.host,
     needs,
-    requires: [...readyForBootstrapper(context), ...(isHealthy ? staying : [donor.id]).map(healthyCheck)],
+    requires: [...bootstrapperPreconditions(context), ...(isHealthy ? staying : [donor.id]).map(healthyCheck)],
     during: [],
     run: [
       ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
-      ...(member.host === undefined ? [] : takeOut(topology, facts, member.host)),
-      haveImage(context),
+      ...(member.host === undefined ? [] : takeOutOfBalancers(topology, facts, member.host)),
+      pullImageIfMissing(context),
       {
         exec: removeCommand(run, donor, member.id),
-        timeoutSeconds: RUN_LIMIT_SECONDS,
+        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
       { await: [gone, ...(isHealthy ? staying : [donor.id]).map(healthyCheck)], withinSeconds: 600 },
     ],
     // Goals must still hold at the end of the run, so an id that rejoins may be a healthy member.
     goal: willRejoin
-      ? [isNotUnwell(context, donor, member.id), ...noHalf(member)]
-      : [gone, ...nothingLeft(context, member)],
+      ? [healthyOrAbsentCheck(context, donor, member.id), ...noIncompleteReplicaChecks(member)]
+      : [gone, ...replicaGoneChecks(context, member)],
     withinSeconds: 120,
     risk: 'irreversible',
     // Safe to repeat: the goal is checked first, so a removed member is not removed twice.
     inDoubt: 'repeat',
-    lane,
+    lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 75, p90Seconds: 600 },
   }
 }
 
 /** Builds the step that deletes a non-member replica. Membership is rechecked: `destroy` would leave a dead member. */
-export function destroy(context: Making, stray: Stray, needs: readonly StepId[]): Step {
+export function destroyStrayStep(context: DtrContext, stray: StrayReplica, needs: readonly StepId[]): Step {
   const { donor, run, ucp } = context
   return {
     id: `dtr.destroy@${stray.host}:${stray.id}`,
     kind: 'dtr.destroy',
     title: `Destroy what is left of replica ${stray.id} on ${stray.host}, which the registry does not know`,
-    section,
+    section: DTR_SECTION,
     host: stray.host,
     needs,
     requires: [
-      ...readyForBootstrapper(context),
+      ...bootstrapperPreconditions(context),
       { ...askMember(context, donor, stray.id), is: null },
       { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } },
     ],
@@ -80,37 +80,37 @@ export function destroy(context: Making, stray: Stray, needs: readonly StepId[])
     run: [
       {
         exec: {
-          argv: ['sh', '-c', unknownScript, 'runbook-dtr-unknown', String(donor.httpsPort), stray.id],
-          stdin: login(ucp.adminUsername, ucp.adminPassword),
+          argv: ['sh', '-c', assertNotMemberScript, 'runbook-dtr-unknown', String(donor.httpsPort), stray.id],
+          stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
         },
         on: donor.host,
         timeoutSeconds: 60,
       },
-      haveImage(context),
+      pullImageIfMissing(context),
       { exec: destroyCommand(run, stray.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
     ],
-    goal: nothingLeft(context, stray),
+    goal: replicaGoneChecks(context, stray),
     withinSeconds: 60,
     risk: 'irreversible',
     inDoubt: 'repeat',
-    lane,
+    lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 25, p90Seconds: 120 },
   }
 }
 
 /** Returns a check that the host no longer has an incomplete set of the replica's containers. */
-function noHalf({ id, host, state }: SeenMember): readonly Check[] {
-  return host === undefined || state !== 'half' ? [] : [{ ...ask(half, host, { id }), is: { half: false } }]
+function noIncompleteReplicaChecks({ id, host, state }: ObservedMember): readonly Check[] {
+  return host === undefined || state !== 'half' ? [] : [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
 /** Returns a check that the host has no replica left, unless it is unreachable or also holds another replica. */
-function nothingLeft(
-  { topology, intent, facts }: Making,
+function replicaGoneChecks(
+  { topology, intent, facts }: DtrContext,
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
   // A host without a role keeps its Docker Engine stopped, so it cannot be checked.
-  if (!topology.docker.hosts.includes(host) && engineIsOff(topology, facts, host)) return []
+  if (!topology.docker.hosts.includes(host) && isEngineStopped(topology, facts, host)) return []
   const hasOtherReplica = intent.census.carried.some(replica => replica.host === host && replica.id !== id)
   return hasOtherReplica ? [] : [{ ...askReplica({ host }), is: null }]
 }

@@ -2,16 +2,16 @@ import type { Check, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askPing } from '../questions.ts'
 import { restartScript } from '../scripts.ts'
-import { lane, section } from './ready.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './ready.ts'
 
 /** Builds the step that restarts a replica which stays unhealthy after a storage outage. */
-export function restart(replica: ReplicaSpec, needs: readonly StepId[]): Step {
+export function restartReplicaStep(replica: ReplicaSpec, needs: readonly StepId[]): Step {
   const healthyCheck: Check = { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
   return {
     id: `dtr.restart@${replica.host}`,
     kind: 'dtr.restart',
     title: `Restart replica ${replica.id} on ${replica.host}, unless it has recovered by itself`,
-    section,
+    section: DTR_SECTION,
     host: replica.host,
     needs,
     requires: [],
@@ -23,7 +23,7 @@ export function restart(replica: ReplicaSpec, needs: readonly StepId[]): Step {
     withinSeconds: 600,
     risk: 'interrupts',
     inDoubt: 'repeat',
-    lane,
+    lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 60, p90Seconds: 300 },
     mayFollow: { checks: [healthyCheck], hosts: [replica.host] },
   }

@@ -2,29 +2,29 @@ import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askReplica } from '../questions.ts'
 import { startScript } from '../scripts.ts'
-import { type Making, replicaGoal } from './converge.ts'
-import { lane, section } from './ready.ts'
+import { type DtrContext, replicaGoal } from './converge.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './ready.ts'
 
-export function start(
-  context: Making,
+export function startReplicaStep(
+  context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
   /** Replicas whose health this step waits for. None is healthy before a majority runs, so the last start waits. */
   awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
-  const step = startContainers(replica, needs)
+  const step = startContainersStep(replica, needs)
   return awaitedReplicas.length === 0
     ? step
     : { ...step, goal: awaitedReplicas.flatMap(replica => replicaGoal(context, replica)) }
 }
 
 /** Builds the step that starts a replica's containers without waiting for its health. */
-export function startContainers(replica: Pick<ReplicaSpec, 'id' | 'host'>, needs: readonly StepId[]): Step {
+export function startContainersStep(replica: Pick<ReplicaSpec, 'id' | 'host'>, needs: readonly StepId[]): Step {
   return {
     id: `dtr.start@${replica.host}`,
     kind: 'dtr.start',
     title: `Start replica ${replica.id} on ${replica.host}`,
-    section,
+    section: DTR_SECTION,
     host: replica.host,
     needs,
     requires: [],
@@ -36,7 +36,7 @@ export function startContainers(replica: Pick<ReplicaSpec, 'id' | 'host'>, needs
     withinSeconds: 600,
     risk: 'none',
     inDoubt: 'repeat',
-    lane,
+    lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
 }

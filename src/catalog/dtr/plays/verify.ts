@@ -1,13 +1,13 @@
 import type { Step, StepId } from '../../../plan/step.ts'
-import { clusterIsWhole } from '../questions.ts'
-import type { Making } from './converge.ts'
-import { section } from './ready.ts'
+import { clusterHealthyCheck } from '../questions.ts'
+import type { DtrContext } from './converge.ts'
+import { DTR_SECTION } from './ready.ts'
 
 /** Builds the final step, which waits until exactly the playbook's replicas are healthy members. */
-export function whole(context: Making, needs: readonly StepId[]): Step {
+export function verifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { donor, dtr } = context
   const goal = [
-    clusterIsWhole(
+    clusterHealthyCheck(
       context,
       donor,
       dtr.replicas.map(replica => replica.id),
@@ -17,7 +17,7 @@ export function whole(context: Making, needs: readonly StepId[]): Step {
     id: `dtr.whole@${donor.host}`,
     kind: 'dtr.whole',
     title: `Wait until ${dtr.replicas.length === 1 ? 'the replica is' : `all ${dtr.replicas.length} replicas are`} healthy`,
-    section,
+    section: DTR_SECTION,
     host: donor.host,
     needs,
     requires: [],

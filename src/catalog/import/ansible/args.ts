@@ -1,19 +1,19 @@
 import type { Json } from '../../../plan/step.ts'
 import { isObject } from '../../../plan/check.ts'
-import { meaningOf } from './cel.ts'
-import { type Names, there, shown } from './meaning.ts'
-import { partsOf, wordsOf } from './texts.ts'
-import { Untold } from './untold.ts'
+import { translateJinja } from './cel.ts'
+import { type NameResolver, requireDefined, stringifyValue } from './meaning.ts'
+import { splitJinjaString, convertString } from './texts.ts'
+import { UnsupportedError } from './untold.ts'
 
 const TRUE = ['yes', 'on', '1', 'true', 't', 'y', '1.0']
 const FALSE = ['no', 'off', '0', 'false', 'f', 'n', '0.0']
 
 /** The arguments of an Ansible module call. Reading a key consumes it, and `end` rejects any key that was not read. */
-export class Args {
+export class ModuleArgs {
   readonly #values: Map<string, Json>
-  readonly #names: Names
+  readonly #names: NameResolver
 
-  constructor(values: { readonly [key: string]: Json }, names: Names) {
+  constructor(values: { readonly [key: string]: Json }, names: NameResolver) {
     // Treat a null value like a missing key.
     this.#values = new Map(Object.entries(values).filter(([, value]) => value !== null))
     this.#names = names
@@ -30,14 +30,14 @@ export class Args {
   text(...keys: readonly string[]): string | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
-    if (typeof value === 'string') return wordsOf(value, this.#names)
+    if (typeof value === 'string') return convertString(value, this.#names)
     if (typeof value === 'number') return String(value)
-    throw new Untold(`'${keys[0] ?? ''}' is not a string`)
+    throw new UnsupportedError(`'${keys[0] ?? ''}' is not a string`)
   }
 
   requireText(...keys: readonly string[]): string {
     const value = this.text(...keys)
-    if (value === undefined || value === '') throw new Untold(`there is no '${keys[0] ?? ''}'`)
+    if (value === undefined || value === '') throw new UnsupportedError(`there is no '${keys[0] ?? ''}'`)
     return value
   }
 
@@ -46,32 +46,32 @@ export class Args {
     let value = this.take(...keys)
     if (value === undefined) return undefined
     if (typeof value === 'string' && value.includes('{{')) {
-      const [firstPart, ...otherParts] = partsOf(value)
+      const [firstPart, ...otherParts] = splitJinjaString(value)
       const translated =
         typeof firstPart === 'object' && otherParts.length === 0
-          ? meaningOf(firstPart.expression, this.#names)
+          ? translateJinja(firstPart.expression, this.#names)
           : undefined
       if (translated?.isOmitted) return undefined
-      const all = new Set(translated && there(translated).values)
+      const all = new Set(translated && requireDefined(translated).values)
       value = all.size === 1 ? ([...all][0] ?? null) : null
     }
-    const word = shown(value).toLowerCase()
+    const word = stringifyValue(value).toLowerCase()
     if (TRUE.includes(word)) return true
     if (FALSE.includes(word)) return false
-    throw new Untold(`'${keys[0] ?? ''}' must be the same true or false value on every host`)
+    throw new UnsupportedError(`'${keys[0] ?? ''}' must be the same true or false value on every host`)
   }
 
   /** Reads a list or a comma-separated string. An expression stays a single item, even if it yields a list. */
   list(...keys: readonly string[]): readonly string[] | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
-    const items = Array.isArray(value) ? (value as readonly Json[]) : commaParts(shown(value))
+    const items = Array.isArray(value) ? (value as readonly Json[]) : splitCommaList(stringifyValue(value))
     return items.flatMap(item => {
-      if (typeof item !== 'string') return [shown(item)]
-      const [firstPart, ...otherParts] = partsOf(item)
-      if (typeof firstPart !== 'object' || otherParts.length > 0) return wordsOf(item, this.#names) ?? []
-      const translated = meaningOf(firstPart.expression, this.#names)
-      return translated.isOmitted ? [] : `\${{ ${there(translated).cel} }}`
+      if (typeof item !== 'string') return [stringifyValue(item)]
+      const [firstPart, ...otherParts] = splitJinjaString(item)
+      if (typeof firstPart !== 'object' || otherParts.length > 0) return convertString(item, this.#names) ?? []
+      const translated = translateJinja(firstPart.expression, this.#names)
+      return translated.isOmitted ? [] : `\${{ ${requireDefined(translated).cel} }}`
     })
   }
 
@@ -80,12 +80,12 @@ export class Args {
     const all = [...this.#values]
     const isOfItem = ([key, value]: readonly [string, Json]): boolean => {
       const [, name = '', member] =
-        /^\s*\{\{\s*(\w+)\.(\w+)\s*(?:\|\s*default\(\s*omit\s*\)\s*)?\}\}\s*$/.exec(shown(value)) ?? []
+        /^\s*\{\{\s*(\w+)\.(\w+)\s*(?:\|\s*default\(\s*omit\s*\)\s*)?\}\}\s*$/.exec(stringifyValue(value)) ?? []
       return member === key && keys.includes(key) && this.#names(name).cel === 'item'
     }
     if (all.length < 2 || !all.every(isOfItem)) return false
     const [, first] = all[0] ?? []
-    const [, name = ''] = /(\w+)\./.exec(shown(first)) ?? []
+    const [, name = ''] = /(\w+)\./.exec(stringifyValue(first)) ?? []
     const items = this.#names(name).values ?? []
     const coversAllKeys = items.every(
       item => isObject(item) && Object.keys(item).every(key => this.#values.has(key)),
@@ -107,19 +107,19 @@ export class Args {
           ? this.flag(key)
           : this.take(key)
         : undefined
-      if (actual !== undefined && shown(actual) !== shown(value))
-        throw new Untold(`'${key}: ${isObject(actual) ? '…' : shown(actual)}' has no runbook equivalent`)
+      if (actual !== undefined && stringifyValue(actual) !== stringifyValue(value))
+        throw new UnsupportedError(`'${key}: ${isObject(actual) ? '…' : stringifyValue(actual)}' has no runbook equivalent`)
     }
   }
 
   /** Throws if the task has an argument that the converter did not read. */
   end(): void {
     const [key] = this.#values.keys()
-    if (key !== undefined) throw new Untold(`'${key}' has no runbook equivalent`)
+    if (key !== undefined) throw new UnsupportedError(`'${key}' has no runbook equivalent`)
   }
 }
 
-function commaParts(text: string): readonly string[] {
+function splitCommaList(text: string): readonly string[] {
   return text.includes('{{')
     ? [text]
     : text
@@ -129,7 +129,7 @@ function commaParts(text: string): readonly string[] {
 }
 
 /** Extracts Ansible's `key=value key="a value"` pairs from a line. The remaining text is returned as `rest`. */
-export function pairsOf(
+export function parseKeyValuePairs(
   text: string,
   isKey: (key: string) => boolean = () => true,
 ): { readonly pairs: { readonly [key: string]: string }; readonly rest: string } {

@@ -1,22 +1,22 @@
-import { wordsBeforeRemark } from '../shellWords.ts'
-import { pairsOf } from './args.ts'
-import { byRoot } from './becoming.ts'
-import { kindOf, shown } from './meaning.ts'
-import type { Module, Site } from './task.ts'
-import { wordsOf } from './texts.ts'
-import { Untold } from './untold.ts'
+import { splitWordsBeforeComment } from '../shellWords.ts'
+import { parseKeyValuePairs } from './args.ts'
+import { requireRootUser } from './becoming.ts'
+import { inferKind, stringifyValue } from './meaning.ts'
+import type { ModuleConverter, TaskContext } from './task.ts'
+import { convertString } from './texts.ts'
+import { UnsupportedError } from './untold.ts'
 
 const OPTIONS = /^(chdir|creates|removes|executable|warn|stdin|stdin_add_newline|strip_empty_ends)$/
 
-const command =
-  (isShell: boolean): Module =>
+const createCommandConverter =
+  (isShell: boolean): ModuleConverter =>
   (args, task) => {
     const rawParams = args.take('_raw_params')
-    const { pairs, rest } = pairsOf(typeof rawParams === 'string' ? rawParams : '', key => OPTIONS.test(key))
+    const { pairs, rest } = parseKeyValuePairs(typeof rawParams === 'string' ? rawParams : '', key => OPTIONS.test(key))
     const given = new Map(Object.entries(pairs))
     const text = (key: string): string | undefined => {
       const inline = given.get(key)
-      return inline === undefined ? args.text(key) : wordsOf(inline, task.names)
+      return inline === undefined ? args.text(key) : convertString(inline, task.names)
     }
     args.ignore('warn', 'strip_empty_ends', 'stdin_add_newline')
     const [folder, creates, removes, program, stdin] = [
@@ -26,10 +26,10 @@ const command =
       'executable',
       'stdin',
     ].map(text)
-    if (removes !== undefined) throw new Untold("'removes': say with 'goal' what is so afterwards")
-    if (creates !== undefined && /[*?[]/.test(creates)) throw new Untold("a pattern under 'creates'")
+    if (removes !== undefined) throw new UnsupportedError("'removes': say with 'goal' what is so afterwards")
+    if (creates !== undefined && /[*?[]/.test(creates)) throw new UnsupportedError("a pattern under 'creates'")
     const isAbsolute = creates === undefined || /^(\/|\$\{\{)/.test(creates)
-    if (!isAbsolute && folder === undefined) throw new Untold("'creates' from an unknown folder")
+    if (!isAbsolute && folder === undefined) throw new UnsupportedError("'creates' from an unknown folder")
     const path = isAbsolute ? creates : `${folder}/${creates}`
     const options = {
       ...(path !== undefined && { creates: path }),
@@ -40,45 +40,45 @@ const command =
     const chdirPrefix = folder === undefined ? [] : ['env', `--chdir=${folder}`]
     const line = rest === '' ? args.take('cmd') : rest
     if (isShell) {
-      const words = wordsOf(shown(line), task.names) ?? ''
-      if (words === '') throw new Untold('there is no command')
+      const words = convertString(stringifyValue(line), task.names) ?? ''
+      if (words === '') throw new UnsupportedError('there is no command')
       if (folder === undefined && program === undefined) return { command: { shell: words, ...options } }
       return { command: { argv: [...chdirPrefix, program ?? 'sh', '-c', words], ...options } }
     }
-    const argv = args.list('argv') ?? argvOf(shown(line), task)
-    if (argv.length === 0) throw new Untold('there is no command')
+    const argv = args.list('argv') ?? splitCommandLine(stringifyValue(line), task)
+    if (argv.length === 0) throw new UnsupportedError('there is no command')
     return { command: { argv: [...chdirPrefix, ...argv], ...options } }
   }
 
 /** Splits a command into arguments. Ansible splits after substituting variables, so each value must be a single word. */
-function argvOf(line: string, { names }: Site): readonly string[] {
+function splitCommandLine(line: string, { names }: TaskContext): readonly string[] {
   const expressions: string[] = []
   const marked = line.replaceAll(
     /\{\{[^]*?\}\}/g,
     expression => `\u0001${expressions.push(expression) - 1}\u0001`,
   )
-  if (/[$~]/.test(marked)) throw new Untold("'$' or '~', which Ansible fills in on the host: write the path")
-  const words = wordsBeforeRemark(marked.replaceAll('#', '\u0002'))
-  if (words === undefined) throw new Untold('a quote that is not closed')
+  if (/[$~]/.test(marked)) throw new UnsupportedError("'$' or '~', which Ansible fills in on the host: write the path")
+  const words = splitWordsBeforeComment(marked.replaceAll('#', '\u0002'))
+  if (words === undefined) throw new UnsupportedError('a quote that is not closed')
   return words.map(word => {
     const text = word
       .replaceAll('\u0002', '#')
       .replaceAll(/\u0001(\d+)\u0001/g, (_, at: string) => expressions[Number(at)] ?? '')
-    return wordsOf(text, asOneWord(names)) ?? ''
+    return convertString(text, requireSingleWordValues(names)) ?? ''
   })
 }
 
-function asOneWord(names: Site['names']): Site['names'] {
+function requireSingleWordValues(names: TaskContext['names']): TaskContext['names'] {
   return name => {
     const variable = names(name)
     const isSplit = (variable.values ?? []).some(value => typeof value === 'string' && /[\s'"\\]/.test(value))
-    if (kindOf(variable) === 'text' && isSplit)
-      throw new Untold(`'${name}' has blanks or quotes, and would be several words`)
+    if (inferKind(variable) === 'text' && isSplit)
+      throw new UnsupportedError(`'${name}' has blanks or quotes, and would be several words`)
     return variable
   }
 }
 
-const git: Module = (args, task) => {
+const convertGit: ModuleConverter = (args, task) => {
   args.ignore('depth', 'accept_hostkey', 'accept_newhostkey', 'single_branch', 'umask')
   args.requireDefaults({
     force: false,
@@ -104,18 +104,18 @@ const git: Module = (args, task) => {
   }
 }
 
-const reboot: Module = (args, task) => {
-  byRoot(task)
+const convertReboot: ModuleConverter = (args, task) => {
+  requireRootUser(task)
   args.ignore('msg', 'test_command', 'connect_timeout', 'post_reboot_delay', 'pre_reboot_delay')
   const seconds = args.text('reboot_timeout')
   if (!task.isHandler)
-    throw new Untold(
+    throw new UnsupportedError(
       "a reboot in every run: 'reboot: {}' reboots where the system asks for it, and 'onChange' after certain steps",
     )
   return { reboot: seconds === undefined ? {} : { withinSeconds: Number(seconds) } }
 }
 
-const wait_for: Module = args => {
+const convertWaitFor: ModuleConverter = args => {
   args.ignore('msg', 'sleep', 'connect_timeout')
   args.requireDefaults({ state: 'started', delay: 0 })
   const address = args.text('host')
@@ -130,11 +130,11 @@ const wait_for: Module = args => {
   }
 }
 
-export const commandModules: { readonly [name: string]: Module } = {
-  command: command(false),
-  shell: command(true),
-  raw: command(true),
-  git,
-  reboot,
-  wait_for,
+export const commandModules: { readonly [name: string]: ModuleConverter } = {
+  command: createCommandConverter(false),
+  shell: createCommandConverter(true),
+  raw: createCommandConverter(true),
+  git: convertGit,
+  reboot: convertReboot,
+  wait_for: convertWaitFor,
 }

@@ -1,18 +1,18 @@
-import type { Inventory, Value, Values } from './inventory.ts'
+import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
 
 /** Variables from the `group_vars` and `host_vars` folders next to the inventory. */
-export interface Beside {
-  readonly groups: ReadonlyMap<string, Values>
-  readonly hosts: ReadonlyMap<string, Values>
+export interface VarsFiles {
+  readonly groups: ReadonlyMap<string, InventoryValues>
+  readonly hosts: ReadonlyMap<string, InventoryValues>
 }
 
-export interface Order {
+export interface GroupOrder {
   /** Lists a host's groups except `all`, from lowest to highest variable precedence. */
   readonly groupsOf: (host: string) => readonly string[]
 }
 
 /** Orders groups like Ansible: by depth, then `ansible_group_priority`, then name. Tolerates cycles. */
-export function orderOf({ groups }: Inventory): Order {
+export function computeGroupOrder({ groups }: Inventory): GroupOrder {
   const parents = new Map<string, string[]>()
   for (const [name, { children }] of groups)
     for (const child of children) parents.set(child, [...(parents.get(child) ?? []), name])
@@ -51,12 +51,12 @@ export function orderOf({ groups }: Inventory): Order {
  * Applies Ansible's variable precedence: inventory groups, then `group_vars`, then host variables. A later value
  * replaces an earlier one without merging.
  */
-export function effectiveOf(
+export function resolveHostVariables(
   host: string,
   inventory: Inventory,
-  varsFiles: Beside,
-  { groupsOf }: Order,
-): ReadonlyMap<string, Value> {
+  varsFiles: VarsFiles,
+  { groupsOf }: GroupOrder,
+): ReadonlyMap<string, InventoryValue> {
   const groups = groupsOf(host)
   const layers = [
     inventory.groups.get('all')?.vars,

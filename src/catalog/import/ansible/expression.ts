@@ -1,5 +1,5 @@
 import type { Json } from '../../../plan/step.ts'
-import { Untold } from './untold.ts'
+import { UnsupportedError } from './untold.ts'
 
 /** Syntax tree of a Jinja expression. */
 export type Expression =
@@ -8,9 +8,9 @@ export type Expression =
   | { readonly is: 'list'; readonly items: readonly Expression[] }
   | { readonly is: 'map'; readonly entries: readonly (readonly [Expression, Expression])[] }
   | { readonly is: 'member'; readonly of: Expression; readonly at: Expression }
-  | ({ readonly is: 'call'; readonly of: Expression } & Given)
-  | ({ readonly is: 'filter'; readonly of: Expression; readonly name: string } & Given)
-  | ({ readonly is: 'test'; readonly of: Expression; readonly name: string } & Given)
+  | ({ readonly is: 'call'; readonly of: Expression } & CallArguments)
+  | ({ readonly is: 'filter'; readonly of: Expression; readonly name: string } & CallArguments)
+  | ({ readonly is: 'test'; readonly of: Expression; readonly name: string } & CallArguments)
   | { readonly is: 'not' | 'negative'; readonly of: Expression }
   | {
       readonly is: 'binary'
@@ -20,7 +20,7 @@ export type Expression =
     }
   | { readonly is: 'choice'; readonly when: Expression; readonly yes: Expression; readonly no: Expression }
 
-interface Given {
+interface CallArguments {
   readonly given: readonly Expression[]
   readonly named: { readonly [name: string]: Expression }
 }
@@ -34,27 +34,27 @@ interface Token {
 }
 
 /** Limits that keep the recursive parser from overflowing the stack. Real expressions are far smaller. */
-const LONGEST = 2_000
-const DEEPEST = 50
+const MAX_LENGTH = 2_000
+const MAX_DEPTH = 50
 
-export function expressionOf(source: string): Expression {
-  if (source.length > LONGEST) throw new Untold(`an expression of ${source.length} characters`)
+export function parseJinjaExpression(source: string): Expression {
+  if (source.length > MAX_LENGTH) throw new UnsupportedError(`an expression of ${source.length} characters`)
   const tokens: Token[] = []
   TOKEN.lastIndex = 0
   const end = source.trimEnd().length
   while (TOKEN.lastIndex < end) {
     const from = TOKEN.lastIndex
     const [, text, number, name, sign] = TOKEN.exec(source) ?? []
-    if (text !== undefined) tokens.push({ kind: 'text', text: unescaped(text.slice(1, -1)) })
+    if (text !== undefined) tokens.push({ kind: 'text', text: unescapeString(text.slice(1, -1)) })
     else if (number !== undefined) tokens.push({ kind: 'number', text: number })
     else if (name !== undefined) tokens.push({ kind: 'name', text: name })
     else if (sign !== undefined) tokens.push({ kind: 'sign', text: sign })
-    else throw new Untold(`'${source.slice(from).trim()}' is not a valid expression`)
+    else throw new UnsupportedError(`'${source.slice(from).trim()}' is not a valid expression`)
   }
   return new Parser(tokens, source.trim()).whole()
 }
 
-function unescaped(text: string): string {
+function unescapeString(text: string): string {
   return text.replace(/\\([^])/g, (whole, char: string) => ESCAPES[char] ?? whole)
 }
 
@@ -68,7 +68,7 @@ const ESCAPES: { readonly [char: string]: string } = {
   '\n': '',
 }
 
-const WORDS: { readonly [word: string]: Json } = {
+const CONSTANTS: { readonly [word: string]: Json } = {
   true: true,
   True: true,
   false: false,
@@ -99,8 +99,8 @@ class Parser {
     return this.#tokens[this.#at] ?? { kind: 'end', text: '' }
   }
 
-  #syntaxError(): Untold {
-    return new Untold(`'${this.#source}' uses Jinja syntax that is not supported`)
+  #syntaxError(): UnsupportedError {
+    return new UnsupportedError(`'${this.#source}' uses Jinja syntax that is not supported`)
   }
 
   /** Consumes and returns the next token if it is one of these operators or keywords. */
@@ -116,7 +116,7 @@ class Parser {
   }
 
   #choice(): Expression {
-    if (++this.#depth > DEEPEST) throw this.#syntaxError()
+    if (++this.#depth > MAX_DEPTH) throw this.#syntaxError()
     const yes = this.#binary(0)
     let node = yes
     if (this.#take('if') !== undefined) {
@@ -129,7 +129,7 @@ class Parser {
   }
 
   #binary(level: number): Expression {
-    const operators = LEVELS[level]
+    const operators = OPERATORS_BY_PRECEDENCE[level]
     if (operators === undefined) return this.#unary()
     if (operators[0] === 'not') {
       return this.#take('not') === undefined
@@ -168,12 +168,12 @@ class Parser {
         node = { is: 'call', of: node, ...this.#arguments() }
       } else if (this.#take('|') !== undefined) {
         const name = this.#word()
-        const given = this.#take('(') === undefined ? NOTHING : this.#arguments()
+        const given = this.#take('(') === undefined ? NO_ARGUMENTS : this.#arguments()
         node = { is: 'filter', of: node, name, ...given }
       } else if (this.#take('is') !== undefined) {
         const isNot = this.#take('not') !== undefined
         const name = this.#word()
-        const given = this.#take('(') === undefined ? NOTHING : this.#arguments()
+        const given = this.#take('(') === undefined ? NO_ARGUMENTS : this.#arguments()
         const test: Expression = { is: 'test', of: node, name, ...given }
         node = isNot ? { is: 'not', of: test } : test
       } else return node
@@ -192,7 +192,7 @@ class Parser {
     return words.join('.')
   }
 
-  #arguments(): Given {
+  #arguments(): CallArguments {
     const given: Expression[] = []
     const named: { [name: string]: Expression } = {}
     while (this.#take(')') === undefined) {
@@ -219,8 +219,8 @@ class Parser {
     }
     if (kind === 'number') return { is: 'value', value: Number(text) }
     if (kind === 'name')
-      return Object.hasOwn(WORDS, text)
-        ? { is: 'value', value: WORDS[text] as boolean | null }
+      return Object.hasOwn(CONSTANTS, text)
+        ? { is: 'value', value: CONSTANTS[text] as boolean | null }
         : { is: 'name', name: text }
     if (text === '(') {
       const inner = this.#choice()
@@ -247,9 +247,9 @@ class Parser {
   }
 }
 
-const NOTHING: Given = { given: [], named: {} }
+const NO_ARGUMENTS: CallArguments = { given: [], named: {} }
 
-const LEVELS: readonly (readonly string[])[] = [
+const OPERATORS_BY_PRECEDENCE: readonly (readonly string[])[] = [
   ['or'],
   ['and'],
   ['not'],

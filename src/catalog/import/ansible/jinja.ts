@@ -3,28 +3,28 @@ import type { Json } from '../../../plan/step.ts'
 import { isSecretName } from '../secrets.ts'
 import { VAULTED } from './yamlValues.ts'
 
-interface Translated {
+interface ConvertedValue {
   /** Undefined if no part of the value could be converted. */
   readonly value: Json | undefined
   /** The parts that were dropped, each with the reason. */
   readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
 }
 
-const SECRET = 'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
+const SECRET_NOT_COPIED = 'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
 
-const KNOWN: { readonly [name: string]: string } = {
+const BUILTIN_VARIABLES: { readonly [name: string]: string } = {
   inventory_hostname: 'host.name',
   ansible_host: 'host.address',
 }
 
-export function isSecret(name: string, value: Json): boolean {
+export function isSecretVariable(name: string, value: Json): boolean {
   const isTrivial = value === null || value === '' || typeof value === 'boolean'
   const isFile = typeof value === 'string' && /^(\/[\w.-]+)+\.(key|pem|crt|pub|asc|gpg)$/.test(value)
   return value === VAULTED || (isSecretName(name) && !isTrivial && !isFile)
 }
 
 /** Converts simple Jinja references in an inventory value to runbook expressions, and drops secrets. */
-export function translated(name: string, value: Json): Translated {
+export function convertInventoryValue(name: string, value: Json): ConvertedValue {
   const lost: { path: readonly string[]; why: string }[] = []
   const visit = (key: string, current: Json, path: readonly string[]): Json | undefined => {
     const drop = (why: string): Json | undefined => {
@@ -35,8 +35,8 @@ export function translated(name: string, value: Json): Translated {
       drop('it has no value: write one, or leave it out')
       return
     }
-    if (isSecret(key, current)) {
-      drop(SECRET)
+    if (isSecretVariable(key, current)) {
+      drop(SECRET_NOT_COPIED)
       return
     }
     if (Array.isArray(current))
@@ -50,17 +50,17 @@ export function translated(name: string, value: Json): Translated {
       )
     if (typeof current !== 'string') return current
     return (
-      wordsOf(current) ??
+      convertSimpleReferences(current) ??
       drop(`'${current}' uses more Jinja than a plain variable name: rewrite it as a runbook expression`)
     )
   }
   return { value: visit(name, value, [name]), lost }
 }
 
-function wordsOf(text: string): string | undefined {
+function convertSimpleReferences(text: string): string | undefined {
   const converted = text.replace(
     /\{\{-?\s*([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)\s*-?\}\}/g,
-    (_, name: string) => `\${{ ${KNOWN[name] ?? `vars.${name}`} }}`,
+    (_, name: string) => `\${{ ${BUILTIN_VARIABLES[name] ?? `vars.${name}`} }}`,
   )
   return /(?<!\$)\{\{|\{%/.test(converted) ? undefined : converted
 }

@@ -1,20 +1,20 @@
 import { isObject } from '../../../plan/check.ts'
 import type { Json } from '../../../plan/step.ts'
-import { Args, pairsOf } from './args.ts'
-import { LOGIN } from './becoming.ts'
-import { conditionOf } from './cel.ts'
+import { ModuleArgs, parseKeyValuePairs } from './args.ts'
+import { LOGIN_USER } from './becoming.ts'
+import { translateCondition } from './cel.ts'
 import { commandModules } from './commandModules.ts'
 import { fileModules } from './fileModules.ts'
-import { type Loop, loopOf } from './loops.ts'
-import { type Names, term, shown } from './meaning.ts'
-import { mapOf, type Values, withOwn } from './names.ts'
+import { type Loop, convertLoop } from './loops.ts'
+import { type NameResolver, asLogicalTerm, stringifyValue } from './meaning.ts'
+import { asMap, type VariableMap, withLocalVariables } from './names.ts'
 import { systemModules } from './systemModules.ts'
-import type { Module, Site } from './task.ts'
-import { wordsOf } from './texts.ts'
-import { Untold } from './untold.ts'
+import type { ModuleConverter, TaskContext } from './task.ts'
+import { convertString } from './texts.ts'
+import { UnsupportedError } from './untold.ts'
 
 /** Settings that a task inherits from its enclosing block, role and play. */
-export interface Around extends Pick<Site, 'names' | 'beside' | 'role' | 'env' | 'isHandler'> {
+export interface InheritedContext extends Pick<TaskContext, 'names' | 'beside' | 'role' | 'env' | 'isHandler'> {
   /** True if the task has root privileges, through its login or through `become`. */
   readonly becomes: boolean
   /** The value of `become_user`. */
@@ -35,7 +35,7 @@ const KEYWORDS = new Set(
 )
 
 /** Keywords that cannot be converted, each with the explanation shown to the user. */
-const UNTOLD: { readonly [key: string]: string } = {
+const UNSUPPORTED_KEYWORDS: { readonly [key: string]: string } = {
   action: "'action'",
   async: "'async'",
   connection: "'connection'",
@@ -51,44 +51,44 @@ const UNTOLD: { readonly [key: string]: string } = {
   timeout: "'timeout'",
 }
 
-export const MODULES: { readonly [name: string]: Module } = {
+export const MODULES: { readonly [name: string]: ModuleConverter } = {
   ...fileModules,
   ...commandModules,
   ...systemModules,
 }
 
 /** Ansible skips tasks tagged `never` unless their tags are requested explicitly. */
-export function isNever({ tags = null }: Values): boolean {
-  return [tags].flat().some(tag => shown(tag).split(',').includes('never'))
+export function hasNeverTag({ tags = null }: VariableMap): boolean {
+  return [tags].flat().some(tag => stringifyValue(tag).split(',').includes('never'))
 }
 
-export function shortName(module: string): string {
+export function stripCollectionPrefix(module: string): string {
   return module.replace(/^(ansible\.(builtin|legacy|posix)|community\.general)\./, '')
 }
 
-export function moduleOf(task: Values): string {
+export function getModuleName(task: VariableMap): string {
   const [module, another] = Object.keys(task).filter(key => !KEYWORDS.has(key) && !key.startsWith('with_'))
-  if (task['action'] !== undefined || task['local_action'] !== undefined) throw new Untold("'action'")
-  if (module === undefined) throw new Untold('it names no module')
-  if (another !== undefined) throw new Untold(`it names two modules, '${module}' and '${another}'`)
+  if (task['action'] !== undefined || task['local_action'] !== undefined) throw new UnsupportedError("'action'")
+  if (module === undefined) throw new UnsupportedError('it names no module')
+  if (another !== undefined) throw new UnsupportedError(`it names two modules, '${module}' and '${another}'`)
   return module
 }
 
 /** Accepts module arguments as a map or as a `key=value` string. */
-export function argsOf(task: Values, module: string, names: Names): Args {
+export function parseModuleArgs(task: VariableMap, module: string, names: NameResolver): ModuleArgs {
   const raw = task[module] ?? null
-  const short = shortName(module)
+  const short = stripCollectionPrefix(module)
   const isFreeForm = ['command', 'shell', 'raw'].includes(short)
-  const args: Values =
-    typeof raw !== 'string' ? mapOf(raw) : isFreeForm ? { _raw_params: raw } : pairsOf(raw).pairs
-  if (typeof raw === 'string' && !isFreeForm && pairsOf(raw).rest !== '')
-    throw new Untold(`'${pairsOf(raw).rest}' does not have the form key=value`)
-  return new Args({ ...mapOf(task['args']), ...args }, names)
+  const args: VariableMap =
+    typeof raw !== 'string' ? asMap(raw) : isFreeForm ? { _raw_params: raw } : parseKeyValuePairs(raw).pairs
+  if (typeof raw === 'string' && !isFreeForm && parseKeyValuePairs(raw).rest !== '')
+    throw new UnsupportedError(`'${parseKeyValuePairs(raw).rest}' does not have the form key=value`)
+  return new ModuleArgs({ ...asMap(task['args']), ...args }, names)
 }
 
-export interface Said {
+export interface TaskKeywords {
   readonly loop?: Loop
-  readonly site: Pick<Site, 'names' | 'user' | 'env'>
+  readonly site: Pick<TaskContext, 'names' | 'user' | 'env'>
   readonly when?: string
   readonly notify: readonly string[]
   readonly retries?: number
@@ -99,91 +99,91 @@ export function isKeyword(key: string): boolean {
   return KEYWORDS.has(key)
 }
 
-export function requireTold(task: Values): void {
-  for (const [key, why] of Object.entries(UNTOLD))
-    if (task[key] !== undefined && task[key] !== false) throw new Untold(why)
-  if (task['check_mode'] === true) throw new Untold("'check_mode: yes', which changes nothing")
+export function rejectUnsupportedKeywords(task: VariableMap): void {
+  for (const [key, why] of Object.entries(UNSUPPORTED_KEYWORDS))
+    if (task[key] !== undefined && task[key] !== false) throw new UnsupportedError(why)
+  if (task['check_mode'] === true) throw new UnsupportedError("'check_mode: yes', which changes nothing")
 }
 
-export function keywordsOf(task: Values, inherited: Around, module: string): Said {
-  requireTold(task)
+export function convertKeywords(task: VariableMap, inherited: InheritedContext, module: string): TaskKeywords {
+  rejectUnsupportedKeywords(task)
   const changed = task['changed_when']
   if (changed !== undefined && typeof changed !== 'boolean')
-    throw new Untold("'changed_when': a 'goal' says what is so afterwards")
-  const taskNames = withOwn(mapOf(task['vars']), inherited.names)
-  const loop = loopOf(task, taskNames)
+    throw new UnsupportedError("'changed_when': a 'goal' says what is so afterwards")
+  const taskNames = withLocalVariables(asMap(task['vars']), inherited.names)
+  const loop = convertLoop(task, taskNames)
   const names = loop?.names ?? taskNames
-  const when = [...inherited.when, ...conditionsOf(task['when'], names)]
-  const env = environmentOf(task['environment'], names) ?? inherited.env
-  if (env !== undefined && !['command', 'shell', 'raw'].includes(module)) throw new Untold("'environment'")
-  if (task['run_once'] === true && inherited.first === undefined) throw new Untold("'run_once'")
-  const retries = retriesOf(task)
+  const when = [...inherited.when, ...convertConditions(task['when'], names)]
+  const env = convertEnvironment(task['environment'], names) ?? inherited.env
+  if (env !== undefined && !['command', 'shell', 'raw'].includes(module)) throw new UnsupportedError("'environment'")
+  if (task['run_once'] === true && inherited.first === undefined) throw new UnsupportedError("'run_once'")
+  const retries = convertRetries(task)
   return {
     ...(loop && { loop }),
-    site: { names, ...userOf(task, { ...inherited, names }), ...(env && { env }) },
-    ...(when.length > 0 && { when: joined(when) }),
-    notify: changed === false ? [] : [...inherited.notify, ...textsOf(task['notify'], names)],
+    site: { names, ...resolveTaskUser(task, { ...inherited, names }), ...(env && { env }) },
+    ...(when.length > 0 && { when: joinConditions(when) }),
+    notify: changed === false ? [] : [...inherited.notify, ...toConstantStrings(task['notify'], names)],
     ...(retries !== undefined && { retries }),
     ...(task['run_once'] === true && inherited.first !== undefined && { hosts: [inherited.first] }),
   }
 }
 
-export function conditionsOf(when: Json | undefined, names: Names): readonly string[] {
-  const condition = when === undefined || when === null ? undefined : conditionOf(when, names)
+export function convertConditions(when: Json | undefined, names: NameResolver): readonly string[] {
+  const condition = when === undefined || when === null ? undefined : translateCondition(when, names)
   return condition === undefined ? [] : [condition]
 }
 
-function joined(when: readonly string[]): string {
+function joinConditions(when: readonly string[]): string {
   if (when.includes('false')) return 'false'
   const [first = '', ...others] = when
-  return others.length === 0 ? first : when.map(term).join(' && ')
+  return others.length === 0 ? first : when.map(asLogicalTerm).join(' && ')
 }
 
-export function becomingOf(task: Values, inherited: Around): Pick<Around, 'becomes' | 'user'> {
+export function resolveBecome(task: VariableMap, inherited: InheritedContext): Pick<InheritedContext, 'becomes' | 'user'> {
   const { become = inherited.becomes, become_user } = task
-  if (typeof become !== 'boolean') throw new Untold("'become' that differs by host")
-  const user = typeof become_user === 'string' ? wordsOf(become_user, inherited.names) : inherited.user
+  if (typeof become !== 'boolean') throw new UnsupportedError("'become' that differs by host")
+  const user = typeof become_user === 'string' ? convertString(become_user, inherited.names) : inherited.user
   return { becomes: become, ...(user !== undefined && { user }) }
 }
 
 /** Returns the user that runs the task, or no user for root. */
-function userOf(task: Values, inherited: Around): { readonly user?: string } {
-  const { becomes, user } = becomingOf(task, inherited)
-  if (!becomes) return { user: LOGIN }
+function resolveTaskUser(task: VariableMap, inherited: InheritedContext): { readonly user?: string } {
+  const { becomes, user } = resolveBecome(task, inherited)
+  if (!becomes) return { user: LOGIN_USER }
   return user === undefined || user === 'root' ? {} : { user }
 }
 
-export function environmentOf(
+export function convertEnvironment(
   value: Json | undefined,
-  names: Names,
+  names: NameResolver,
 ): { readonly [name: string]: string } | undefined {
   if (value === undefined || value === null) return undefined
-  if (!isObject(value)) throw new Untold("'environment' must be a map")
+  if (!isObject(value)) throw new UnsupportedError("'environment' must be a map")
   return Object.fromEntries(
     Object.entries(value).map(([name, item]) => [
       name,
-      typeof item === 'string' ? (wordsOf(item, names) ?? '') : shown(item),
+      typeof item === 'string' ? (convertString(item, names) ?? '') : stringifyValue(item),
     ]),
   )
 }
 
-export function textsOf(value: Json | undefined, names: Names): readonly string[] {
+export function toConstantStrings(value: Json | undefined, names: NameResolver): readonly string[] {
   if (value === undefined || value === null) return []
   const items = Array.isArray(value) ? (value as readonly Json[]) : [value]
   return items.map(item => {
-    const text = wordsOf(shown(item), names) ?? ''
-    if (text.includes('${{')) throw new Untold(`'${shown(item)}' differs by host`)
+    const text = convertString(stringifyValue(item), names) ?? ''
+    if (text.includes('${{')) throw new UnsupportedError(`'${stringifyValue(item)}' differs by host`)
     return text
   })
 }
 
 /** Converts only `until: result is succeeded`, which is a plain retry on failure. */
-function retriesOf({ until, retries, delay }: Values): number | undefined {
+function convertRetries({ until, retries, delay }: VariableMap): number | undefined {
   if (until === undefined) return undefined
   if (
-    !/^\s*\w+ is (succeeded|success|not failed)\s*$/.test(shown(until)) ||
+    !/^\s*\w+ is (succeeded|success|not failed)\s*$/.test(stringifyValue(until)) ||
     (delay !== undefined && delay !== 5)
   )
-    throw new Untold("'until': 'retries' tries again what failed, and 'waitFor' waits")
+    throw new UnsupportedError("'until': 'retries' tries again what failed, and 'waitFor' waits")
   return typeof retries === 'number' ? retries : 3
 }

@@ -1,22 +1,22 @@
-import { canonical } from '../../../plan/canonical.ts'
+import { canonicalJson } from '../../../plan/canonical.ts'
 import { isObject } from '../../../plan/check.ts'
 import type { Json } from '../../../plan/step.ts'
-import { meaningOf } from './cel.ts'
-import { isSecret } from './jinja.ts'
-import { kindOf, literal, type Meaning, type Names, operand, printed, shown } from './meaning.ts'
-import { partsOf, valueOf } from './texts.ts'
-import { Untold } from './untold.ts'
+import { translateJinja } from './cel.ts'
+import { isSecretVariable } from './jinja.ts'
+import { inferKind, createLiteral, type CelValue, type NameResolver, asOperand, toPrintable, stringifyValue } from './meaning.ts'
+import { splitJinjaString, convertValue } from './texts.ts'
+import { UnsupportedError } from './untold.ts'
 import { VAULTED } from './yamlValues.ts'
 
 /** Wildcard secret name for a fully encrypted vault file, whose variable names are unknown. */
 export const ENCRYPTED = '*'
 
-export type Values = { readonly [name: string]: Json }
+export type VariableMap = { readonly [name: string]: Json }
 
 /** The imported hosts with their variables and roles. */
-export interface Hosts {
+export interface KnownHosts {
   /** Converted variables per host, including those from its roles. */
-  readonly values: { readonly [host: string]: Values }
+  readonly values: { readonly [host: string]: VariableMap }
   readonly roles: { readonly [role: string]: readonly string[] }
   readonly names: readonly string[]
 }
@@ -46,21 +46,21 @@ const DISTRIBUTIONS: { readonly [name: string]: string } = {
   Ubuntu: 'ubuntu',
 }
 
-const text = (cel: string): Meaning => ({ cel, values: ['text'] })
+const createStringValue = (cel: string): CelValue => ({ cel, values: ['text'] })
 
 /** Translates Ansible's built-in variables and facts. Returns undefined for a user-defined name. */
-function ownName(name: string, hosts: Hosts): Meaning | undefined {
+function resolveBuiltinVariable(name: string, hosts: KnownHosts): CelValue | undefined {
   switch (name) {
     case 'inventory_hostname':
       return { cel: 'host.name', values: hosts.names }
     case 'inventory_hostname_short':
-      return text('host.name.split(".")[0]')
+      return createStringValue('host.name.split(".")[0]')
     case 'ansible_host':
     case 'ansible_ssh_host':
-      return text('host.address')
+      return createStringValue('host.address')
     case 'ansible_user':
     case 'ansible_ssh_user':
-      return text('host.user')
+      return createStringValue('host.user')
     case 'ansible_port':
       return { cel: 'host.port', values: [22] }
     case 'group_names':
@@ -68,16 +68,16 @@ function ownName(name: string, hosts: Hosts): Meaning | undefined {
     case 'groups':
       return { cel: 'roles', values: [hosts.roles] }
     case 'ansible_nodename':
-      return text('machine.hostname')
+      return createStringValue('machine.hostname')
     case 'ansible_hostname':
-      return text('machine.hostname.split(".")[0]')
+      return createStringValue('machine.hostname.split(".")[0]')
     case 'ansible_processor_vcpus':
     case 'ansible_processor_nproc':
       return { cel: 'machine.cpus', values: [2] }
     case 'ansible_memtotal_mb':
       return { cel: 'machine.memoryMb', values: [2048] }
     case 'ansible_distribution_major_version':
-      return text('machine.release.split(".")[0]')
+      return createStringValue('machine.release.split(".")[0]')
     case 'ansible_os_family':
       return {
         cel: 'machine.distribution',
@@ -97,12 +97,12 @@ function ownName(name: string, hosts: Hosts): Meaning | undefined {
       }
   }
   if (name.startsWith('ansible_') || ['hostvars', 'playbook_dir', 'role_path', 'role_name'].includes(name))
-    throw new Untold(`'${name}' is an Ansible variable without a runbook equivalent`)
+    throw new UnsupportedError(`'${name}' is an Ansible variable without a runbook equivalent`)
   return undefined
 }
 
 /** Collects the variables of an Ansible playbook and resolves references to them. */
-export class Vars {
+export class PlaybookVariables {
   /** Converted playbook-level variables. Null marks a value that the user must supply. */
   readonly all: { [name: string]: Json }
   /** Variables that could not be converted, each with the reason. */
@@ -114,28 +114,28 @@ export class Vars {
   /** Variables that are used but never defined. */
   asked = new Set<string>()
   /** Variables of the hosts that the current play targets. */
-  here: readonly Values[]
-  readonly #hosts: Hosts
+  here: readonly VariableMap[]
+  readonly #hosts: KnownHosts
   /** Names that come from role defaults and may be overridden. */
   readonly #defaults = new Set<string>()
 
-  constructor(vars: Values, hosts: Hosts) {
+  constructor(vars: VariableMap, hosts: KnownHosts) {
     this.all = { ...vars }
     this.#hosts = hosts
     this.here = Object.values(hosts.values)
   }
 
-  readonly names: Names = name => {
-    const builtin = ownName(name, this.#hosts)
+  readonly names: NameResolver = name => {
+    const builtin = resolveBuiltinVariable(name, this.#hosts)
     if (builtin !== undefined) return builtin
     if (this.found.has(name))
-      throw new Untold(`'${name}' is what an earlier task found: ask for it with 'facts'`)
+      throw new UnsupportedError(`'${name}' is what an earlier task found: ask for it with 'facts'`)
     const isSet = Object.hasOwn(this.all, name) || this.here.some(values => Object.hasOwn(values, name))
     // If there is an encrypted vault file, assume that it defines every otherwise unknown variable.
     if (this.secrets.has(name) || (this.secrets.has(ENCRYPTED) && !isSet && !this.lost.has(name)))
       return { cel: `secret("env:${name.toUpperCase()}")`, isSecret: true, values: ['text'] }
     const why = this.lost.get(name)
-    if (why !== undefined) throw new Untold(`'${name}' is not carried over: ${why}`)
+    if (why !== undefined) throw new UnsupportedError(`'${name}' is not carried over: ${why}`)
     const cel = `vars.${name}`
     const hostValues = this.here.flatMap(values =>
       Object.hasOwn(values, name) ? this.#resolveReferences(values[name] ?? null) : [],
@@ -153,7 +153,7 @@ export class Vars {
 
   /** Follows references to other variables and returns all values that they can lead to. */
   #resolveReferences(value: Json, depth = 0): readonly Json[] {
-    const [, name = ''] = /^\$\{\{ vars\.(\w+) \}\}$/.exec(shown(value)) ?? []
+    const [, name = ''] = /^\$\{\{ vars\.(\w+) \}\}$/.exec(stringifyValue(value)) ?? []
     const all = [this.all, ...this.here].flatMap(values =>
       Object.hasOwn(values, name) ? [values[name] ?? null] : [],
     )
@@ -166,19 +166,19 @@ export class Vars {
    * Adds the variables of a play or role.
    * @returns the variables that conflict with an existing definition, which the caller must keep local
    */
-  declare(values: Values, isDefault: boolean): Values {
+  declare(values: VariableMap, isDefault: boolean): VariableMap {
     const conflicting: { [name: string]: Json } = {}
     const added: string[] = []
     for (const [name, value] of Object.entries(values)) {
       if (name.startsWith('ansible_')) continue
-      if (isSecret(name, value)) this.secrets.add(name)
+      if (isSecretVariable(name, value)) this.secrets.add(name)
       else if (value === null || this.secrets.has(name)) continue
       else if (this.#canBeGlobal(name, isDefault)) {
         this.all[name] = value
         added.push(name)
         if (isDefault) this.#defaults.add(name)
       } else if (isDefault && !this.#defaults.has(name)) continue
-      else if (canonical(this.all[name] ?? null) !== canonical(value)) conflicting[name] = value
+      else if (canonicalJson(this.all[name] ?? null) !== canonicalJson(value)) conflicting[name] = value
     }
     // Repeat until stable, because a variable that cannot be converted also invalidates those that refer to it.
     for (let before = -1; before !== this.lost.size;) {
@@ -191,9 +191,9 @@ export class Vars {
   #convert(name: string, value: Json): void {
     if (this.lost.has(name)) return
     try {
-      this.all[name] = valueOf(value, this.names)
+      this.all[name] = convertValue(value, this.names)
     } catch (error) {
-      if (!(error instanceof Untold)) throw error
+      if (!(error instanceof UnsupportedError)) throw error
       this.lost.set(name, error.message)
       Reflect.deleteProperty(this.all, name)
     }
@@ -210,15 +210,15 @@ export class Vars {
 }
 
 /** Returns a resolver that inlines the given variables and falls back to the outer scope. */
-export function withOwn(locals: Values, outer: Names): Names {
+export function withLocalVariables(locals: VariableMap, outer: NameResolver): NameResolver {
   if (Object.keys(locals).length === 0) return outer
-  const cache = new Map<string, Meaning>()
+  const cache = new Map<string, CelValue>()
   const resolving = new Set<string>()
-  const resolve: Names = name => {
+  const resolve: NameResolver = name => {
     // A variable that refers to its own name gets the value from the outer scope.
     if (!Object.hasOwn(locals, name) || resolving.has(name)) return outer(name)
     resolving.add(name)
-    const resolved = cache.get(name) ?? written(locals[name] ?? null, resolve)
+    const resolved = cache.get(name) ?? toCelValue(locals[name] ?? null, resolve)
     resolving.delete(name)
     cache.set(name, resolved)
     return resolved
@@ -226,37 +226,37 @@ export function withOwn(locals: Values, outer: Names): Names {
   return resolve
 }
 
-function written(value: Json, names: Names): Meaning {
+function toCelValue(value: Json, names: NameResolver): CelValue {
   if (typeof value !== 'string') {
-    if (JSON.stringify(value).includes('{{')) throw new Untold('a list or map with expressions in it')
-    return literal(value)
+    if (JSON.stringify(value).includes('{{')) throw new UnsupportedError('a list or map with expressions in it')
+    return createLiteral(value)
   }
-  if (value === VAULTED) throw new Untold('an encrypted value')
-  const parts = partsOf(value).map(part =>
-    typeof part === 'string' ? literal(part) : meaningOf(part.expression, names),
+  if (value === VAULTED) throw new UnsupportedError('an encrypted value')
+  const parts = splitJinjaString(value).map(part =>
+    typeof part === 'string' ? createLiteral(part) : translateJinja(part.expression, names),
   )
   const [first, ...others] = parts
-  if (first === undefined) return literal('')
+  if (first === undefined) return createLiteral('')
   if (others.length === 0) return first
   const texts = parts.map(part => {
-    const printable = printed(part)
-    return kindOf(printable) === 'text' ? operand(printable) : `string(${printable.cel})`
+    const printable = toPrintable(part)
+    return inferKind(printable) === 'text' ? asOperand(printable) : `string(${printable.cel})`
   })
   return { cel: texts.join(' + '), needsParentheses: true, values: ['text'] }
 }
 
-export function valuesOfHosts(
+export function mergeHostAndRoleVars(
   hosts: { readonly [name: string]: { readonly roles?: readonly string[]; readonly vars?: object } },
   roles: { readonly [name: string]: { readonly vars?: object } } = {},
-): { readonly [host: string]: Values } {
+): { readonly [host: string]: VariableMap } {
   return Object.fromEntries(
     Object.entries(hosts).map(([name, host]) => [
       name,
-      Object.assign({}, ...(host.roles ?? []).map(role => roles[role]?.vars), host.vars) as Values,
+      Object.assign({}, ...(host.roles ?? []).map(role => roles[role]?.vars), host.vars) as VariableMap,
     ]),
   )
 }
 
-export function mapOf(value: Json | undefined): Values {
+export function asMap(value: Json | undefined): VariableMap {
   return isObject(value) ? value : {}
 }

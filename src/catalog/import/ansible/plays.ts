@@ -1,55 +1,55 @@
 import type { Json } from '../../../plan/step.ts'
 import type { Remark } from '../../../playbook/draft.ts'
 import type { HostSpec, OwnStep, Playbook } from '../../../playbook/schema.gen.ts'
-import type { Broken } from '../leaves.ts'
-import type { Imported } from '../launchpad.ts'
-import type { Said } from '../outcome.ts'
-import type { Beside as ValuesBeside } from './effective.ts'
+import type { ParseError } from '../leaves.ts'
+import type { ImportResult } from '../launchpad.ts'
+import type { ImportReportEntry } from '../outcome.ts'
+import type { VarsFiles } from './effective.ts'
 import type { Inventory } from './inventory.ts'
-import { type Around, environmentOf, isKeyword, isNever } from './keywords.ts'
-import { ENCRYPTED, type Hosts, mapOf, type Values, valuesOfHosts, Vars, withOwn } from './names.ts'
-import { isSecret } from './jinja.ts'
-import { roleOf } from './playbook.ts'
-import { below, sourceOf, type Spot, valueAt } from './source.ts'
-import { opened, Tasks } from './tasks.ts'
-import type { Beside } from './task.ts'
-import { wordsOf } from './texts.ts'
-import { shown } from './meaning.ts'
-import { Untold } from './untold.ts'
+import { type InheritedContext, convertEnvironment, isKeyword, hasNeverTag } from './keywords.ts'
+import { ENCRYPTED, type KnownHosts, asMap, type VariableMap, mergeHostAndRoleVars, PlaybookVariables, withLocalVariables } from './names.ts'
+import { isSecretVariable } from './jinja.ts'
+import { toRoleName } from './playbook.ts'
+import { childLocation, parseSource, type SourceLocation, valueAt } from './source.ts'
+import { loadSourceFile, TaskConverter } from './tasks.ts'
+import type { PlaybookFiles } from './task.ts'
+import { convertString } from './texts.ts'
+import { stringifyValue } from './meaning.ts'
+import { UnsupportedError } from './untold.ts'
 
-type Translated = Extract<Imported, { draft: unknown }>
+type Translated = Extract<ImportResult, { draft: unknown }>
 
-export interface Surroundings {
+export interface PlayImportOptions {
   readonly name: string
   readonly head: readonly string[]
-  readonly beside: Beside
+  readonly beside: PlaybookFiles
   /** The converted inventory. Without it, the user has to fill in the hosts. */
-  readonly hosts?: { readonly inventory: Inventory; readonly beside: ValuesBeside } & Translated
+  readonly hosts?: { readonly inventory: Inventory; readonly beside: VarsFiles } & Translated
 }
 
 export interface ImportedPlays {
   readonly draft: Translated['draft']
-  readonly said: readonly Said[]
+  readonly said: readonly ImportReportEntry[]
   /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
 }
 
-const KNOWN = new Set(
+const SUPPORTED_PLAY_KEYS = new Set(
   `any_errors_fatal become become_method become_user collections diff environment force_handlers gather_facts gather_subset
   gather_timeout handlers hosts max_fail_percentage name no_log order post_tasks pre_tasks remote_user roles serial strategy tags
   tasks vars vars_files vars_prompt`.split(/\s+/),
 )
 
 /** Converts an Ansible playbook, optionally with its inventory. Secrets are never copied or printed. */
-export function importPlays(text: string, options: Surroundings): ImportedPlays | Broken {
-  const source = sourceOf(text)
+export function importPlays(text: string, options: PlayImportOptions): ImportedPlays | ParseError {
+  const source = parseSource(text)
   if ('message' in source) {
     const line = text.split('\n')[source.line - 1] ?? ''
     return /[:-] +\{\{/.test(line)
       ? { ...source, message: "a value that begins with '{{' must be put in quotes" }
       : source
   }
-  const items = Array.isArray(source.value) ? (source.value as readonly Json[]).map(mapOf) : []
+  const items = Array.isArray(source.value) ? (source.value as readonly Json[]).map(asMap) : []
   const isOfTasks =
     items.length > 0 &&
     !items.some(item => Object.keys(item).some(key => /^hosts$|import_playbook$/.test(key)))
@@ -58,22 +58,22 @@ export function importPlays(text: string, options: Surroundings): ImportedPlays 
       line: 1,
       message: "this file holds tasks without 'hosts': import the playbook that includes it instead",
     }
-  const plays = new Plays(options)
+  const plays = new PlayConverter(options)
   const steps = plays.all({ source, path: [] })
   return plays.done(steps)
 }
 
-class Plays {
-  readonly #options: Surroundings
+class PlayConverter {
+  readonly #options: PlayImportOptions
   readonly #playbook: Playbook
-  readonly #known: Hosts
-  readonly #vars: Vars
-  readonly #tasks: Tasks
+  readonly #known: KnownHosts
+  readonly #vars: PlaybookVariables
+  readonly #tasks: TaskConverter
   readonly #templates = new Map<string, string>()
   #depth = 0
   #becomes = false
 
-  constructor(options: Surroundings) {
+  constructor(options: PlayImportOptions) {
     this.#options = options
     const { hosts } = options
     this.#playbook =
@@ -86,11 +86,11 @@ class Plays {
       names.filter(name => this.#playbook.hosts[name]?.roles?.includes(role))
     const all = new Set(Object.values(this.#playbook.hosts).flatMap(host => host.roles ?? []))
     this.#known = {
-      values: valuesOfHosts(this.#playbook.hosts, roles),
+      values: mergeHostAndRoleVars(this.#playbook.hosts, roles),
       roles: Object.fromEntries([...all].map(role => [role, inRole(role)])),
       names,
     }
-    this.#vars = new Vars(vars as Values, this.#known)
+    this.#vars = new PlaybookVariables(vars as VariableMap, this.#known)
     const { inventory, beside } = hosts ?? {}
     const written = [
       ...[...(inventory?.groups.values() ?? [])].map(group => group.vars),
@@ -99,10 +99,10 @@ class Plays {
     for (const values of written)
       for (const [name, { value }] of values)
         if (name.startsWith('ansible_')) continue
-        else if (isSecret(name, value)) this.#vars.secrets.add(name)
+        else if (isSecretVariable(name, value)) this.#vars.secrets.add(name)
         else if (!this.#isDefined(name))
           this.#vars.lost.set(name, 'it uses more Jinja than a plain variable name')
-    this.#tasks = new Tasks(this.#vars, (name, text) => this.#write(name, text))
+    this.#tasks = new TaskConverter(this.#vars, (name, text) => this.#write(name, text))
   }
 
   #isDefined(name: string): boolean {
@@ -123,24 +123,24 @@ class Plays {
   }
 
   /** Converts the list of plays at this location. */
-  all(location: Spot): readonly OwnStep[] {
+  all(location: SourceLocation): readonly OwnStep[] {
     const plays = valueAt(location)
     if (!Array.isArray(plays)) return []
     this.#tasks.find(plays as Json)
     return plays.flatMap((_, i): readonly OwnStep[] => {
-      const here = below(location, i)
-      const play = mapOf(valueAt(here))
+      const here = childLocation(location, i)
+      const play = asMap(valueAt(here))
       try {
         const other = play['import_playbook'] ?? play['ansible.builtin.import_playbook']
         if (other === undefined) return this.#play(here, play, plays.length === 1)
         const unsupported = Object.keys(play).find(
           key => !/^(name|tags|(ansible\.builtin\.)?import_playbook)$/.test(key),
         )
-        if (unsupported !== undefined) throw new Untold(`'import_playbook' with '${unsupported}'`)
+        if (unsupported !== undefined) throw new UnsupportedError(`'import_playbook' with '${unsupported}'`)
         return this.#importPlaybook(other)
       } catch (error) {
-        if (!(error instanceof Untold)) throw error
-        return [this.#tasks.refused(titleOf(play), error.message, here)]
+        if (!(error instanceof UnsupportedError)) throw error
+        return [this.#tasks.refused(getPlayTitle(play), error.message, here)]
       }
     })
   }
@@ -148,25 +148,25 @@ class Plays {
   /** Converts the plays of the file named by `import_playbook`. */
   #importPlaybook(file: Json): readonly OwnStep[] {
     const { beside } = this.#options
-    const path = beside.find(shown(file), 'tasks')?.path
-    if (path === undefined || this.#depth > 10) throw new Untold(`'${shown(file)}' cannot be read`)
+    const path = beside.find(stringifyValue(file), 'tasks')?.path
+    if (path === undefined || this.#depth > 10) throw new UnsupportedError(`'${stringifyValue(file)}' cannot be read`)
     this.#depth += 1
-    const steps = this.all({ source: opened(path, beside), path: [] })
+    const steps = this.all({ source: loadSourceFile(path, beside), path: [] })
     this.#depth -= 1
     return steps
   }
 
-  #play(location: Spot, play: Values, isOnly: boolean): readonly OwnStep[] {
-    const unsupported = Object.keys(play).find(key => !KNOWN.has(key))
-    if (unsupported !== undefined) throw new Untold(`'${unsupported}' of a play`)
-    if (isNever(play)) throw new Untold("its tag 'never' keeps it from running")
+  #play(location: SourceLocation, play: VariableMap, isOnly: boolean): readonly OwnStep[] {
+    const unsupported = Object.keys(play).find(key => !SUPPORTED_PLAY_KEYS.has(key))
+    if (unsupported !== undefined) throw new UnsupportedError(`'${unsupported}' of a play`)
+    if (hasNeverTag(play)) throw new UnsupportedError("its tag 'never' keeps it from running")
     if (!['linear', 'free', undefined].includes(play['strategy'] as string | undefined))
-      throw new Untold("'strategy'")
+      throw new UnsupportedError("'strategy'")
     const hosts = this.#hostsOf(play['hosts'])
     const atOnce = [play['serial'] ?? []].flat() as readonly Json[]
-    if (atOnce.length > 1) throw new Untold("'serial' with several sizes: 'atOnce' has one")
-    if (!atOnce.every(size => /^([1-9]\d*|([1-9]\d?|100)%)$/.test(shown(size))))
-      throw new Untold("'serial' that is neither a number nor a share")
+    if (atOnce.length > 1) throw new UnsupportedError("'serial' with several sizes: 'atOnce' has one")
+    if (!atOnce.every(size => /^([1-9]\d*|([1-9]\d?|100)%)$/.test(stringifyValue(size))))
+      throw new UnsupportedError("'serial' that is neither a number nor a share")
     this.#login(play['remote_user'])
     this.#becomes ||= play['become'] === true
     const targets = this.#matchHosts(hosts)
@@ -174,14 +174,14 @@ class Plays {
     this.#vars.here = targets.map(name => values[name] ?? {})
     const around = this.#buildContext(play, targets[0])
     this.#tasks.handlers.length = 0
-    this.#tasks.handle(below(location, 'handlers'), around)
+    this.#tasks.handle(childLocation(location, 'handlers'), around)
     const steps = [
-      ...this.#tasks.steps(below(location, 'pre_tasks'), around),
+      ...this.#tasks.steps(childLocation(location, 'pre_tasks'), around),
       ...this.#tasks.flush(),
-      ...this.#roles(below(location, 'roles'), around),
-      ...this.#tasks.steps(below(location, 'tasks'), around),
+      ...this.#roles(childLocation(location, 'roles'), around),
+      ...this.#tasks.steps(childLocation(location, 'tasks'), around),
       ...this.#tasks.flush(),
-      ...this.#tasks.steps(below(location, 'post_tasks'), around),
+      ...this.#tasks.steps(childLocation(location, 'post_tasks'), around),
       ...this.#tasks.flush(),
     ]
     if (steps.length === 0) return []
@@ -189,41 +189,41 @@ class Plays {
     const group = {
       ...(hosts !== undefined && { hosts: [...hosts] }),
       ...(atOnce[0] !== undefined && {
-        atOnce: /^\d+$/.test(shown(atOnce[0])) ? Number(atOnce[0]) : shown(atOnce[0]),
+        atOnce: /^\d+$/.test(stringifyValue(atOnce[0])) ? Number(atOnce[0]) : stringifyValue(atOnce[0]),
       }),
       ...(typeof share === 'number' && share > 0 && { mayFail: `${share}%` }),
     }
     if (isOnly && Object.keys(group).length === 0) return steps
-    return [{ name: this.#tasks.named(titleOf(play)), ...group, steps }]
+    return [{ name: this.#tasks.named(getPlayTitle(play)), ...group, steps }]
   }
 
   /** Builds the context that all tasks of a play inherit. */
-  #buildContext(play: Values, first: string | undefined): Around {
+  #buildContext(play: VariableMap, first: string | undefined): InheritedContext {
     const { beside } = this.#options
     const files = [play['vars_files'] ?? []].flat().map(file => {
       const path = typeof file === 'string' ? beside.find(file, 'vars')?.path : undefined
-      if (path === undefined) throw new Untold(`the values in '${shown(file)}' cannot be read`)
+      if (path === undefined) throw new UnsupportedError(`the values in '${stringifyValue(file)}' cannot be read`)
       if (beside.read(path)?.startsWith('$ANSIBLE_VAULT') === true) {
         this.#vars.secrets.add(ENCRYPTED)
         return {}
       }
-      return mapOf(opened(path, beside).value)
+      return asMap(loadSourceFile(path, beside).value)
     })
     const own = Object.assign(
       {},
-      ...[mapOf(play['vars']), ...files].map(values => this.#vars.declare(values, false)),
-    ) as Values
+      ...[asMap(play['vars']), ...files].map(values => this.#vars.declare(values, false)),
+    ) as VariableMap
     for (const prompt of [play['vars_prompt'] ?? []].flat())
-      this.#vars.asked.add(shown(mapOf(prompt)['name']))
-    const names = withOwn(own, this.#vars.names)
+      this.#vars.asked.add(stringifyValue(asMap(prompt)['name']))
+    const names = withLocalVariables(own, this.#vars.names)
     const user = play['become_user']
-    const env = environmentOf(play['environment'], names)
+    const env = convertEnvironment(play['environment'], names)
     return {
       names,
       beside,
       isHandler: false,
       becomes: play['become'] === true || (play['become'] === undefined && this.#isRoot()),
-      ...(typeof user === 'string' && { user: wordsOf(user, names) ?? 'root' }),
+      ...(typeof user === 'string' && { user: convertString(user, names) ?? 'root' }),
       ...(env !== undefined && { env }),
       when: [],
       notify: [],
@@ -261,42 +261,42 @@ class Plays {
   #hostsOf(pattern: Json | undefined): readonly string[] | undefined {
     const names = [pattern ?? []]
       .flat()
-      .flatMap(part => shown(part).split(/[,:]/))
+      .flatMap(part => stringifyValue(part).split(/[,:]/))
       .map(part => part.trim())
-    if (names.length === 0 || names.includes('')) throw new Untold("the play has no 'hosts'")
+    if (names.length === 0 || names.includes('')) throw new UnsupportedError("the play has no 'hosts'")
     if (names.includes('localhost') || names.includes('127.0.0.1'))
-      throw new Untold('it runs on this machine, and steps run on hosts')
+      throw new UnsupportedError('it runs on this machine, and steps run on hosts')
     const unsupported = names.find(name => !/^[\w.-]+$/.test(name) && name !== '*')
     if (unsupported !== undefined)
-      throw new Untold(`hosts by the pattern '${unsupported}': name roles and hosts`)
+      throw new UnsupportedError(`hosts by the pattern '${unsupported}': name roles and hosts`)
     if (names.includes('all') || names.includes('*')) return undefined
     return names.map(name => this.#hostOrRole(name))
   }
 
   #hostOrRole(name: string): string {
     const hosts: { [name: string]: HostSpec } = this.#playbook.hosts
-    const role = roleOf(name)
+    const role = toRoleName(name)
     if (Object.values(hosts).some(host => host.roles?.includes(role))) return role
     if (Object.hasOwn(hosts, name)) return name
-    if (this.#options.hosts !== undefined) throw new Untold(`no host of the inventory is in '${name}'`)
+    if (this.#options.hosts !== undefined) throw new UnsupportedError(`no host of the inventory is in '${name}'`)
     // Without an inventory, add a placeholder host whose address the user fills in.
     hosts[`${role}1`] = { address: null, roles: [role] } as unknown as HostSpec
     return role
   }
 
-  #roles(location: Spot, around: Around): readonly OwnStep[] {
+  #roles(location: SourceLocation, around: InheritedContext): readonly OwnStep[] {
     return [valueAt(location) ?? []].flat().flatMap((entry, i): readonly OwnStep[] => {
-      const given = typeof entry === 'string' ? { role: entry } : mapOf(entry)
+      const given = typeof entry === 'string' ? { role: entry } : asMap(entry)
       const { role, name = role, vars, ...more } = given
       const [keywords, params] = [true, false].map(wantKeywords =>
         Object.fromEntries(Object.entries(more).filter(([key]) => isKeyword(key) === wantKeywords)),
       )
-      const task: Values = {
+      const task: VariableMap = {
         include_role: { name: name ?? null },
         ...keywords,
-        vars: { ...mapOf(vars), ...params },
+        vars: { ...asMap(vars), ...params },
       }
-      return this.#tasks.task(below(location, i), task, around)
+      return this.#tasks.task(childLocation(location, i), task, around)
     })
   }
 
@@ -371,9 +371,9 @@ class Plays {
   }
 }
 
-function titleOf(play: Values): string {
+function getPlayTitle(play: VariableMap): string {
   const { name, hosts } = play
   return typeof name === 'string' && name.trim() !== ''
     ? name.trim()
-    : `Play on ${[hosts ?? 'hosts'].flat().map(shown).join(', ')}`
+    : `Play on ${[hosts ?? 'hosts'].flat().map(stringifyValue).join(', ')}`
 }

@@ -1,42 +1,42 @@
 import { isPair, isScalar, type Node, visit } from 'yaml'
 import type { Json } from '../../../plan/step.ts'
 import type { Path } from '../../../playbook/placed.ts'
-import type { Broken } from '../leaves.ts'
+import type { ParseError } from '../leaves.ts'
 import { isSecretName } from '../secrets.ts'
-import { hidingSecrets, isReference } from './texts.ts'
-import { type Read, readYaml, VAULTED } from './yamlValues.ts'
+import { redactLiteralSecrets, isVariableReference } from './texts.ts'
+import { type ParsedYaml, parseAnsibleYaml, VAULTED } from './yamlValues.ts'
 
 /** A parsed YAML file that contains plays or tasks. */
-export interface Source extends Read {
+export interface Source extends ParsedYaml {
   /** Path relative to the main playbook. Undefined for the main playbook itself. */
   readonly file?: string
   readonly text: string
 }
 
-export interface Spot {
+export interface SourceLocation {
   readonly source: Source
   readonly path: Path
 }
 
-export function sourceOf(text: string, file?: string): Source | Broken {
-  const parsed = readYaml(text, true)
+export function parseSource(text: string, file?: string): Source | ParseError {
+  const parsed = parseAnsibleYaml(text, true)
   return 'message' in parsed ? parsed : { ...parsed, text, ...(file !== undefined && { file }) }
 }
 
-export function valueAt({ source, path }: Spot): Json | undefined {
+export function valueAt({ source, path }: SourceLocation): Json | undefined {
   return path.reduce<Json | undefined>(
     (value, key) => (value as { readonly [key: string | number]: Json } | null | undefined)?.[key],
     source.value,
   )
 }
 
-export function below({ source, path }: Spot, ...keys: Path): Spot {
+export function childLocation({ source, path }: SourceLocation, ...keys: Path): SourceLocation {
   return { source, path: [...path, ...keys] }
 }
 
 const HIDDEN = '(hidden)'
 
-export function originalOf({ source, path }: Spot): string {
+export function getRedactedSourceText({ source, path }: SourceLocation): string {
   const node = source.document?.getIn(path, true) as Node | undefined
   const [start, end] = node?.range ?? [0, 0]
   const masked: (readonly [number, number])[] = []
@@ -45,7 +45,7 @@ export function originalOf({ source, path }: Spot): string {
       Scalar(_, scalar, ancestors) {
         const pair = ancestors.at(-1)
         const key = isPair(pair) && isScalar(pair.key) && pair.key !== scalar ? String(pair.key.value) : ''
-        if (scalar.range && isSecret(key, scalar.value)) masked.push([scalar.range[0], scalar.range[1]])
+        if (scalar.range && isSecretScalar(key, scalar.value)) masked.push([scalar.range[0], scalar.range[1]])
       },
     })
   let text = source.text.slice(start, end)
@@ -59,12 +59,12 @@ export function originalOf({ source, path }: Spot): string {
     .trimEnd()
     .split(/\r?\n/)
     .map((line, i) => (i === 0 ? line : line.replace(new RegExp(`^[ \\t]{0,${indent}}`), '')))
-    .map(hidingSecrets)
+    .map(redactLiteralSecrets)
     .join('\n')
 }
 
-function isSecret(key: string, value: unknown): boolean {
+function isSecretScalar(key: string, value: unknown): boolean {
   if (typeof value !== 'string') return typeof value === 'number' && isSecretName(key)
   if (value === VAULTED || value.includes('PRIVATE KEY-----') || value.includes('$ANSIBLE_VAULT')) return true
-  return isSecretName(key) && value !== '' && !isReference(value)
+  return isSecretName(key) && value !== '' && !isVariableReference(value)
 }

@@ -1,33 +1,33 @@
 import type { OwnStep } from '../../../playbook/schema.gen.ts'
-import type { Args } from './args.ts'
-import type { Names } from './meaning.ts'
+import type { ModuleArgs } from './args.ts'
+import type { NameResolver } from './meaning.ts'
 
 /** Access to the files next to the Ansible playbook. */
-export interface Beside {
+export interface PlaybookFiles {
   /** Searches the folder for this kind of file, in the role first. The path returned is relative to the output playbook. */
   readonly find: (
     name: string,
     kind: 'files' | 'templates' | 'tasks' | 'vars',
     role?: string,
-  ) => Found | undefined
+  ) => FoundFile | undefined
   /** Returns the path of a role's file for this part, or undefined if the role has none. */
-  readonly part: (role: string, part: Part) => string | undefined
+  readonly part: (role: string, part: RolePart) => string | undefined
   /** Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
 }
 
-export type Part = 'tasks' | 'handlers' | 'defaults' | 'vars' | 'meta'
+export type RolePart = 'tasks' | 'handlers' | 'defaults' | 'vars' | 'meta'
 
-export interface Found {
+export interface FoundFile {
   readonly path: string
   readonly isFolder: boolean
   /** Octal permissions, such as '0644'. */
   readonly mode: string
 }
 
-export interface Site {
-  readonly names: Names
-  readonly beside: Beside
+export interface TaskContext {
+  readonly names: NameResolver
+  readonly beside: PlaybookFiles
   readonly role?: string
   /** The user that runs the task. Undefined means root. */
   readonly user?: string
@@ -43,7 +43,7 @@ export interface Site {
 }
 
 /** The action of the converted step, or the reason why no step is needed. */
-export type Made = Partial<OwnStep> | { readonly unneeded: string }
+export type ConvertedTask = Partial<OwnStep> | { readonly unneeded: string }
 
 /** Converts one call of an Ansible module. Throws if the call has no runbook equivalent. */
-export type Module = (args: Args, site: Site) => Made
+export type ModuleConverter = (args: ModuleArgs, site: TaskContext) => ConvertedTask

@@ -1,2 +1,2 @@
 /** Thrown for an Ansible construct that has no exact runbook equivalent. The message is shown to the user. */
-export class Untold extends Error {}
+export class UnsupportedError extends Error {}

@@ -5,7 +5,7 @@ import { type ProgramName, programs } from '../programs.ts'
  * Renders keepalived's health check script. Without an argument, the script sends the balancer an HTTP request, since a hung process keeps its
  * ports open, and retries once. With a product as argument, it checks that a server of that product is reachable.
  */
-export function checkScript(kind: ProgramName): string {
+export function renderCheckScript(kind: ProgramName): string {
   return `#!/bin/sh
 # Written by runbook. Tells keepalived whether the balancer answers, or whether it reaches a member of the product "$1".
 answers() {

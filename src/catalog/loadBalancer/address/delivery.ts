@@ -1,10 +1,10 @@
-import { answerTo, ask, type Fact, type Facts } from '../../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../../plan/fact.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import { textArg } from '../../os/text.ts'
-import { askHolding, askOthers } from './facts.ts'
-import { paths } from './keepalivedConfig.ts'
-import type { SharingSpec } from './plan.ts'
+import { askHoldsAddress, askNetworkSurvey } from './facts.ts'
+import { keepalivedPaths } from './keepalivedConfig.ts'
+import type { SharedAddressSpec } from './plan.ts'
 
 const ADVICE =
   "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
@@ -27,7 +27,7 @@ export const undeliveredPage: RulePage = {
  * Tests whether a connection to the shared address arrives; a refused connection counts. Arguments: IP PORT. Exit 3: keepalived is not set up
  * for IP. If the other balancers' own addresses do not answer either, the result is inconclusive ('untold').
  */
-export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${paths.config} || exit 3
+export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${keepalivedPaths.config} || exit 3
 command -v socat >/dev/null || exit 127
 port=$2
 arrives() {
@@ -35,12 +35,12 @@ arrives() {
   said=$(LC_ALL=C socat -u /dev/null "TCP:$to:$port,connect-timeout=2" 2>&1) || case $said in *refused*) ;; *) return 1 ;; esac
 }
 if arrives "$1"; then echo delivered; exit; fi
-for peer in $(sed -n '/unicast_peer/,/}/s/^ *\\([^ ]*\\) # .*/\\1/p' ${paths.config}); do
+for peer in $(sed -n '/unicast_peer/,/}/s/^ *\\([^ ]*\\) # .*/\\1/p' ${keepalivedPaths.config}); do
   arrives "$peer" || { echo untold; exit; }
 done
 if arrives "$1"; then echo delivered; else echo dropped; fi`
 
-export const delivery: Fact<{ readonly isDropped: boolean }> = {
+export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
   name: 'loadBalancer.delivery',
   subject: (args, host) => `the way from ${host} to ${textArg(args, 'ip')}`,
   about:
@@ -68,15 +68,15 @@ export const delivery: Fact<{ readonly isDropped: boolean }> = {
   },
 }
 
-export function askDelivery(spec: SharingSpec, host: HostName) {
+export function askDelivery(spec: SharedAddressSpec, host: HostName) {
   const port = (spec.registry ?? spec.dtr ?? spec.ucp)?.port ?? 443
-  return ask(delivery, host, { ip: spec.address.ip, port })
+  return factQuery(deliveryFact, host, { ip: spec.address.ip, port })
 }
 
 /** Returns the balancers that cannot reach the shared address although a balancer holds it. */
-export function listCutOff(spec: SharingSpec, facts: Facts): readonly HostName[] {
-  const isHeld = spec.hosts.some(host => answerTo(askHolding(spec.address, host), facts)?.holds)
-  return isHeld ? spec.hosts.filter(host => answerTo(askDelivery(spec, host), facts)?.isDropped) : []
+export function listCutOffBalancers(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
+  const isHeld = spec.hosts.some(host => lookUpAnswer(askHoldsAddress(spec.address, host), facts)?.holds)
+  return isHeld ? spec.hosts.filter(host => lookUpAnswer(askDelivery(spec, host), facts)?.isDropped) : []
 }
 
 /** Clouds in which an address never moves by VRRP, matched by firmware vendor. Azure is matched by its asset tag, to exclude Hyper-V. */
@@ -88,9 +88,9 @@ const NEVER_MOVES: readonly (readonly [RegExp, string])[] = [
 const MAY_NOT_MOVE =
   /Hetzner|DigitalOcean|OpenStack|OracleCloud|Alibaba|Tencent|Huawei ?Cloud|Scaleway|Linode|Akamai|Vultr|Exoscale|UpCloud/i
 
-export function findUndelivered(spec: SharingSpec, facts: Facts): readonly Finding[] {
+export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { ip } = spec.address
-  const cutOff = listCutOff(spec, facts)
+  const cutOff = listCutOffBalancers(spec, facts)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const report = (severity: Finding['severity'], message: string): readonly Finding[] => [
       {
@@ -104,7 +104,7 @@ export function findUndelivered(spec: SharingSpec, facts: Facts): readonly Findi
     ]
     if (cutOff.includes(host))
       return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
-    const { machine = '', isRouted } = answerTo(askOthers(spec.address, host), facts) ?? {}
+    const { machine = '', isRouted } = lookUpAnswer(askNetworkSurvey(spec.address, host), facts) ?? {}
     const cloud = NEVER_MOVES.find(([pattern]) => pattern.test(machine))?.[1]
     if (cloud)
       return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)

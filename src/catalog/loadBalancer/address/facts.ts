@@ -1,40 +1,40 @@
-import { ask, type Fact, type Question } from '../../../plan/fact.ts'
-import { bytesOf, isSameIp, isSameNetwork } from '../../../plan/ip.ts'
+import { factQuery, type Fact, type Question } from '../../../plan/fact.ts'
+import { parseIpBytes, isSameIp, isSameNetwork } from '../../../plan/ip.ts'
 import type { HostName, Json } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
-import { member, textArg } from '../../os/text.ts'
-import type { Place } from './keepalivedConfig.ts'
-import { addresses, configured, look, resolve } from './scripts.ts'
+import { getProperty, textArg } from '../../os/text.ts'
+import type { NetworkAttachment } from './keepalivedConfig.ts'
+import { listAddressesScript, readKeepalivedScript, surveyNetworkScript, resolveNameScript } from './scripts.ts'
 
-const nameArg = (args: Json | undefined): string => {
-  const name = member(args, 'interface')
+const interfaceArg = (args: Json | undefined): string => {
+  const name = getProperty(args, 'interface')
   return typeof name === 'string' ? name : ''
 }
 
 /** Parses the output of `ip -o address show`, such as '2: eth0    inet 192.0.2.11/24 brd 192.0.2.255 scope global eth0'. */
-function linesOf(stdout: string): readonly (Place & { readonly bits: number })[] {
+function parseIpAddresses(stdout: string): readonly (NetworkAttachment & { readonly bits: number })[] {
   return [...stdout.matchAll(/^\d+: +([^\s@]+)\S* +inet6? +([^\s/]+)(?:\/(\d+))?/gm)].map(
     ([, name = '', ip = '', bits]) => ({ interface: name, ip, bits: Number(bits ?? 128) }),
   )
 }
 
-const show = (args: Json | undefined) => ({
-  argv: ['sh', '-c', addresses, 'runbook-addresses', textArg(args, 'ip')],
+const listAddressesCommand = (args: Json | undefined) => ({
+  argv: ['sh', '-c', listAddressesScript, 'runbook-addresses', textArg(args, 'ip')],
 })
 
-export const network: Fact<{ readonly interface: string; readonly ip: string }> = {
+export const networkFact: Fact<{ readonly interface: string; readonly ip: string }> = {
   name: 'loadBalancer.network',
   about:
     'Where a host is in the network of the virtual address args {ip}, on args {interface} if that is given: {interface, ip}. null: it has no address there.',
   scope: 'host',
-  probe: show,
+  probe: listAddressesCommand,
   parse(exit, args) {
-    const lines = linesOf(exit.stdout)
+    const lines = parseIpAddresses(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
-    const [virtual, wanted] = [textArg(args, 'ip'), nameArg(args)]
+    const [virtual, wanted] = [textArg(args, 'ip'), interfaceArg(args)]
     const candidates = lines.filter(
       entry =>
-        bytesOf(entry.ip)?.length === bytesOf(virtual)?.length &&
+        parseIpBytes(entry.ip)?.length === parseIpBytes(virtual)?.length &&
         !isSameIp(entry.ip, virtual) &&
         (wanted === '' || entry.interface === wanted),
     )
@@ -45,7 +45,7 @@ export const network: Fact<{ readonly interface: string; readonly ip: string }> 
   },
 }
 
-export const holding: Fact<{ readonly holds: boolean }> = {
+export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
   name: 'loadBalancer.holding',
   subject: (args, host) => `${textArg(args, 'ip')} on ${host}`,
   about: 'Whether a host has the virtual address args {ip} now: {holds}. It moves by itself.',
@@ -55,16 +55,16 @@ export const holding: Fact<{ readonly holds: boolean }> = {
     answer?.holds === false
       ? `keepalived on ${host} has not taken the address; journalctl -u keepalived there says why`
       : undefined,
-  probe: show,
+  probe: listAddressesCommand,
   parse(exit, args) {
-    const lines = linesOf(exit.stdout)
+    const lines = parseIpAddresses(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
     return { holds: lines.some(entry => isSameIp(entry.ip, textArg(args, 'ip'))) }
   },
 }
 
 /** Settings read from keepalived.conf. `ours` is true if runbook wrote the file, and `holds` if the host has the address now. */
-type Config = {
+type KeepalivedState = {
   readonly ours: boolean
   readonly ip: string
   readonly routerId: number
@@ -73,13 +73,13 @@ type Config = {
 }
 
 /** Marked volatile so that this fact is not among a plan's inputs: `--prune` then leaves plans without keepalived unchanged. */
-export const config: Fact<Config> = {
+export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:
     'What keepalived is configured for: {ours, ip, routerId, peers, holds}. ours: by runbook. peers: the other balancers. holds: the host has the address now. null: it has no configuration.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', configured, 'runbook-keepalived-config'] }),
+  probe: () => ({ argv: ['sh', '-c', readKeepalivedScript, 'runbook-keepalived-config'] }),
   parse(exit) {
     if (exit.code === 3) return null
     if (exit.code !== 0) return undefined
@@ -90,27 +90,27 @@ export const config: Fact<Config> = {
       ip,
       routerId: Number(/^\s*virtual_router_id (\d+)/m.exec(exit.stdout)?.[1] ?? 0),
       peers: [...peers.matchAll(/ # (\S+)$/gm)].map(([, name = '']) => name),
-      holds: linesOf(exit.stdout).some(entry => isSameIp(entry.ip, ip)),
+      holds: parseIpAddresses(exit.stdout).some(entry => isSameIp(entry.ip, ip)),
     }
   },
 }
 
 /** Other users of the shared address's network. A property is absent if it could not be determined. */
-type Others = {
+type NetworkSurvey = {
   readonly machine?: string
   readonly isRouted?: true
   readonly used?: boolean
   readonly routers?: readonly { readonly id: number; readonly ips: readonly string[] }[]
 }
 
-export const others: Fact<Others> = {
+export const networkSurveyFact: Fact<NetworkSurvey> = {
   name: 'loadBalancer.others',
   about:
     'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the way to the address leads through a gateway. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
   scope: 'cluster',
   volatile: true,
   probe: args => ({
-    argv: [...['sh', '-c', look, 'runbook-address-look'], textArg(args, 'ip'), nameArg(args)],
+    argv: [...['sh', '-c', surveyNetworkScript, 'runbook-address-look'], textArg(args, 'ip'), interfaceArg(args)],
   }),
   parse(exit) {
     if (exit.code !== 0) return undefined
@@ -128,13 +128,13 @@ export const others: Fact<Others> = {
   },
 }
 
-export const leads: Fact<readonly string[]> = {
+export const resolvedNameFact: Fact<readonly string[]> = {
   name: 'loadBalancer.leads',
   about: 'Where the name args {name} leads for a host: its addresses. null: nowhere.',
   scope: 'host',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', resolve, 'runbook-address-name', textArg(args, 'name'), textArg(args, 'ip')],
+    argv: ['sh', '-c', resolveNameScript, 'runbook-address-name', textArg(args, 'name'), textArg(args, 'ip')],
   }),
   parse(exit) {
     // getent exits with 2 if the name is unknown.
@@ -144,24 +144,24 @@ export const leads: Fact<readonly string[]> = {
   },
 }
 
-export const facts: readonly Fact[] = [network, holding, config, others, leads]
+export const sharedAddressFacts: readonly Fact[] = [networkFact, holdsAddressFact, keepalivedFact, networkSurveyFact, resolvedNameFact]
 
-export function askNetwork({ ip, interface: name }: AddressSpec, host: HostName): Question<Place> {
-  return ask(network, host, { ip, ...(name !== undefined && { interface: name }) })
+export function askNetwork({ ip, interface: name }: AddressSpec, host: HostName): Question<NetworkAttachment> {
+  return factQuery(networkFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 
-export function askHolding({ ip }: Pick<AddressSpec, 'ip'>, host: HostName) {
-  return ask(holding, host, { ip })
+export function askHoldsAddress({ ip }: Pick<AddressSpec, 'ip'>, host: HostName) {
+  return factQuery(holdsAddressFact, host, { ip })
 }
 
-export function askConfig(host: HostName) {
-  return ask(config, host)
+export function askKeepalived(host: HostName) {
+  return factQuery(keepalivedFact, host)
 }
 
-export function askOthers({ ip, interface: name }: AddressSpec, host: HostName) {
-  return ask(others, host, { ip, ...(name !== undefined && { interface: name }) })
+export function askNetworkSurvey({ ip, interface: name }: AddressSpec, host: HostName) {
+  return factQuery(networkSurveyFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 
-export function askLeads({ ip }: AddressSpec, host: HostName, name: string) {
-  return ask(leads, host, { name, ip })
+export function askResolvedName({ ip }: AddressSpec, host: HostName, name: string) {
+  return factQuery(resolvedNameFact, host, { name, ip })
 }

@@ -1,13 +1,13 @@
-import { answerTo, type Facts } from '../../../plan/fact.ts'
-import { finder } from '../../../plan/finder.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import { createFindingFactory } from '../../../plan/finder.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
-import { bytesOf, isSameIp } from '../../../plan/ip.ts'
+import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { findUndelivered, undeliveredPage } from './delivery.ts'
-import { askConfig, askHolding, askLeads, askNetwork, askOthers } from './facts.ts'
-import { formerOnes, frontsOf, placesOf, type SharingSpec, shares } from './plan.ts'
+import { findUndeliveredAddress, undeliveredPage } from './delivery.ts'
+import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
+import { listFormerBalancers, listFrontends, locateBalancers, type SharedAddressSpec, hasSharedAddress } from './plan.ts'
 
-export const pages: readonly RulePage[] = [
+export const addressFindingPages: readonly RulePage[] = [
   {
     code: 'RB0634',
     severity: 'error',
@@ -56,29 +56,29 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(pages)
+const find = createFindingFactory(addressFindingPages)
 const path = ['loadBalancer', 'address']
 
 /** Checks the shared address against the state of the hosts and their network. */
-export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+export function addressFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { loadBalancer: spec } = topology
-  if (!shares(spec) || bytesOf(spec.address.ip) === undefined) return []
+  if (!hasSharedAddress(spec) || parseIpBytes(spec.address.ip) === undefined) return []
   const { address } = spec
   // A balancer that did not answer may hold the address.
   const isOurs = address.members.some(
-    ({ host }) => answerTo(askHolding(address, host), facts)?.holds !== false,
+    ({ host }) => lookUpAnswer(askHoldsAddress(address, host), facts)?.holds !== false,
   )
-  const ownBytes = (bytesOf(address.ip) ?? []).join('.')
+  const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
   const hostFindings = spec.hosts.flatMap((host): readonly Finding[] => {
     const report = (code: string, message: string, help?: string): Finding => ({
       ...find(code, path, message, help),
       host,
     })
-    const others = answerTo(askOthers(address, host), facts)
+    const others = lookUpAnswer(askNetworkSurvey(address, host), facts)
     const rival = others?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
-    const config = answerTo(askConfig(host), facts)
+    const config = lookUpAnswer(askKeepalived(host), facts)
     return [
-      ...(answerTo(askNetwork(address, host), facts) === null
+      ...(lookUpAnswer(askNetwork(address, host), facts) === null
         ? [
             report(
               'RB0634',
@@ -96,7 +96,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
             ),
           ]
         : []),
-      ...(config === null && answerTo(askHolding(address, host), facts)?.holds
+      ...(config === null && lookUpAnswer(askHoldsAddress(address, host), facts)?.holds
         ? [
             report(
               'RB0635',
@@ -126,16 +126,16 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   })
   return [
     ...hostFindings,
-    ...findUndelivered(spec, facts),
-    ...unknown(spec, facts),
-    ...astray(spec, facts),
-    ...former(topology, spec, facts),
+    ...findUndeliveredAddress(spec, facts),
+    ...findUnknownPeerAddresses(spec, facts),
+    ...findMisdirectedNames(spec, facts),
+    ...findFormerBalancers(topology, spec, facts),
   ]
 }
 
 /** Reports former balancers whose keepalived this plan does not stop. */
-function former(topology: Topology, spec: SharingSpec, facts: Facts): readonly Finding[] {
-  return formerOnes(spec, facts)
+function findFormerBalancers(topology: Topology, spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
+  return listFormerBalancers(spec, facts)
     .filter(host => !topology.prune || !topology.hosts[host])
     .map(host =>
       find(
@@ -150,10 +150,10 @@ function former(topology: Topology, spec: SharingSpec, facts: Facts): readonly F
 }
 
 /** Reports DNS names that do not resolve to the shared address on the first balancer. */
-function astray(spec: SharingSpec, facts: Facts): readonly Finding[] {
+function findMisdirectedNames(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { address, hosts } = spec
-  return frontsOf(spec).flatMap(({ product, name }) => {
-    const ips = answerTo(askLeads(address, hosts[0] ?? '', name), facts)
+  return listFrontends(spec).flatMap(({ product, name }) => {
+    const ips = lookUpAnswer(askResolvedName(address, hosts[0] ?? '', name), facts)
     if (ips === undefined || ips?.some(ip => isSameIp(ip, address.ip))) return []
     return [
       find(
@@ -167,10 +167,10 @@ function astray(spec: SharingSpec, facts: Facts): readonly Finding[] {
 }
 
 /** Reports balancers whose IP address is unknown, since their peers need it for unicast VRRP. */
-function unknown({ address }: SharingSpec, facts: Facts): readonly Finding[] {
-  const places = placesOf(address, facts)
+function findUnknownPeerAddresses({ address }: SharedAddressSpec, facts: Facts): readonly Finding[] {
+  const places = locateBalancers(address, facts)
   return address.members
-    .filter(({ host }) => !places.has(host) && answerTo(askNetwork(address, host), facts) !== null)
+    .filter(({ host }) => !places.has(host) && lookUpAnswer(askNetwork(address, host), facts) !== null)
     .map(({ host }) =>
       find(
         'RB0634',

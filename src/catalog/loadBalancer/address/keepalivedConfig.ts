@@ -2,7 +2,7 @@ import type { HostName } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
 
 /** keepalived's file paths. The check script is in /usr/libexec/keepalived, where Red Hat's SELinux policy lets it run unconfined. */
-export const paths = {
+export const keepalivedPaths = {
   config: '/etc/keepalived/keepalived.conf',
   candidate: '/etc/keepalived/keepalived.conf.runbook',
   check: '/usr/libexec/keepalived/runbook-balancer',
@@ -11,7 +11,7 @@ export const paths = {
 } as const
 
 /** A host's interface and IP address in the network of the shared address. */
-export type Place = {
+export type NetworkAttachment = {
   readonly interface: string
   readonly ip: string
 }
@@ -25,11 +25,11 @@ export type Place = {
  * - VRRP uses unicast, as some networks lack multicast. VRRP 3 has no password [RFC 9568, section 9].
  * @param products names of the products behind the balancers
  */
-export function keepalivedConfig(
+export function renderKeepalivedConfig(
   cluster: string,
   spec: AddressSpec,
   host: HostName,
-  places: ReadonlyMap<HostName, Place>,
+  places: ReadonlyMap<HostName, NetworkAttachment>,
   products: readonly string[],
 ): string {
   const local = places.get(host)
@@ -41,7 +41,7 @@ export function keepalivedConfig(
   const memberScripts = products.map(
     product => `
 vrrp_script ${product}_members {
-    script "${paths.check} ${product}"
+    script "${keepalivedPaths.check} ${product}"
     interval 1
     timeout 3
     fall 2
@@ -60,7 +60,7 @@ global_defs {
 }
 
 vrrp_script balancer {
-    script "${paths.check}"
+    script "${keepalivedPaths.check}"
     interval 1
     timeout 3
     fall 1
@@ -87,5 +87,5 @@ ${products.map(product => `        ${product}_members\n`).join('')}    }
 }
 
 /** Renders a systemd drop-in that stops keepalived before the balancer on shutdown, so that the address moves first. */
-export const unitOrder = (balancer: string): string =>
+export const renderUnitOrder = (balancer: string): string =>
   `# Written by runbook.\n[Unit]\nAfter=${balancer}.service\n`

@@ -1,79 +1,79 @@
 import type { Exit } from '../../../plan/fact.ts'
-import { bytesOf, isSameIp } from '../../../plan/ip.ts'
-import type { Estate, Model } from '../../../twin/estate.ts'
-import { osOf } from '../../os/bareHost.ts'
+import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
+import type { Estate, CommandModel } from '../../../twin/estate.ts'
+import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/model.ts'
-import { paths } from './keepalivedConfig.ts'
-import { holdersOf, keepKeepalived } from './state.ts'
+import { keepalivedPaths } from './keepalivedConfig.ts'
+import { listAddressHolders, setKeepalived } from './state.ts'
 
 /** Simulates keepalived and the network of the shared address. */
-export const model: Model = (line, host, estate) => {
+export const sharedAddressModel: CommandModel = (line, host, estate) => {
   const [program, ...args] = line.argv
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-addresses') return addresses(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-addresses') return simulateIpAddressShow(estate, host, args[3] ?? '')
   const files = estate.hosts[host]?.files ?? {}
   if (scriptName === 'runbook-keepalived-config') {
-    const text = files[paths.config]?.content
+    const text = files[keepalivedPaths.config]?.content
     if (text === undefined) return exit(3)
     const ip = /virtual_ipaddress \{\s+([^\s/]+)/.exec(text)?.[1] ?? ''
-    return exit(0, `${text}\n${addresses(estate, host, ip).stdout}`)
+    return exit(0, `${text}\n${simulateIpAddressShow(estate, host, ip).stdout}`)
   }
   if (scriptName === 'runbook-address-look') {
-    const isOurs = files[paths.config]?.content.includes(`: ${args[3] ?? ''}. `) === true
-    const used = holdersOf(estate, args[3] ?? '').length > 0 ? 'yes' : 'no'
+    const isOurs = files[keepalivedPaths.config]?.content.includes(`: ${args[3] ?? ''}. `) === true
+    const used = listAddressHolders(estate, args[3] ?? '').length > 0 ? 'yes' : 'no'
     return exit(0, isOurs ? 'ours\n' : `machine QEMU \nused ${used}\nlistened\n`)
   }
   if (scriptName === 'runbook-address-delivery') {
     const ip = args[3] ?? ''
-    if (files[paths.config]?.content.includes(`: ${ip}. `) !== true) return exit(3)
-    const holders = holdersOf(estate, ip)
+    if (files[keepalivedPaths.config]?.content.includes(`: ${ip}. `) !== true) return exit(3)
+    const holders = listAddressHolders(estate, ip)
     // `dropsSharedAddress` simulates a cloud network that does not deliver the shared address to other hosts.
     const isDelivered = estate.shared['dropsSharedAddress'] ? holders.includes(host) : holders.length > 0
     return exit(0, isDelivered ? 'delivered\n' : 'dropped\n')
   }
   if (scriptName === 'runbook-address-name') return exit(0, `${args[4] ?? ''} STREAM ${args[3] ?? ''}\n`)
   if (scriptName === 'runbook-keepalived-test')
-    return exit(osOf(estate, host).packages['keepalived'] ? 0 : 127)
-  if (program === 'sysctl' && args.at(-1) === paths.bind) return exit(0)
-  if (scriptName === 'runbook-address-activate') return { tookMs: 4_000, finish: now => activate(now, host) }
+    return exit(getOsState(estate, host).packages['keepalived'] ? 0 : 127)
+  if (program === 'sysctl' && args.at(-1) === keepalivedPaths.bind) return exit(0)
+  if (scriptName === 'runbook-address-activate') return { tookMs: 4_000, finish: now => simulateActivate(now, host) }
   if (scriptName === 'runbook-address-gone') {
-    for (const path of Object.values(paths)) Reflect.deleteProperty(files, path)
-    Object.assign(osOf(estate, host).services['keepalived'] ?? {}, { active: false, enabled: false })
-    keepKeepalived(estate, host, undefined)
+    for (const path of Object.values(keepalivedPaths)) Reflect.deleteProperty(files, path)
+    Object.assign(getOsState(estate, host).services['keepalived'] ?? {}, { active: false, enabled: false })
+    setKeepalived(estate, host, undefined)
     return exit(0)
   }
   return undefined
 }
 
-function activate(estate: Estate, host: string): Exit {
+function simulateActivate(estate: Estate, host: string): Exit {
   const files = estate.hosts[host]?.files ?? {}
-  const service = osOf(estate, host).services['keepalived']
+  const service = getOsState(estate, host).services['keepalived']
   if (!service) return exit(1, '', 'Failed to enable unit: Unit file keepalived.service does not exist.\n')
-  const candidate = files[paths.candidate]
+  const candidate = files[keepalivedPaths.candidate]
   if (candidate) {
-    files[paths.config] = candidate
-    Reflect.deleteProperty(files, paths.candidate)
+    files[keepalivedPaths.config] = candidate
+    Reflect.deleteProperty(files, keepalivedPaths.candidate)
   }
   Object.assign(service, { active: true, enabled: true })
-  const text = files[paths.config]?.content ?? ''
+  const text = files[keepalivedPaths.config]?.content ?? ''
   const ip = /virtual_ipaddress \{\s+([^\s/]+)/.exec(text)?.[1] ?? ''
-  keepKeepalived(estate, host, { ip, priority: Number(/priority (\d+)/.exec(text)?.[1] ?? 0) })
+  setKeepalived(estate, host, { ip, priority: Number(/priority (\d+)/.exec(text)?.[1] ?? 0) })
   return exit(0)
 }
 
 /** Imitates `ip -o address show` of iproute2 6.1. A host without an IP address of the same family gets one in the shared address's network. */
-function addresses(estate: Estate, host: string, ip: string): Exit {
-  const { address } = osOf(estate, host)
+function simulateIpAddressShow(estate: Estate, host: string, ip: string): Exit {
+  const { address } = getOsState(estate, host)
   const isIpv6 = ip.includes(':')
   const number = Object.keys(estate.hosts).sort().indexOf(host) + 1
   const generatedIp = isIpv6
     ? `${ip.slice(0, ip.lastIndexOf(':'))}:a${number}`
     : `${ip.slice(0, ip.lastIndexOf('.'))}.${200 + number}`
-  const hostIp = bytesOf(address)?.length === bytesOf(ip)?.length ? address : generatedIp
+  const hostIp = parseIpBytes(address)?.length === parseIpBytes(ip)?.length ? address : generatedIp
   const show = (shownIp: string, bits: number): string =>
     `2: eth0    ${isIpv6 ? 'inet6' : 'inet'} ${shownIp}/${bits} scope global ${isIpv6 ? '' : 'eth0'}\\       valid_lft forever preferred_lft forever\n`
   const held =
-    holdersOf(estate, ip).includes(host) && !isSameIp(hostIp, ip) ? show(ip, isIpv6 ? 128 : 32) : ''
+    listAddressHolders(estate, ip).includes(host) && !isSameIp(hostIp, ip) ? show(ip, isIpv6 ? 128 : 32) : ''
   return exit(
     0,
     `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever preferred_lft forever\n${show(hostIp, isIpv6 ? 64 : 24)}${held}`,

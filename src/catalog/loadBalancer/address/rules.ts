@@ -1,10 +1,10 @@
-import { finder } from '../../../plan/finder.ts'
+import { createFindingFactory } from '../../../plan/finder.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
-import { bytesOf, isSameIp } from '../../../plan/ip.ts'
+import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { frontsOf, shares } from './plan.ts'
+import { listFrontends, hasSharedAddress } from './plan.ts'
 
-export const rulePages: readonly RulePage[] = [
+export const addressRulePages: readonly RulePage[] = [
   {
     code: 'RB0631',
     severity: 'error',
@@ -30,14 +30,14 @@ export const rulePages: readonly RulePage[] = [
   },
 ]
 
-const find = finder(rulePages)
+const find = createFindingFactory(addressRulePages)
 
 /** Checks the shared address in the playbook, without contacting hosts. */
-export function rules({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
-  if (!shares(spec)) return []
+export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
+  if (!hasSharedAddress(spec)) return []
   const { address } = spec
   const path = ['loadBalancer', 'address']
-  const bytes = bytesOf(address.ip)
+  const bytes = parseIpBytes(address.ip)
   if (bytes === undefined || (address.bits ?? 0) > bytes.length * 8)
     return [
       find(
@@ -69,7 +69,7 @@ export function rules({ hosts, loadBalancer: spec }: Topology): readonly Finding
           ),
         ]
       : []),
-    ...frontsOf(spec).flatMap(({ product, bind }) => {
+    ...listFrontends(spec).flatMap(({ product, bind }) => {
       if (['*', '::'].includes(bind) || isSameIp(bind, address.ip)) return []
       return [
         find(

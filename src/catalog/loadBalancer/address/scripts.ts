@@ -1,14 +1,14 @@
-import { paths } from './keepalivedConfig.ts'
+import { keepalivedPaths } from './keepalivedConfig.ts'
 
 /** Lists the host's IP addresses. The argument, the shared address, is used only by simulated hosts. */
-export const addresses = 'exec ip -o address show'
+export const listAddressesScript = 'exec ip -o address show'
 
 /** Resolves a DNS name. Arguments: NAME IP. The shared address IP is used only by simulated hosts. */
-export const resolve = 'exec getent ahosts "$1"'
+export const resolveNameScript = 'exec getent ahosts "$1"'
 
 /** Prints keepalived's configuration and the host's IP addresses. Exit 3: there is no configuration. */
-export const configured = `[ -e ${paths.config} ] || exit 3
-cat ${paths.config} && echo && ip -o address show`
+export const readKeepalivedScript = `[ -e ${keepalivedPaths.config} ] || exit 3
+cat ${keepalivedPaths.config} && echo && ip -o address show`
 
 /**
  * Shell function `hear INTERFACE SECONDS IP`, which listens for VRRP advertisements. Prints `heard ID ADDRESS…` for each virtual router, with
@@ -56,9 +56,9 @@ const USED = `used() {
  * Prints the machine's vendor, whether IP is in use, and the virtual routers on the network. Prints only 'ours' if runbook has already set up
  * keepalived for IP. Arguments: IP INTERFACE (may be empty).
  */
-export const look = `set -u
+export const surveyNetworkScript = `set -u
 ip=$1 dev=$2
-if grep -qs "^# Written by runbook for .*: $ip\\. " ${paths.config}; then echo ours; exit; fi
+if grep -qs "^# Written by runbook for .*: $ip\\. " ${keepalivedPaths.config}; then echo ours; exit; fi
 echo "machine $(cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/chassis_asset_tag 2>/dev/null | tr '\\n' ' ')"
 route=$(ip -o route get "$ip" 2>/dev/null)
 case $route in local*|'') exit ;; *' via '*) echo routed; exit ;; esac
@@ -72,7 +72,7 @@ hear "$dev" 3 "$ip"`
  * Tests a keepalived configuration file; releases before 2.0 cannot and are skipped. keepalived 2.2 kills its own test with SIGTERM if
  * `script_user` is not root, so a copy with root is tested.
  */
-export const test = `keepalived --help 2>&1 | grep -q -e --config-test || exit 0
+export const testKeepalivedScript = `keepalived --help 2>&1 | grep -q -e --config-test || exit 0
 trap 'rm -f "$1.test"' EXIT
 sed 's/^    script_user .*/    script_user root/' "$1" >"$1.test" && keepalived --config-test --use-file="$1.test"`
 
@@ -81,9 +81,9 @@ sed 's/^    script_user .*/    script_user root/' "$1" >"$1.test" && keepalived 
  * Before the first start, fails if another virtual router uses the ID, or if the address is in use and its owner sends no VRRP. The candidate
  * is deleted last, so that an interrupted run is recognized as unfinished. Keeps a backup of a hand-written configuration.
  */
-export const activate = `set -u
+export const activateKeepalivedScript = `set -u
 ip=$1 bytes=$2 id=$3 dev=$4
-cfg=${paths.config} new=${paths.candidate}
+cfg=${keepalivedPaths.config} new=${keepalivedPaths.candidate}
 ours() { [ -e "$cfg" ] && grep -q '^# Written by runbook' "$cfg"; }
 runs() { systemctl is-active --quiet keepalived; }
 refuse() { echo "runbook: $1" >&2; exit 4; }
@@ -113,8 +113,8 @@ else systemctl start keepalived || exit 1; fi
 rm -f "$new"`
 
 /** Disables keepalived and deletes runbook's files for it. The package stays installed. */
-export const gone = `set -u
+export const removeKeepalivedScript = `set -u
 systemctl disable --now keepalived || exit 1
-rm -f ${Object.values(paths).join(' ')}
-rmdir ${paths.unit.slice(0, paths.unit.lastIndexOf('/'))} 2>/dev/null
+rm -f ${Object.values(keepalivedPaths).join(' ')}
+rmdir ${keepalivedPaths.unit.slice(0, keepalivedPaths.unit.lastIndexOf('/'))} 2>/dev/null
 systemctl daemon-reload`

@@ -1,6 +1,6 @@
 import type { Estate } from '../../../twin/estate.ts'
-import { osOf } from '../../os/bareHost.ts'
-import { checksAreBroken, peekBalancer } from '../state.ts'
+import { getOsState } from '../../os/bareHost.ts'
+import { hasBrokenHealthChecks, getSimulatedBalancer } from '../state.ts'
 
 /** Simulated state of keepalived, stored in `estate.hosts[h].state.keepalived`. */
 interface TwinKeepalived {
@@ -11,16 +11,16 @@ interface TwinKeepalived {
   heldMs?: number
 }
 
-function keepalivedOn(estate: Estate, host: string): TwinKeepalived | undefined {
+function getKeepalived(estate: Estate, host: string): TwinKeepalived | undefined {
   return estate.hosts[host]?.state['keepalived'] as unknown as TwinKeepalived | undefined
 }
 
 /** True if keepalived runs for this address and the balancer that it checks runs too. */
-function isAble(estate: Estate, host: string, ip: string): boolean {
-  const services = estate.hosts[host]?.up ? osOf(estate, host).services : undefined
-  const balancer = peekBalancer(estate, host)?.kind
+function canHoldAddress(estate: Estate, host: string, ip: string): boolean {
+  const services = estate.hosts[host]?.up ? getOsState(estate, host).services : undefined
+  const balancer = getSimulatedBalancer(estate, host)?.kind
   return (
-    keepalivedOn(estate, host)?.ip === ip &&
+    getKeepalived(estate, host)?.ip === ip &&
     services?.['keepalived']?.active === true &&
     balancer !== undefined &&
     services[balancer]?.active === true
@@ -28,16 +28,16 @@ function isAble(estate: Estate, host: string, ip: string): boolean {
 }
 
 /** Returns the hosts that hold an address: the winner of the VRRP election, plus every host that is cut off from its peers. */
-export function holdersOf(estate: Estate, ip: string): readonly string[] {
+export function listAddressHolders(estate: Estate, ip: string): readonly string[] {
   const candidates = Object.keys(estate.hosts)
     .sort()
-    .filter(host => isAble(estate, host, ip))
+    .filter(host => canHoldAddress(estate, host, ip))
   const isCutOff = (host: string): boolean => estate.hosts[host]?.state['cutOff'] === true
   // A balancer that reaches its servers wins. On a tie, the current holder keeps the address.
   const rank = (host: string): number => {
-    const keepalived = keepalivedOn(estate, host)
+    const keepalived = getKeepalived(estate, host)
     return (
-      (checksAreBroken(estate, host) ? 0 : 2000) +
+      (hasBrokenHealthChecks(estate, host) ? 0 : 2000) +
       (keepalived?.heldMs === undefined ? 0 : 1000) +
       (keepalived?.priority ?? 0)
     )
@@ -47,12 +47,12 @@ export function holdersOf(estate: Estate, ip: string): readonly string[] {
 }
 
 /** Records which hosts hold an address now, so that they keep it in later elections. */
-export function settle(estate: Estate): void {
-  const instances = Object.keys(estate.hosts).flatMap(host => keepalivedOn(estate, host) ?? [])
+export function updateAddressHeldSince(estate: Estate): void {
+  const instances = Object.keys(estate.hosts).flatMap(host => getKeepalived(estate, host) ?? [])
   const holders = new Set(
     [...new Set(instances.map(({ ip }) => ip))]
-      .flatMap(ip => holdersOf(estate, ip))
-      .map(host => keepalivedOn(estate, host)),
+      .flatMap(ip => listAddressHolders(estate, ip))
+      .map(host => getKeepalived(estate, host)),
   )
   for (const instance of instances) {
     if (holders.has(instance)) instance.heldMs ??= estate.clockMs
@@ -60,16 +60,16 @@ export function settle(estate: Estate): void {
   }
 }
 
-export function keepKeepalived(estate: Estate, host: string, loaded: TwinKeepalived | undefined): void {
+export function setKeepalived(estate: Estate, host: string, loaded: TwinKeepalived | undefined): void {
   const state = estate.hosts[host]?.state
   if (!state) return
   if (loaded === undefined) Reflect.deleteProperty(state, 'keepalived')
-  else state['keepalived'] = { ...keepalivedOn(estate, host), ...loaded }
-  settle(estate)
+  else state['keepalived'] = { ...getKeepalived(estate, host), ...loaded }
+  updateAddressHeldSince(estate)
 }
 
 /** Returns the balancers that clients reach: the holders of the shared address, or all balancers if there is none. */
-export function reached(estate: Estate, balancers: readonly string[]): readonly string[] {
-  const ips = new Set(balancers.flatMap(host => keepalivedOn(estate, host)?.ip ?? []))
-  return ips.size === 0 ? balancers : [...ips].flatMap(ip => holdersOf(estate, ip))
+export function listReachableBalancers(estate: Estate, balancers: readonly string[]): readonly string[] {
+  const ips = new Set(balancers.flatMap(host => getKeepalived(estate, host)?.ip ?? []))
+  return ips.size === 0 ? balancers : [...ips].flatMap(ip => listAddressHolders(estate, ip))
 }

@@ -1,14 +1,14 @@
-import { answerTo, type Facts } from '../../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { StatusRow } from '../../product.ts'
-import { listCutOff } from './delivery.ts'
-import { askHolding } from './facts.ts'
-import type { SharingSpec } from './plan.ts'
+import { listCutOffBalancers } from './delivery.ts'
+import { askHoldsAddress } from './facts.ts'
+import type { SharedAddressSpec } from './plan.ts'
 
 /** Reports which balancer holds the shared address. Exactly one should. */
-export function status(spec: SharingSpec, facts: Facts): StatusRow {
+export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
   const { address, hosts } = spec
   const item = `load balancer: ${address.ip}`
-  const answers = hosts.map(host => ({ host, holds: answerTo(askHolding(address, host), facts)?.holds }))
+  const answers = hosts.map(host => ({ host, holds: lookUpAnswer(askHoldsAddress(address, host), facts)?.holds }))
   const holders = answers.filter(({ holds }) => holds).map(({ host }) => host)
   const unknownHosts = answers.filter(({ holds }) => holds === undefined).map(({ host }) => host)
   if (holders.length > 1)
@@ -18,7 +18,7 @@ export function status(spec: SharingSpec, facts: Facts): StatusRow {
       detail: `${holders.join(' and ')} have it at once: they do not hear each other (VRRP, IP protocol 112)`,
     }
   const [host] = holders
-  const cutOff = listCutOff(spec, facts)
+  const cutOff = listCutOffBalancers(spec, facts)
   if (host !== undefined && cutOff.length > 0)
     return {
       item,

@@ -1,10 +1,10 @@
 import type { Play } from '../../product.ts'
-import { external } from './external.ts'
-import { managed } from './managed.ts'
+import { planExternalBalancer } from './external.ts'
+import { planManagedBalancer } from './managed.ts'
 
 /** Plans the load balancer. It runs after the products, so that no client reaches a replica that is not ready. */
-export const converge: Play = context => {
+export const convergeBalancer: Play = context => {
   const { loadBalancer } = context.topology
   if (!loadBalancer) return []
-  return loadBalancer.kind === 'external' ? external(context, loadBalancer) : managed(context, loadBalancer)
+  return loadBalancer.kind === 'external' ? planExternalBalancer(context, loadBalancer) : planManagedBalancer(context, loadBalancer)
 }

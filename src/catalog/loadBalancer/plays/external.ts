@@ -1,19 +1,19 @@
 import type { Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
-import { plain } from '../../os/steps.ts'
-import { filled, listed, named } from '../facts.ts'
-import { type ExternalSpec, isMain, type Pool, pools } from '../pools.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { fillPlaceholders, memberListedCheck, labelExternalCommand } from '../facts.ts'
+import { type ExternalSpec, isMainPool, type Pool, listPools } from '../pools.ts'
 
 /** Plans adding each member to an external balancer with the playbook's `add` command. */
-export function external(context: Context, spec: ExternalSpec): readonly Step[] {
-  return pools(context.topology)
-    .filter(isMain)
-    .flatMap(pool => pool.servers.map(server => add(context, spec, pool, server)))
+export function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
+  return listPools(context.topology)
+    .filter(isMainPool)
+    .flatMap(pool => pool.servers.map(server => addMemberStep(context, spec, pool, server)))
 }
 
-function add(context: Context, spec: ExternalSpec, { product }: Pool, server: Pool['servers'][number]): Step {
+function addMemberStep(context: Context, spec: ExternalSpec, { product }: Pool, server: Pool['servers'][number]): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `loadBalancer.add-${product}@${spec.host}:${server.host}`,
     kind: 'loadBalancer.add',
     title: `Add ${server.host} to the ${product} pool`,
@@ -22,17 +22,17 @@ function add(context: Context, spec: ExternalSpec, { product }: Pool, server: Po
     needs: context.after,
     run: [
       {
-        exec: { argv: named('add', product, server.host, filled(spec.add, { product, ...server })) },
+        exec: { argv: labelExternalCommand('add', product, server.host, fillPlaceholders(spec.add, { product, ...server })) },
         timeoutSeconds: 120,
       },
     ],
-    goal: [listed(spec, product, server.host)],
+    goal: [memberListedCheck(spec, product, server.host)],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 20 },
     undo: {
       run: [
         {
-          exec: { argv: named('remove', product, server.host, filled(spec.remove, { product, ...server })) },
+          exec: { argv: labelExternalCommand('remove', product, server.host, fillPlaceholders(spec.remove, { product, ...server })) },
           timeoutSeconds: 120,
         },
       ],

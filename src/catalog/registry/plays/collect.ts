@@ -1,45 +1,45 @@
 import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
-import { plain } from '../../os/steps.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { fileSays } from '../../steps/paths.ts'
+import { buildFileContentCheck } from '../../steps/paths.ts'
 import { configFile } from '../config.ts'
 import { askMember } from '../facts.ts'
-import { copyOf, paths } from '../paths.ts'
-import { balancerOpsFor, isCovered, rolloutOrder } from '../rollout.ts'
+import { loadedCopyPath, registryPaths } from '../paths.ts'
+import { balancerOpsFor, otherMemberServesChecks, rolloutOrder } from '../rollout.ts'
 import { collectInContainerScript, collectScript } from '../scripts.ts'
-import { runWords } from '../unit.ts'
-import { isRestartFinished } from '../wanted.ts'
-import { COVERED_WITHIN_SECONDS, memberStep, outOfService, restartUntil } from './member.ts'
+import { dockerRunArgs } from '../unit.ts'
+import { restartFinishedCheck } from '../wanted.ts'
+import { COVERED_WITHIN_SECONDS, memberStep, withMemberDrained, restartAndAwait } from './member.ts'
 
 const section = 'Garbage collection'
 /** Timeout for garbage collection, which takes hours in a large object store. */
 const LIMIT_SECONDS = 12 * 3600
 /** An empty undo, for steps that a rollback can skip: deleting garbage and re-enabling pushes. */
-const NOTHING: Change = { run: [], goal: [], withinSeconds: 0 }
+const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 /** Makes all members read-only, collects garbage, and re-enables pushes. The collector would otherwise delete the layers of running pushes. */
-export const collect: Play = context => {
+export const planGarbageCollection: Play = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
   const steps: Step[] = []
   const needs = (): readonly StepId[] => steps.slice(-1).map(step => step.id)
   for (const { host } of rolloutOrder(context.topology, registry, context.facts))
-    steps.push(close(context, registry, host, steps.length === 0 ? context.after : needs()))
-  steps.push(sweep(context, registry, first, needs()))
-  return [...steps, ...open(context, registry, needs())]
+    steps.push(refusePushesStep(context, registry, host, steps.length === 0 ? context.after : needs()))
+  steps.push(collectGarbageStep(context, registry, first, needs()))
+  return [...steps, ...allowPushesSteps(context, registry, needs())]
 }
 
 /** Returns steps that make the members writable again, one at a time. */
-export function open(context: Context, spec: RegistrySpec, after: readonly StepId[]): readonly Step[] {
+export function allowPushesSteps(context: Context, spec: RegistrySpec, after: readonly StepId[]): readonly Step[] {
   let needs = after
   return spec.hosts.map((host, i) => {
     const step: Step = {
       ...memberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [], needs }),
       title: `Have ${host} take pushes again`,
       section,
-      undo: NOTHING,
+      undo: NO_UNDO,
     }
     needs = [step.id]
     return step
@@ -47,12 +47,12 @@ export function open(context: Context, spec: RegistrySpec, after: readonly StepI
 }
 
 /** Builds a check that the member is running in read-only mode. */
-export function isClosed(spec: RegistrySpec, host: HostName): Check {
+export function readOnlyCheck(spec: RegistrySpec, host: HostName): Check {
   return { ...askMember(spec, host), is: { loaded: true, readOnly: true, serves: true } }
 }
 
 /** Builds the step that restarts a member in read-only mode. */
-export function close(context: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
+export function refusePushesStep(context: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
   const { topology, facts } = context
   const order = rolloutOrder(topology, spec, facts)
   const restart = (isReadOnly: boolean): Change => {
@@ -60,15 +60,15 @@ export function close(context: Context, spec: RegistrySpec, host: HostName, need
     const balancers = balancerOpsFor(topology, spec, facts, order, host)
     const readyCheck = { ...askMember(spec, host), is: { loaded: true, readOnly: isReadOnly, serves: true } }
     return {
-      run: outOfService(balancers, [{ write: path, content, mode }, ...restartUntil(readyCheck)]),
-      goal: [fileSays({ path, mode }, content, host), readyCheck, isRestartFinished(host)],
+      run: withMemberDrained(balancers, [{ write: path, content, mode }, ...restartAndAwait(readyCheck)]),
+      goal: [buildFileContentCheck({ path, mode }, content, host), readyCheck, restartFinishedCheck(host)],
       withinSeconds: 30,
     }
   }
   const isOut = order.some(member => member.host === host && member.state === 'out')
-  const otherMemberChecks = isOut ? [] : isCovered(topology, spec, facts, order, host)
+  const otherMemberChecks = isOut ? [] : otherMemberServesChecks(topology, spec, facts, order, host)
   return {
-    ...plain,
+    ...stepDefaults,
     ...restart(true),
     id: `registry.close@${host}`,
     kind: 'registry.close',
@@ -83,10 +83,10 @@ export function close(context: Context, spec: RegistrySpec, host: HostName, need
   }
 }
 
-function sweep({ topology }: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
+function collectGarbageStep({ topology }: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
   const name = 'runbook-registry-collect'
   return {
-    ...plain,
+    ...stepDefaults,
     id: `registry.collect@${host}`,
     kind: 'registry.collect',
     title: `Delete the layers that no image of ${topology.name} names`,
@@ -94,7 +94,7 @@ function sweep({ topology }: Context, spec: RegistrySpec, host: HostName, needs:
     host,
     needs,
     // A push to a writable member could lose its layers to the collector.
-    requires: spec.hosts.map(member => isClosed(spec, member)),
+    requires: spec.hosts.map(member => readOnlyCheck(spec, member)),
     run: [
       {
         exec: {
@@ -102,8 +102,8 @@ function sweep({ topology }: Context, spec: RegistrySpec, host: HostName, needs:
             spec.image === undefined
               ? ['sh', '-c', collectScript, name, String(spec.uid)]
               : [
-                  ...['sh', '-c', collectInContainerScript, name, 'docker', ...runWords(topology, spec)],
-                  ...['garbage-collect', copyOf(paths.config)],
+                  ...['sh', '-c', collectInContainerScript, name, 'docker', ...dockerRunArgs(topology, spec)],
+                  ...['garbage-collect', loadedCopyPath(registryPaths.config)],
                 ],
         },
         timeoutSeconds: LIMIT_SECONDS,
@@ -113,6 +113,6 @@ function sweep({ topology }: Context, spec: RegistrySpec, host: HostName, needs:
     opaque: true,
     withinSeconds: 0,
     takes: { p50Seconds: 60, p90Seconds: 3600 },
-    undo: NOTHING,
+    undo: NO_UNDO,
   }
 }

@@ -1,11 +1,11 @@
-import { ask } from '../../../plan/fact.ts'
+import { factQuery } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
 import { askEngine } from '../../docker/preflight.ts'
-import { plain } from '../../os/steps.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { pulled } from '../facts.ts'
-import { nfsMount, outdatedExport } from '../mount.ts'
+import { pulledImageFact } from '../facts.ts'
+import { nfsMount, findOutdatedExport } from '../mount.ts'
 import { UNIT } from '../paths.ts'
 import { rolloutOrder } from '../rollout.ts'
 import { pullScript, scriptOp } from '../scripts.ts'
@@ -18,13 +18,13 @@ const section = 'Registry'
  * Prepares packages, images and mounts on all hosts in parallel, then restarts members one at a time, so that a bad configuration breaks only
  * one member. Former members are stopped last.
  */
-export const converge: Play = context => {
+export const convergeRegistry: Play = context => {
   const { topology, facts } = context
   const { registry } = topology
   if (!registry) return []
   const prepared = [
-    ...registry.hosts.flatMap(host => mount(context, host)),
-    ...registry.hosts.map(host => pull(context, registry, host) ?? install(context, registry, host)),
+    ...registry.hosts.flatMap(host => mountSteps(context, host)),
+    ...registry.hosts.map(host => pullImageStep(context, registry, host) ?? installPackageStep(context, registry, host)),
   ]
   const order = rolloutOrder(topology, registry, facts)
   let needs: readonly StepId[] = prepared.map(step => step.id)
@@ -37,12 +37,12 @@ export const converge: Play = context => {
 }
 
 /** Plans a permanent mount of the NFS export. An existing mount that must change is remounted during the member's restart instead. */
-function mount({ topology, facts, after }: Context, host: HostName): readonly Step[] {
+function mountSteps({ topology, facts, after }: Context, host: HostName): readonly Step[] {
   const wanted = nfsMount(topology, host)
-  if (wanted === undefined || outdatedExport(topology, facts, host) !== undefined) return []
+  if (wanted === undefined || findOutdatedExport(topology, facts, host) !== undefined) return []
   return [
     {
-      ...plain,
+      ...stepDefaults,
       ...wanted.change,
       id: `registry.mount@${host}`,
       kind: 'registry.mount',
@@ -54,9 +54,9 @@ function mount({ topology, facts, after }: Context, host: HostName): readonly St
   ]
 }
 
-function install({ after }: Context, { version }: RegistrySpec, host: HostName): Step {
+function installPackageStep({ after }: Context, { version }: RegistrySpec, host: HostName): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `registry.install@${host}`,
     kind: 'registry.install',
     title: `Install the registry on ${host}`,
@@ -71,11 +71,11 @@ function install({ after }: Context, { version }: RegistrySpec, host: HostName):
 }
 
 /** Builds the step that pulls the image before the member is drained. Returns undefined if the registry is installed as a package. */
-function pull({ topology, after }: Context, spec: RegistrySpec, host: HostName): Step | undefined {
+function pullImageStep({ topology, after }: Context, spec: RegistrySpec, host: HostName): Step | undefined {
   const { image, version, users } = spec
   if (image === undefined) return undefined
   return {
-    ...plain,
+    ...stepDefaults,
     id: `registry.install@${host}`,
     kind: 'registry.install',
     title: `Pull the registry's image on ${host}`,
@@ -84,7 +84,7 @@ function pull({ topology, after }: Context, spec: RegistrySpec, host: HostName):
     needs: after,
     requires: [{ ...askEngine(topology, host), is: { running: true } }],
     run: [scriptOp(pullScript, 'pull', [image, version, users ? 'yes' : 'no'], { timeoutSeconds: 1200 })],
-    goal: [{ ...ask(pulled, host, { image, version }), is: { asWanted: true } }],
+    goal: [{ ...factQuery(pulledImageFact, host, { image, version }), is: { asWanted: true } }],
     withinSeconds: 10,
     takes: { p50Seconds: 10, p90Seconds: 120 },
   }

@@ -1,19 +1,19 @@
-import { answerTo } from '../../../plan/fact.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
-import { login } from '../../dtr/facts.ts'
-import { isInService } from '../../loadBalancer/bracket.ts'
+import { curlLoginConfig } from '../../dtr/facts.ts'
+import { inServiceChecks } from '../../loadBalancer/bracket.ts'
 import type { BalancerOps } from '../../loadBalancer/rolling.ts'
-import { plain } from '../../os/steps.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
 import { accountScript } from '../account.ts'
-import { folderOf } from '../config.ts'
-import { askMember, passwords, schemeOf, sees, testerOf } from '../facts.ts'
+import { storageFolder } from '../config.ts'
+import { askMember, passwordLines, schemeOf, seesTestImageCheck, chooseTestAccount } from '../facts.ts'
 import { testImage } from '../image.ts'
 import { pullThroughMirror, requireUpstream } from '../mirror.ts'
-import { nfsMount, outdatedExport } from '../mount.ts'
-import { paths } from '../paths.ts'
-import { balancerOpsFor, isCovered, isIncompatible, type MemberState } from '../rollout.ts'
+import { nfsMount, findOutdatedExport } from '../mount.ts'
+import { registryPaths } from '../paths.ts'
+import { balancerOpsFor, otherMemberServesChecks, isIncompatible, type MemberState } from '../rollout.ts'
 import {
   beginRestartScript,
   canStoreScript,
@@ -27,10 +27,10 @@ import {
   startScript,
   unmountScript,
 } from '../scripts.ts'
-import { answersAsWanted, memberChecks, memberFiles } from '../wanted.ts'
+import { memberReadyCheck, memberChecks, memberFiles } from '../wanted.ts'
 
 /** A member's position in a rolling change. */
-export interface Turn {
+export interface MemberTurn {
   readonly host: HostName
   /** The member restarted before this one. Its test image must be readable through this member. */
   readonly previous: HostName | undefined
@@ -46,19 +46,19 @@ export const COVERED_WITHIN_SECONDS = 30
  * Builds the step that updates and restarts a member. The member gets clients again only after a test push and a pull of the previous member's
  * image.
  */
-export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): Step {
+export function memberStep(context: Context, spec: RegistrySpec, turn: MemberTurn): Step {
   const { topology, facts } = context
   const { host, previous, order, needs } = turn
   const current = order.find(member => member.host === host)
   const balancers = balancerOpsFor(topology, spec, facts, order, host)
   const isMirror = spec.mirrorOf !== undefined
-  const seesPrevious = previous === undefined || isMirror ? [] : [sees(topology, spec, host, previous)]
-  const remount = outdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
-  const otherMemberChecks = current?.state === 'serving' ? isCovered(topology, spec, facts, order, host) : []
+  const seesPrevious = previous === undefined || isMirror ? [] : [seesTestImageCheck(topology, spec, host, previous)]
+  const remount = findOutdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
+  const otherMemberChecks = current?.state === 'serving' ? otherMemberServesChecks(topology, spec, facts, order, host) : []
   const interruptsClients =
     current?.state === 'serving' && (otherMemberChecks.length === 0 || isIncompatible(spec, current))
   return {
-    ...plain,
+    ...stepDefaults,
     id: `registry.member@${host}`,
     kind: 'registry.member',
     title: `Have ${host} serve the registry`,
@@ -70,7 +70,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
       ...requireUpstream(spec),
       ...(spec.image === undefined ? [scriptOp(accountScript, 'account', [String(spec.uid)])] : []),
       ...(remount ? [] : prepareFolder(topology, spec)),
-      ...outOfService(balancers, [
+      ...withMemberDrained(balancers, [
         ...(remount
           ? [
               scriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
@@ -79,7 +79,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
             ]
           : []),
         ...installFiles(context, spec, host),
-        ...restartUntil(answersAsWanted(spec, host)),
+        ...restartAndAwait(memberReadyCheck(spec, host)),
         ...(isMirror ? pullThroughMirror(spec) : [pushTestImage(topology, spec, host)]),
         // An NFS client may cache a directory listing for up to a minute.
         ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
@@ -89,7 +89,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
       ...(remount ? remount.goal : []),
       ...memberChecks(topology, spec, host),
       ...seesPrevious,
-      ...(current?.state === 'done' ? isInService(topology, facts, host, ['registry']) : balancers.inService),
+      ...(current?.state === 'done' ? inServiceChecks(topology, facts, host, ['registry']) : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
     ...(interruptsClients && { risk: 'interrupts' }),
@@ -102,7 +102,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
 export const RESTART_SECONDS = 8
 
 /** Wraps `work` in draining and re-enabling the member. A marker file exists meanwhile, so that a later run detects an interrupted restart. */
-export function outOfService({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
+export function withMemberDrained({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
   return [
     scriptOp(beginRestartScript, 'begin'),
     ...takeOut,
@@ -112,7 +112,7 @@ export function outOfService({ takeOut, putBack }: BalancerOps, work: readonly O
   ]
 }
 
-export function restartUntil(readyCheck: Check): readonly Op[] {
+export function restartAndAwait(readyCheck: Check): readonly Op[] {
   return [
     scriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
     { await: [readyCheck], withinSeconds: 60 },
@@ -124,7 +124,7 @@ export function installOp(version: string): Op {
 }
 
 function prepareFolder({ storage }: Topology, { uid }: RegistrySpec): readonly Op[] {
-  const folder = folderOf(storage)
+  const folder = storageFolder(storage)
   if (folder === undefined) return []
   const args = [folder, String(uid)]
   return [scriptOp(folderScript, 'folder', args), scriptOp(canStoreScript, 'can-store', args)]
@@ -132,15 +132,15 @@ function prepareFolder({ storage }: Topology, { uid }: RegistrySpec): readonly O
 
 function installFiles({ topology, facts }: Context, spec: RegistrySpec, host: HostName): readonly Op[] {
   const { users, version, image } = spec
-  const isOtherVersion = answerTo(askMember(spec, host), facts)?.asWanted === false
+  const isOtherVersion = lookUpAnswer(askMember(spec, host), facts)?.asWanted === false
   return [
     ...(isOtherVersion && image === undefined ? [installOp(version)] : []),
     ...memberFiles(topology, spec, host).map(({ path, mode, content }) => ({ write: path, content, mode })),
     ...(users === undefined
       ? []
       : [
-          scriptOp(setUsersScript, 'set-users', [paths.users, ...Object.keys(users)], {
-            stdin: passwords(users),
+          scriptOp(setUsersScript, 'set-users', [registryPaths.users, ...Object.keys(users)], {
+            stdin: passwordLines(users),
           }),
         ]),
   ]
@@ -149,9 +149,9 @@ function installFiles({ topology, facts }: Context, spec: RegistrySpec, host: Ho
 function pushTestImage(topology: Topology, spec: RegistrySpec, host: HostName): Op {
   const { tag, config, configDigest, manifest } = testImage(topology.name, host)
   const { tokenServer } = spec
-  const tester = testerOf(spec)
+  const tester = chooseTestAccount(spec)
   const args = [String(spec.port), schemeOf(spec), tag, config, configDigest, manifest]
-  const options = { stdin: tester ? login(tester.username, tester.password) : '', timeoutSeconds: 120 }
+  const options = { stdin: tester ? curlLoginConfig(tester.username, tester.password) : '', timeoutSeconds: 120 }
   return tokenServer
     ? scriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
     : scriptOp(pushScript, 'push', args, options)

@@ -1,11 +1,11 @@
-import { answerTo } from '../../../plan/fact.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
-import { takeOut } from '../../loadBalancer/bracket.ts'
-import { plain } from '../../os/steps.ts'
+import { takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { folderOf } from '../config.ts'
+import { storageFolder } from '../config.ts'
 import { askBelongs, hostsToPrune, markedFormerMembers } from '../former.ts'
-import { copyOf, paths } from '../paths.ts'
+import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { removeScript, scriptOp } from '../scripts.ts'
 
 /** Plans stopping and disabling all members in parallel. Packages, mounts and images are kept. */
@@ -15,18 +15,18 @@ export const removeMembers: Play = context =>
 /** With `--prune`, stops the registry on former members and deletes their markers in the shared folder. */
 export const pruneMembers: Play = context => {
   const { topology, facts } = context
-  const folder = folderOf(topology.storage)
+  const folder = storageFolder(topology.storage)
   const marked = markedFormerMembers(topology, facts)
   const member = topology.registry?.hosts[0]
   return hostsToPrune(topology).flatMap(host => {
-    const belongs = answerTo(askBelongs(topology, host), facts)
+    const belongs = lookUpAnswer(askBelongs(topology, host), facts)
     const isMarked = folder !== undefined && member !== undefined && marked.includes(host)
     // Keep the marker of a host that did not answer, since its registry may still be running.
     if (belongs === undefined || (belongs !== true && !isMarked)) return []
     const step = removeStep(context, host)
     const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
     const stop = belongs
-      ? { run: [...takeOut(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
+      ? { run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
       : { run: [], goal: [] }
     if (!isMarked) return [{ ...step, ...stop }]
     return [
@@ -41,7 +41,7 @@ export const pruneMembers: Play = context => {
 
 function removeStep({ topology, after }: Context, host: HostName): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `registry.remove@${host}`,
     kind: 'registry.remove',
     title: `Stop the registry on ${host} for good and delete its configuration`,
@@ -50,7 +50,7 @@ function removeStep({ topology, after }: Context, host: HostName): Step {
     needs: after,
     run: [scriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
     // The copy of the configuration exists for as long as the registry runs.
-    goal: [paths.unit, copyOf(paths.config)].map(path => ({
+    goal: [registryPaths.unit, loadedCopyPath(registryPaths.config)].map(path => ({
       fact: 'os.file',
       host,
       args: { path },

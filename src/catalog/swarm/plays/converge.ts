@@ -1,108 +1,108 @@
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
-import { enginePost } from '../../docker/api.ts'
-import { engineRuns } from '../../docker/engine.ts'
-import { neverLetIn } from '../../docker/preflight.ts'
-import { nodeIdOf } from '../../docker/swarmFacts.ts'
-import { AUTOLOCK } from '../../docker/unlock.ts'
-import { plain } from '../../os/steps.ts'
+import { postToEngineApi } from '../../docker/api.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
+import { hasStuckJoin } from '../../docker/preflight.ts'
+import { nodeIdRef } from '../../docker/swarmFacts.ts'
+import { SET_AUTOLOCK_SCRIPT } from '../../docker/unlock.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
-import { founder, isManager, isWorker, nodeIs } from '../../ucp/cluster.ts'
-import { askSettings, defaults } from '../facts.ts'
-import { returning } from '../returning.ts'
-import { strikeOff } from './depart.ts'
-import { anew, joinStep, LISTEN, takingPart, entryOf } from './join.ts'
-import { demoteToWorker, membersSeen, promote } from './roles.ts'
+import { pickPrimaryManager, swarmManagerChecks, swarmWorkerChecks, nodeByNameCheck } from '../../ucp/cluster.ts'
+import { askSwarmSettings, SWARM_DEFAULTS } from '../facts.ts'
+import { markIfAlreadyMember } from '../returning.ts'
+import { removeDeadNodes } from './depart.ts'
+import { cancelStuckJoinFirst, joinSwarmStep, SWARM_LISTEN_ADDRESS, withoutUnavailableNodes, buildNodeRequestFields } from './join.ts'
+import { demoteToWorkerStep, mapNodesByHostname, promoteWorkerStep } from './roles.ts'
 
 const MANAGERS = 'Swarm managers'
 const WORKERS = 'Swarm workers'
 const NODES = 'Swarm nodes'
 
 /** Builds the swarm in this order: first manager, other managers one by one, demotions, workers, settings. */
-export const converge: Play = ({ topology, facts, after }) => {
-  const spec = topology.swarm && takingPart(topology.swarm, facts)
+export const convergeSwarm: Play = ({ topology, facts, after }) => {
+  const spec = topology.swarm && withoutUnavailableNodes(topology.swarm, facts)
   if (!spec) return []
-  const first = founder(spec, facts)
-  const removalSteps = strikeOff({ topology, facts }, after)
-  const init = initStep(
+  const first = pickPrimaryManager(spec, facts)
+  const removalSteps = removeDeadNodes({ topology, facts }, after)
+  const init = initSwarmStep(
     topology,
     spec,
     first,
     removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after,
   )
-  const members = membersSeen(spec, facts)
+  const members = mapNodesByHostname(spec, facts)
   const entries: Step[] = [init]
   const last = (): readonly StepId[] => entries.slice(-1).map(step => step.id)
   for (const host of spec.managers.filter(manager => manager !== first)) {
     const member = members.get(host)
     entries.push(
-      member?.role === 'worker' ? promote(member, first, last()) : joinManager(topology, host, first, last()),
+      member?.role === 'worker' ? promoteWorkerStep(member, first, last()) : joinManagerStep(topology, host, first, last()),
     )
   }
   const managed = last()
   const former = spec.workers
     .flatMap(host => members.get(host) ?? [])
     .filter(({ role }) => role === 'manager')
-  for (const member of former) entries.push(demoteToWorker(member, first, spec.managers, last()))
-  const settings = spec.autolock === undefined ? [] : [autolockStep(spec.autolock, first, last())]
+  for (const member of former) entries.push(demoteToWorkerStep(member, first, spec.managers, last()))
+  const settings = spec.autolock === undefined ? [] : [setAutolockStep(spec.autolock, first, last())]
   const isFormer = (host: HostName): boolean => members.get(host)?.role === 'manager'
   for (const host of spec.workers.filter(host => !isFormer(host)))
-    entries.push(joinWorker(topology, host, first, managed))
-  return [...removalSteps, ...entries, ...nodeSteps(spec, first, entries, members), ...settings].map(step =>
-    returning(neverLetIn(facts, step.host) ? anew(step) : step, topology, spec, first, facts),
+    entries.push(joinWorkerStep(topology, host, first, managed))
+  return [...removalSteps, ...entries, ...configureNodeSteps(spec, first, entries, members), ...settings].map(step =>
+    markIfAlreadyMember(hasStuckJoin(facts, step.host) ? cancelStuckJoinFirst(step) : step, topology, spec, first, facts),
   )
 }
 
-function joinManager(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
-  return joinStep(topology, [host, 'manager'], primary, needs, {
+function joinManagerStep(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
+  return joinSwarmStep(topology, [host, 'manager'], primary, needs, {
     title: `Join ${host} as a manager`,
     section: MANAGERS,
-    goal: isManager(host, primary),
+    goal: swarmManagerChecks(host, primary),
     withinSeconds: 300,
     takes: { p50Seconds: 10, p90Seconds: 60 },
   })
 }
 
-function joinWorker(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
-  return joinStep(topology, [host, 'worker'], primary, needs, {
+function joinWorkerStep(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
+  return joinSwarmStep(topology, [host, 'worker'], primary, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
-    goal: isWorker(host, primary),
+    goal: swarmWorkerChecks(host, primary),
     withinSeconds: 300,
     takes: { p50Seconds: 5, p90Seconds: 60 },
   })
 }
 
 /** Uses the engine API because `docker swarm init` would print a join token. */
-function initStep(topology: Topology, spec: SwarmSpec, host: HostName, needs: readonly StepId[]): Step {
+function initSwarmStep(topology: Topology, spec: SwarmSpec, host: HostName, needs: readonly StepId[]): Step {
   const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: length } = spec
   const body = {
-    ListenAddr: LISTEN,
-    ...entryOf(topology, host),
+    ListenAddr: SWARM_LISTEN_ADDRESS,
+    ...buildNodeRequestFields(topology, host),
     ...(dataPathPort !== undefined && { DataPathPort: dataPathPort }),
     ...(defaultAddrPool && { DefaultAddrPool: defaultAddrPool }),
     // Docker rejects an address pool without a subnet size.
-    ...((defaultAddrPool ?? length) !== undefined && { SubnetSize: length ?? defaults.subnetSize }),
+    ...((defaultAddrPool ?? length) !== undefined && { SubnetSize: length ?? SWARM_DEFAULTS.subnetSize }),
   }
   return {
-    ...plain,
+    ...stepDefaults,
     id: `swarm.init@${host}`,
     kind: 'swarm.init',
     title: `Start the swarm on ${host}`,
     section: MANAGERS,
     host,
     needs,
-    requires: [engineRuns(topology.docker, host), { fact: 'docker.swarm', host, is: { state: 'inactive' } }],
-    goal: isManager(host, host),
-    run: [enginePost('/swarm/init', JSON.stringify(body), { timeoutSeconds: 60 })],
+    requires: [engineRunningCheck(topology.docker, host), { fact: 'docker.swarm', host, is: { state: 'inactive' } }],
+    goal: swarmManagerChecks(host, host),
+    run: [postToEngineApi('/swarm/init', JSON.stringify(body), { timeoutSeconds: 60 })],
     withinSeconds: 180,
     takes: { p50Seconds: 3, p90Seconds: 30 },
   }
 }
 
-function autolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]): Step {
+function setAutolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `swarm.autolock@${host}`,
     kind: 'swarm.autolock',
     title: enabled
@@ -111,11 +111,11 @@ function autolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]
     section: 'Swarm settings',
     host,
     needs,
-    requires: isManager(host, host),
-    goal: [{ ...askSettings(host), is: { autolock: enabled } }],
+    requires: swarmManagerChecks(host, host),
+    goal: [{ ...askSwarmSettings(host), is: { autolock: enabled } }],
     run: [
       {
-        exec: { argv: ['sh', '-c', AUTOLOCK, 'runbook-docker-autolock', String(enabled)] },
+        exec: { argv: ['sh', '-c', SET_AUTOLOCK_SCRIPT, 'runbook-docker-autolock', String(enabled)] },
         timeoutSeconds: 60,
       },
     ],
@@ -125,11 +125,11 @@ function autolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]
 }
 
 /** Returns steps that set node labels and availability, each after the node's join or role change in `entries`. */
-function nodeSteps(
+function configureNodeSteps(
   spec: SwarmSpec,
   primary: HostName,
   entries: readonly Step[],
-  members: ReturnType<typeof membersSeen>,
+  members: ReturnType<typeof mapNodesByHostname>,
 ): readonly Step[] {
   const { nodes = {} } = spec
   return entries.flatMap(({ id, goal }) => {
@@ -137,14 +137,14 @@ function nodeSteps(
     const host = goal.find(({ fact }) => fact === 'docker.swarm')?.host
     const wanted = host === undefined ? undefined : nodes[host]
     if (host === undefined || !wanted) return []
-    const step = nodeStep(wanted, host, primary, [id])
+    const step = configureNodeStep(wanted, host, primary, [id])
     // A new node gets its availability when it joins, so the join step may already satisfy these checks.
     const checks = step.goal.filter(({ fact }) => fact === 'docker.node')
     return [members.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
   })
 }
 
-function nodeStep(
+function configureNodeStep(
   { labels = {}, availability }: NodeSpec,
   host: HostName,
   primary: HostName,
@@ -155,14 +155,14 @@ function nodeStep(
     ...(names.length > 0
       ? [{ fact: 'docker.nodelabels', host: primary, args: { name: host }, is: { labels } }]
       : []),
-    ...(availability === undefined ? [] : [nodeIs(primary, host, { availability })]),
+    ...(availability === undefined ? [] : [nodeByNameCheck(primary, host, { availability })]),
   ]
   const flags = [
     ...names.flatMap(name => ['--label-add', `${name}=${labels[name] ?? ''}`]),
     ...(availability === undefined ? [] : ['--availability', availability]),
   ]
   const update = (updateFlags: readonly string[]): Op => ({
-    exec: { argv: ['docker', 'node', 'update', ...updateFlags, nodeIdOf(host)] },
+    exec: { argv: ['docker', 'node', 'update', ...updateFlags, nodeIdRef(host)] },
     ...(host === primary ? {} : { on: primary }),
     timeoutSeconds: 60,
   })
@@ -171,7 +171,7 @@ function nodeStep(
     ...(availability === undefined ? [] : [`availability ${availability}`]),
   ]
   return {
-    ...plain,
+    ...stepDefaults,
     id: `swarm.node@${host}`,
     kind: 'swarm.node',
     title: `Set on node ${host}: ${changes.join(', ')}`,
@@ -188,7 +188,7 @@ function nodeStep(
       ? {}
       : {
           undo: {
-            goal: [nodeIs(primary, host, { availability: 'active' })],
+            goal: [nodeByNameCheck(primary, host, { availability: 'active' })],
             run: [update(['--availability', 'active'])],
             withinSeconds: 30,
           },

@@ -1,67 +1,67 @@
 import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { plain } from '../../os/steps.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
-import { founder } from '../../ucp/cluster.ts'
-import { type Leaver, leavers } from '../../ucp/leavers.ts'
-import { SWEEP } from '../../ucp/scripts.ts'
-import { sectionOf, swarmIn } from '../swarmIn.ts'
+import { pickPrimaryManager } from '../../ucp/cluster.ts'
+import { type NodeToRemove, findNodesToRemove } from '../../ucp/leavers.ts'
+import { CLEANUP_SCRIPT } from '../../ucp/scripts.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarmIn.ts'
 
 const SECTION = 'Nodes that leave'
 const LOST = 'Nodes that are lost'
 
-interface Leaving {
+interface RemovalContext {
   /** Prefix of the step ids and kinds. */
-  readonly product: ReturnType<typeof sectionOf>
+  readonly product: ReturnType<typeof getClusterSectionName>
   readonly through: HostName
   /** Managers that must be reachable before a live manager is demoted. */
   readonly others: readonly HostName[]
 }
 
 /** Demotes and removes dead nodes. Runs before any join, because dead managers still count towards quorum. */
-export function strikeOff(
+export function removeDeadNodes(
   { topology, facts }: { readonly topology: Topology; readonly facts: Facts },
   after: readonly StepId[],
 ): readonly Step[] {
-  const context = leavingOf(topology, facts)
+  const context = createRemovalContext(topology, facts)
   if (!context) return []
-  return chain(
-    leavers(topology, facts)
+  return chainSteps(
+    findNodesToRemove(topology, facts)
       .filter(({ alive }) => !alive)
       .map(node => needs => [
-        ...(node.manager ? [demote(context, node, needs, LOST)] : []),
-        strike(context, node, needs, LOST),
+        ...(node.manager ? [demoteNodeStep(context, node, needs, LOST)] : []),
+        forceRemoveNodeStep(context, node, needs, LOST),
       ]),
     after,
   )
 }
 
 /** Removes live nodes one at a time, managers first: demote, drain, leave, delete from the node list. */
-export const depart: Play = ({ topology, facts, after }) => {
-  const context = leavingOf(topology, facts)
+export const removeLiveNodes: Play = ({ topology, facts, after }) => {
+  const context = createRemovalContext(topology, facts)
   if (!context) return []
-  return chain(
-    leavers(topology, facts)
+  return chainSteps(
+    findNodesToRemove(topology, facts)
       .filter(({ alive }) => alive)
       .map(node => needs => [
-        ...(node.manager ? [demote(context, node, needs, SECTION)] : []),
-        drain(context, node, needs),
+        ...(node.manager ? [demoteNodeStep(context, node, needs, SECTION)] : []),
+        drainNodeStep(context, node, needs),
         ...(node.host === undefined
-          ? [strike(context, node, needs, SECTION)]
-          : leave(context, node, node.host, needs)),
+          ? [forceRemoveNodeStep(context, node, needs, SECTION)]
+          : leaveSwarmSteps(context, node, node.host, needs)),
       ]),
     after,
   )
 }
 
-function leavingOf(topology: Topology, facts: Facts): Leaving | undefined {
-  const spec = swarmIn(topology)
-  return spec && { product: sectionOf(topology), through: founder(spec, facts), others: spec.managers }
+function createRemovalContext(topology: Topology, facts: Facts): RemovalContext | undefined {
+  const spec = getClusterSpec(topology)
+  return spec && { product: getClusterSectionName(topology), through: pickPrimaryManager(spec, facts), others: spec.managers }
 }
 
 /** Builds the steps and makes each step depend on the previous step. */
-function chain(
+function chainSteps(
   builders: readonly ((needs: readonly StepId[]) => readonly Step[])[],
   after: readonly StepId[],
 ): readonly Step[] {
@@ -73,21 +73,21 @@ function chain(
   return steps
 }
 
-export function isNode(primary: HostName, id: string, is: Check['is']): Check {
+export function nodeByIdCheck(primary: HostName, id: string, is: Check['is']): Check {
   return { fact: 'docker.node', host: primary, args: { id }, is }
 }
 
-function hasDuty(primary: HostName, id: string, is: Check['is']): Check {
+function nodeDutyCheck(primary: HostName, id: string, is: Check['is']): Check {
   return { fact: 'docker.duty', host: primary, args: { id }, is }
 }
 
-export function quorate(primary: HostName): Check {
+export function managerHasQuorumCheck(primary: HostName): Check {
   return { fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }
 }
 
-export function demote(
-  { product, through, others }: Leaving,
-  { alive, host, id, name }: Leaver,
+export function demoteNodeStep(
+  { product, through, others }: RemovalContext,
+  { alive, host, id, name }: NodeToRemove,
   needs: readonly StepId[],
   section: string,
 ): Step {
@@ -101,7 +101,7 @@ export function demote(
           is: null,
         }))
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${product}.demote@${through}:${id}`,
     kind: `${product}.demote`,
     title: alive
@@ -111,7 +111,7 @@ export function demote(
     host: through,
     needs,
     requires: [
-      quorate(through),
+      managerHasQuorumCheck(through),
       // Demote a live manager only while all remaining managers are reachable.
       ...(alive
         ? others.map(other => ({
@@ -122,8 +122,8 @@ export function demote(
           }))
         : []),
     ],
-    during: [hasDuty(through, id, { manager: false })],
-    goal: [hasDuty(through, id, { manager: false }), ...reconciled],
+    during: [nodeDutyCheck(through, id, { manager: false })],
+    goal: [nodeDutyCheck(through, id, { manager: false }), ...reconciled],
     run: [{ exec: { argv: ['docker', 'node', 'demote', id] }, timeoutSeconds: 60 }],
     withinSeconds: 600,
     risk: alive ? 'interrupts' : 'none',
@@ -131,7 +131,7 @@ export function demote(
     ...(alive
       ? {
           undo: {
-            goal: [isNode(through, id, { role: 'manager', reachability: 'reachable' })],
+            goal: [nodeByIdCheck(through, id, { role: 'manager', reachability: 'reachable' })],
             run: [{ exec: { argv: ['docker', 'node', 'promote', id] }, timeoutSeconds: 60 }],
             withinSeconds: 600,
           },
@@ -140,18 +140,18 @@ export function demote(
   }
 }
 
-function drain({ product, through }: Leaving, { id, name }: Leaver, needs: readonly StepId[]): Step {
+function drainNodeStep({ product, through }: RemovalContext, { id, name }: NodeToRemove, needs: readonly StepId[]): Step {
   const tasks: Check = { fact: 'docker.tasks', host: through, args: { id }, is: { running: 0 } }
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${product}.drain@${through}:${id}`,
     kind: `${product}.drain`,
     title: `Drain ${name} and wait until no task runs on it`,
     section: SECTION,
     host: through,
     needs,
-    requires: [quorate(through), hasDuty(through, id, { manager: false })],
-    goal: [hasDuty(through, id, { drained: true }), tasks],
+    requires: [managerHasQuorumCheck(through), nodeDutyCheck(through, id, { manager: false })],
+    goal: [nodeDutyCheck(through, id, { drained: true }), tasks],
     run: [
       { exec: { argv: ['docker', 'node', 'update', '--availability', 'drain', id] }, timeoutSeconds: 60 },
     ],
@@ -159,7 +159,7 @@ function drain({ product, through }: Leaving, { id, name }: Leaver, needs: reado
     risk: 'interrupts',
     takes: { p50Seconds: 30, p90Seconds: 300 },
     undo: {
-      goal: [isNode(through, id, { availability: 'active' })],
+      goal: [nodeByIdCheck(through, id, { availability: 'active' })],
       run: [
         { exec: { argv: ['docker', 'node', 'update', '--availability', 'active', id] }, timeoutSeconds: 60 },
       ],
@@ -169,14 +169,14 @@ function drain({ product, through }: Leaving, { id, name }: Leaver, needs: reado
 }
 
 /** Leaving, deleting the node and cleaning up are separate steps, so that each can be resumed. */
-function leave(
-  { product, through }: Leaving,
-  { id, name }: Leaver,
+function leaveSwarmSteps(
+  { product, through }: RemovalContext,
+  { id, name }: NodeToRemove,
   host: HostName,
   needs: readonly StepId[],
 ): readonly Step[] {
   const leftSwarmCheck: Check = { fact: 'docker.swarm', host, is: { state: 'inactive' } }
-  const common = { ...plain, section: SECTION, host, needs, risk: 'irreversible' } as const
+  const common = { ...stepDefaults, section: SECTION, host, needs, risk: 'irreversible' } as const
   return [
     {
       ...common,
@@ -184,8 +184,8 @@ function leave(
       kind: `${product}.leave`,
       title: `Make ${name} leave the swarm`,
       requires: [
-        quorate(through),
-        hasDuty(through, id, { manager: false, drained: true }),
+        managerHasQuorumCheck(through),
+        nodeDutyCheck(through, id, { manager: false, drained: true }),
         { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
       ],
       goal: [leftSwarmCheck],
@@ -198,10 +198,10 @@ function leave(
       id: `${product}.strike@${host}`,
       kind: `${product}.strikeLeft`,
       title: `Remove ${name} from the swarm's list of nodes once the managers see that it left`,
-      requires: [quorate(through), leftSwarmCheck],
-      goal: [isNode(through, id, null)],
+      requires: [managerHasQuorumCheck(through), leftSwarmCheck],
+      goal: [nodeByIdCheck(through, id, null)],
       run: [
-        { await: [isNode(through, id, { state: 'down' })], withinSeconds: 180 },
+        { await: [nodeByIdCheck(through, id, { state: 'down' })], withinSeconds: 180 },
         { exec: { argv: ['docker', 'node', 'rm', id] }, on: through, timeoutSeconds: 60 },
       ],
       withinSeconds: 60,
@@ -216,7 +216,7 @@ function leave(
             title: `Delete UCP's containers and volumes on ${name}, so that it can join again`,
             requires: [leftSwarmCheck],
             goal: [{ fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }],
-            run: [{ exec: { argv: ['sh', '-c', SWEEP, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
+            run: [{ exec: { argv: ['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
             withinSeconds: 60,
             takes: { p50Seconds: 10, p90Seconds: 60 },
           },
@@ -226,24 +226,24 @@ function leave(
 }
 
 /** Force-removes a node without contacting its host. The host must be wiped before it can join again. */
-function strike(
-  { product, through }: Leaving,
-  { alive, id, manager, name, why }: Leaver,
+function forceRemoveNodeStep(
+  { product, through }: RemovalContext,
+  { alive, id, manager, name, why }: NodeToRemove,
   needs: readonly StepId[],
   section: string,
 ): Step {
   const wipe =
     why === 'rebuilt' ? 'its host was rebuilt' : 'its host is not touched: wipe it before it joins again'
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${product}.strike@${through}:${id}`,
     kind: `${product}.strike`,
     title: `Remove ${name} from the swarm's list of nodes; ${wipe}`,
     section,
     host: through,
     needs,
-    requires: [quorate(through), ...(manager || alive ? [hasDuty(through, id, { manager: false })] : [])],
-    goal: [isNode(through, id, null)],
+    requires: [managerHasQuorumCheck(through), ...(manager || alive ? [nodeDutyCheck(through, id, { manager: false })] : [])],
+    goal: [nodeByIdCheck(through, id, null)],
     run: [{ exec: { argv: ['docker', 'node', 'rm', '--force', id] }, timeoutSeconds: 60 }],
     withinSeconds: 60,
     risk: 'irreversible',

@@ -1,18 +1,18 @@
 import type { Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { enginePost, jsonBody } from '../../docker/api.ts'
-import { engineRuns } from '../../docker/engine.ts'
-import { haltedAs, leading } from '../../docker/preflight.ts'
-import { forget } from '../../docker/refound.ts'
-import { nodeIdOf, tokenFrom } from '../../docker/swarmFacts.ts'
-import { plain } from '../../os/steps.ts'
-import { isAddress } from '../../ucp/address.ts'
-import { nodeIs } from '../../ucp/cluster.ts'
-import { dataInterface } from '../../ucp/networkRules.ts'
-import { type ClusterSpec, sectionOf } from '../swarmIn.ts'
+import { postToEngineApi, buildJsonBody } from '../../docker/api.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
+import { getSwarmOutage, findManagersWithQuorum } from '../../docker/preflight.ts'
+import { removeDeadNodesOp } from '../../docker/refound.ts'
+import { nodeIdRef, joinTokenRef } from '../../docker/swarmFacts.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { isIpAddress } from '../../ucp/address.ts'
+import { nodeByNameCheck } from '../../ucp/cluster.ts'
+import { getDataPathInterface } from '../../ucp/networkRules.ts'
+import { type ClusterSpec, getClusterSectionName } from '../swarmIn.ts'
 
-export const LISTEN = '0.0.0.0:2377'
+export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 
 type Role = 'manager' | 'worker'
 
@@ -20,18 +20,18 @@ type Role = 'manager' | 'worker'
  * Returns the spec without locked, failed or pending nodes. Returns undefined if such managers exist and no leader is
  * visible, because initialising a swarm then would create a second swarm.
  */
-export function takingPart<Spec extends ClusterSpec>(spec: Spec, facts: Facts): Spec | undefined {
-  const isAvailable = (host: HostName): boolean => haltedAs(facts, host) === undefined
-  if (leading(spec.managers, facts).length === 0 && !spec.managers.every(isAvailable)) return undefined
+export function withoutUnavailableNodes<Spec extends ClusterSpec>(spec: Spec, facts: Facts): Spec | undefined {
+  const isAvailable = (host: HostName): boolean => getSwarmOutage(facts, host) === undefined
+  if (findManagersWithQuorum(spec.managers, facts).length === 0 && !spec.managers.every(isAvailable)) return undefined
   return { ...spec, managers: spec.managers.filter(isAvailable), workers: spec.workers.filter(isAvailable) }
 }
 
-export function isJoin({ kind }: Pick<Step, 'kind'>): boolean {
+export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
   return /^(ucp|swarm)\.join(Manager|Worker)$/.test(kind)
 }
 
 /** Returns the node's address and availability fields for a swarm init or join request. */
-export function entryOf(
+export function buildNodeRequestFields(
   { hosts, ucp, swarm }: Topology,
   host: HostName,
 ): {
@@ -40,9 +40,9 @@ export function entryOf(
   readonly Availability?: string
 } {
   const address = hosts[host]?.address ?? ''
-  const advertised = swarm?.advertiseAddr ?? (isAddress(address) ? address : undefined)
+  const advertised = swarm?.advertiseAddr ?? (isIpAddress(address) ? address : undefined)
   const availability = swarm?.nodes?.[host]?.availability
-  const dataPath = ucp ? dataInterface(ucp) : swarm?.dataPathAddr
+  const dataPath = ucp ? getDataPathInterface(ucp) : swarm?.dataPathAddr
   return {
     ...(advertised !== undefined && { AdvertiseAddr: advertised }),
     ...(dataPath !== undefined && { DataPathAddr: dataPath }),
@@ -51,60 +51,60 @@ export function entryOf(
 }
 
 /** Joins through the engine API, which keeps the join token out of process arguments. */
-export function joinOp(topology: Topology, host: HostName, primary: HostName, role: Role): Op {
+export function joinSwarmOp(topology: Topology, host: HostName, primary: HostName, role: Role): Op {
   const manager = { fact: { fact: 'docker.swarm', host: primary }, pick: 'nodeAddr' } as const
   const isIpv6 = topology.hosts[primary]?.address.includes(':') === true
-  const body = jsonBody({
-    ListenAddr: LISTEN,
-    ...entryOf(topology, host),
+  const body = buildJsonBody({
+    ListenAddr: SWARM_LISTEN_ADDRESS,
+    ...buildNodeRequestFields(topology, host),
     RemoteAddrs: [{ join: isIpv6 ? ['[', manager, ']:2377'] : [manager, ':2377'] }],
-    JoinToken: tokenFrom(primary, role),
+    JoinToken: joinTokenRef(primary, role),
   })
   // The join timeout message is not a failure: the engine keeps joining in the background.
   const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
-  return enginePost('/swarm/join', body, { timeoutSeconds: 60, failsOn })
+  return postToEngineApi('/swarm/join', body, { timeoutSeconds: 60, failsOn })
 }
 
-function joinRequires(topology: Topology, host: HostName, primary: HostName): readonly Check[] {
+function joinPreconditions(topology: Topology, host: HostName, primary: HostName): readonly Check[] {
   return [
-    engineRuns(topology.docker, host),
+    engineRunningCheck(topology.docker, host),
     { fact: 'docker.swarm', host, is: { state: 'inactive' } },
     { fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } },
   ]
 }
 
 /** Builds a step that joins a host to the swarm. The caller supplies title, goal and timing. */
-export function joinStep(
+export function joinSwarmStep(
   topology: Topology,
   [host, role]: readonly [HostName, Role],
   primary: HostName,
   needs: readonly StepId[],
   details: Pick<Step, 'title' | 'section' | 'goal' | 'withinSeconds' | 'takes'>,
 ): Step {
-  const section = sectionOf(topology)
+  const section = getClusterSectionName(topology)
   const isManager = role === 'manager'
   return {
-    ...plain,
+    ...stepDefaults,
     kind: isManager ? `${section}.joinManager` : `${section}.joinWorker`,
     ...details,
-    undo: leaves(host, primary, isManager ? demoted(host, primary) : []),
+    undo: buildJoinUndo(host, primary, isManager ? demoteNodeOps(host, primary) : []),
     id: `${section}.join@${host}`,
     host,
     needs,
-    requires: joinRequires(topology, host, primary),
-    run: [joinOp(topology, host, primary, role)],
+    requires: joinPreconditions(topology, host, primary),
+    run: [joinSwarmOp(topology, host, primary, role)],
   }
 }
 
-function demoted(host: HostName, primary: HostName): readonly Op[] {
+function demoteNodeOps(host: HostName, primary: HostName): readonly Op[] {
   return [
-    { exec: { argv: ['docker', 'node', 'demote', nodeIdOf(host)] }, on: primary, timeoutSeconds: 60 },
-    { await: [nodeIs(primary, host, { role: 'worker' })], withinSeconds: 120 },
+    { exec: { argv: ['docker', 'node', 'demote', nodeIdRef(host)] }, on: primary, timeoutSeconds: 60 },
+    { await: [nodeByNameCheck(primary, host, { role: 'worker' })], withinSeconds: 120 },
   ]
 }
 
 /** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
-function leaves(host: HostName, primary: HostName, before: readonly Op[]): Change {
+function buildJoinUndo(host: HostName, primary: HostName, before: readonly Op[]): Change {
   return {
     goal: [
       { fact: 'docker.swarm', host, is: { state: 'inactive' } },
@@ -113,15 +113,15 @@ function leaves(host: HostName, primary: HostName, before: readonly Op[]): Chang
     run: [
       ...before,
       { exec: { argv: ['docker', 'swarm', 'leave'] }, timeoutSeconds: 120 },
-      { await: [nodeIs(primary, host, { state: 'down' })], withinSeconds: 120 },
-      forget(primary, host),
+      { await: [nodeByNameCheck(primary, host, { state: 'down' })], withinSeconds: 120 },
+      removeDeadNodesOp(primary, host),
     ],
     withinSeconds: 30,
   }
 }
 
 /** Cancels a join that never completed. Refuses if the host has a node certificate from any swarm. */
-export const GIVE_UP_JOIN = `root=$(docker info --format '{{.DockerRootDir}}') || exit
+export const CANCEL_JOIN_SCRIPT = `root=$(docker info --format '{{.DockerRootDir}}') || exit
 case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
 'pending|' | 'error|')
   [ ! -e "$root/swarm/certificates/swarm-node.crt" ] ||
@@ -130,10 +130,10 @@ case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
 esac`
 
 /** Makes a join step cancel the host's timed-out join first, since the engine refuses a second join. */
-export function anew(step: Step): Step {
-  if (!isJoin(step)) return step
+export function cancelStuckJoinFirst(step: Step): Step {
+  if (!isJoinStep(step)) return step
   const leave: Op = {
-    exec: { argv: ['sh', '-c', GIVE_UP_JOIN, 'runbook-docker-give-up-join'] },
+    exec: { argv: ['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'] },
     timeoutSeconds: 120,
   }
   return {

@@ -1,42 +1,42 @@
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { engineRuns } from '../../docker/engine.ts'
-import { forget, leaveOldCommand, noneListed, refoundCommand } from '../../docker/refound.ts'
-import { plain, startAlsoAtBoot } from '../../os/steps.ts'
-import { isHealthy, nodeIs } from '../../ucp/cluster.ts'
-import { clearCommand } from '../../ucp/repair.ts'
-import { sectionOf } from '../swarmIn.ts'
-import { joinOp } from './join.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
+import { removeDeadNodesOp, leaveStaleSwarmCommand, nodesRemovedCheck, forceNewClusterCommand } from '../../docker/refound.ts'
+import { stepDefaults, enableAndStartOps } from '../../os/steps.ts'
+import { ucpHealthyCheck, nodeByNameCheck } from '../../ucp/cluster.ts'
+import { clearManagerCommand } from '../../ucp/repair.ts'
+import { getClusterSectionName } from '../swarmIn.ts'
+import { joinSwarmOp } from './join.ts'
 
-export const ALONE = 'One manager alone'
-const BACK = 'Managers that come back'
+export const SURVIVOR_SECTION = 'One manager alone'
+const REJOIN_SECTION = 'Managers that come back'
 
 /** The surviving manager from which the swarm is rebuilt. */
-export interface Alone {
+export interface SurvivingManager {
   readonly topology: Topology
   readonly host: HostName
 }
 
-export const leads = (host: HostName): Check => ({
+export const seesLeaderCheck = (host: HostName): Check => ({
   fact: 'docker.swarm',
   host,
   is: { state: 'active', manager: true, quorum: true },
 })
 
 /** Makes a host leave its stale swarm and removes UCP's leftovers. Does nothing if that swarm has a leader. */
-export function clearOld({ ucp }: Pick<Topology, 'ucp'>): Op {
-  return { exec: ucp ? clearCommand() : leaveOldCommand(), timeoutSeconds: 600, failsOn: FATAL_LINE }
+export function leaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
+  return { exec: ucp ? clearManagerCommand() : leaveStaleSwarmCommand(), timeoutSeconds: 600, failsOn: FATAL_LINE }
 }
 
 /** Rebuilds the swarm from one manager. Other running managers lack a quorum and are wiped later. */
-export function refound({ topology, host }: Alone, needs: readonly StepId[]): Step {
+export function forceNewClusterStep({ topology, host }: SurvivingManager, needs: readonly StepId[]): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `docker.refound@${host}`,
     kind: 'docker.refound',
     title: `Re-create the swarm with ${host} as its only manager`,
-    section: ALONE,
+    section: SURVIVOR_SECTION,
     host,
     needs,
     // The script itself checks for a leader, since a single check could hit an election. The state is not checked,
@@ -50,31 +50,31 @@ export function refound({ topology, host }: Alone, needs: readonly StepId[]): St
         is: {},
       })),
     ],
-    run: [{ exec: refoundCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
-    goal: [leads(host), { fact: 'docker.raft', host, is: { eager: false } }],
+    run: [{ exec: forceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
+    goal: [seesLeaderCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
     withinSeconds: 120,
     risk: 'irreversible',
     takes: { p50Seconds: 30, p90Seconds: 180 },
   }
 }
 
-export function forgotten(
-  { topology, host }: Alone,
+export function removeLostManagersStep(
+  { topology, host }: SurvivingManager,
   lostManagers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
-  const section = sectionOf(topology)
+  const section = getClusterSectionName(topology)
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${section}.forget@${host}`,
     kind: `${section}.forget`,
     title: `Remove ${lostManagers.join(', ')} from the swarm's list of nodes; clear each disk before it joins again`,
-    section: ALONE,
+    section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [leads(host)],
-    run: lostManagers.map(name => forget(host, name)),
-    goal: [noneListed(host, lostManagers)],
+    requires: [seesLeaderCheck(host)],
+    run: lostManagers.map(name => removeDeadNodesOp(host, name)),
+    goal: [nodesRemovedCheck(host, lostManagers)],
     withinSeconds: 60,
     risk: 'irreversible',
     takes: { p50Seconds: 5, p90Seconds: 30 },
@@ -85,35 +85,35 @@ export function forgotten(
  * Wipes the old swarm from a former manager and joins it again. This is a single step so that only one former manager
  * runs at a time: two of them could revive the old swarm.
  */
-export function comesBack(
-  { topology, host: primary }: Alone,
+export function rejoinManagerStep(
+  { topology, host: primary }: SurvivingManager,
   host: HostName,
   needs: readonly StepId[],
 ): Step {
   const { ucp } = topology
-  const section = sectionOf(topology)
-  const startOps = startAlsoAtBoot('docker', 300)
-  const healthChecks = (manager: HostName): readonly Check[] => (ucp ? [isHealthy(ucp, manager)] : [])
+  const section = getClusterSectionName(topology)
+  const startOps = enableAndStartOps('docker', 300)
+  const healthChecks = (manager: HostName): readonly Check[] => (ucp ? [ucpHealthyCheck(ucp, manager)] : [])
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${section}.rejoin@${host}`,
     kind: `${section}.rejoin`,
     title: `Remove the old swarm from ${host}, join it as a manager and wait until ${ucp ? 'its UCP is healthy' : 'the others reach it'}`,
-    section: BACK,
+    section: REJOIN_SECTION,
     host,
     needs,
-    requires: [leads(primary), ...healthChecks(primary)],
+    requires: [seesLeaderCheck(primary), ...healthChecks(primary)],
     run: [
       ...startOps,
-      { await: [engineRuns(topology.docker, host)], withinSeconds: 120 },
-      clearOld(topology),
-      forget(primary, host),
-      joinOp(topology, host, primary, 'manager'),
+      { await: [engineRunningCheck(topology.docker, host)], withinSeconds: 120 },
+      leaveStaleSwarmOp(topology),
+      removeDeadNodesOp(primary, host),
+      joinSwarmOp(topology, host, primary, 'manager'),
     ],
     // These checks can all be evaluated while the host's engine is still stopped.
     goal: [
-      engineRuns(topology.docker, host),
-      nodeIs(primary, host, {
+      engineRunningCheck(topology.docker, host),
+      nodeByNameCheck(primary, host, {
         role: 'manager',
         state: 'ready',
         reachability: 'reachable',
@@ -131,19 +131,19 @@ export function comesBack(
 }
 
 /** Waits for the workers, which keep their membership and reconnect to the surviving manager. */
-export function nodesBack(
-  { topology, host }: Alone,
+export function waitForWorkersStep(
+  { topology, host }: SurvivingManager,
   workers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
-  const section = sectionOf(topology)
-  const goal = workers.map(name => nodeIs(host, name, { role: 'worker', state: 'ready' }))
+  const section = getClusterSectionName(topology)
+  const goal = workers.map(name => nodeByNameCheck(host, name, { role: 'worker', state: 'ready' }))
   return {
-    ...plain,
+    ...stepDefaults,
     id: `${section}.nodesBack@${host}`,
     kind: `${section}.nodesBack`,
     title: `Wait until ${workers.length === 1 ? '1 worker is' : `${workers.length} workers are`} ready again`,
-    section: ALONE,
+    section: SURVIVOR_SECTION,
     host,
     needs,
     run: [{ await: goal, withinSeconds: 600 }],

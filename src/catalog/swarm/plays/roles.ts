@@ -1,25 +1,25 @@
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Node } from '../../docker/nodeState.ts'
-import { plain } from '../../os/steps.ts'
-import { isManager, isWorker } from '../../ucp/cluster.ts'
-import { isAnother, nodesSeen } from '../../ucp/leavers.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { swarmManagerChecks, swarmWorkerChecks } from '../../ucp/cluster.ts'
+import { isDifferentNode, listSwarmNodes } from '../../ucp/leavers.ts'
 import type { ClusterSpec } from '../swarmIn.ts'
-import { demote, isNode, quorate } from './depart.ts'
+import { demoteNodeStep, nodeByIdCheck, managerHasQuorumCheck } from './depart.ts'
 
 const SECTION = 'Swarm managers'
 
 /** Returns the swarm's nodes by hostname, without the stale entries of rebuilt hosts. */
-export function membersSeen(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
-  const current = nodesSeen(spec, facts).filter(({ hostname, id }) => !isAnother(facts, hostname, id))
+export function mapNodesByHostname(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
+  const current = listSwarmNodes(spec, facts).filter(({ hostname, id }) => !isDifferentNode(facts, hostname, id))
   return new Map(current.map(node => [node.hostname, node]))
 }
 
-export function promote({ hostname: host, id }: Node, primary: HostName, needs: readonly StepId[]): Step {
+export function promoteWorkerStep({ hostname: host, id }: Node, primary: HostName, needs: readonly StepId[]): Step {
   const roleChangeOp = (verb: 'promote' | 'demote') =>
     ({ exec: { argv: ['docker', 'node', verb, id] }, on: primary, timeoutSeconds: 60 }) as const
   return {
-    ...plain,
+    ...stepDefaults,
     id: `swarm.promote@${host}`,
     kind: 'swarm.promote',
     title: `Promote the worker ${host} to a manager`,
@@ -27,26 +27,26 @@ export function promote({ hostname: host, id }: Node, primary: HostName, needs: 
     host,
     needs,
     // Allow a minute, because the node's engine may have just been started.
-    requires: [quorate(primary), { ...isNode(primary, id, { state: 'ready' }), withinSeconds: 60 }],
-    goal: isManager(host, primary),
+    requires: [managerHasQuorumCheck(primary), { ...nodeByIdCheck(primary, id, { state: 'ready' }), withinSeconds: 60 }],
+    goal: swarmManagerChecks(host, primary),
     run: [roleChangeOp('promote')],
     withinSeconds: 300,
     takes: { p50Seconds: 5, p90Seconds: 60 },
-    undo: { goal: isWorker(host, primary), run: [roleChangeOp('demote')], withinSeconds: 120 },
+    undo: { goal: swarmWorkerChecks(host, primary), run: [roleChangeOp('demote')], withinSeconds: 120 },
   }
 }
 
-export function demoteToWorker(
+export function demoteToWorkerStep(
   { hostname: host, id }: Node,
   primary: HostName,
   managers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const node = { id, name: host, manager: true, alive: true, host, why: 'unwanted' } as const
-  const step = demote({ product: 'swarm', through: primary, others: managers }, node, needs, SECTION)
+  const step = demoteNodeStep({ product: 'swarm', through: primary, others: managers }, node, needs, SECTION)
   return {
     ...step,
     title: `Demote the manager ${host} to a worker`,
-    goal: [...step.goal, ...isWorker(host, primary)],
+    goal: [...step.goal, ...swarmWorkerChecks(host, primary)],
   }
 }

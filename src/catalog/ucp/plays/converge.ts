@@ -1,37 +1,37 @@
-import { answerTo, type Facts } from '../../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
-import { engineRuns } from '../../docker/engine.ts'
-import { ownImages } from '../../images/ownImages.ts'
-import { neverLetIn, swarmSays } from '../../docker/preflight.ts'
-import { plain } from '../../os/steps.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
+import { partitionImageSteps } from '../../images/ownImages.ts'
+import { hasStuckJoin, getSwarmField } from '../../docker/preflight.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
-import { strikeOff } from '../../swarm/plays/depart.ts'
-import { anew, isJoin, joinStep, takingPart } from '../../swarm/plays/join.ts'
-import { returning } from '../../swarm/returning.ts'
-import { recertifySteps, stands } from './recertify.ts'
-import { configSteps, sanSteps, trustOffSteps } from './settings.ts'
-import { climbOf } from '../../upgrades/climb.ts'
-import { upgrade, wayOf } from './upgrade.ts'
+import { removeDeadNodes } from '../../swarm/plays/depart.ts'
+import { cancelStuckJoinFirst, isJoinStep, joinSwarmStep, withoutUnavailableNodes } from '../../swarm/plays/join.ts'
+import { markIfAlreadyMember } from '../../swarm/returning.ts'
+import { replaceCertificateSteps, isUcpInstalled } from './recertify.ts'
+import { setUcpConfigSteps, addCertificateNameSteps, disableContentTrustSteps } from './settings.ts'
+import { planInterleavedUpgrade } from '../../upgrades/climb.ts'
+import { upgradeUcpSteps, planUcpUpgradePath } from './upgrade.ts'
 import {
-  certificateHolder,
-  founder,
-  isLicensed,
-  managerChecks,
-  renewedUntil,
-  schedulingIsOn,
-  workerChecks,
+  findManagerWithCertificate,
+  pickPrimaryManager,
+  licenseStoredCheck,
+  ucpManagerChecks,
+  getRenewedLicenseExpiry,
+  adminSchedulingCheck,
+  ucpWorkerChecks,
 } from '../cluster.ts'
 import {
-  bootstrap,
+  runInstallerOp,
   askBootstrapper,
-  certificatePut,
-  configSet,
+  writeCertificateCommand,
+  setConfigCommand,
   installCommand,
   LICENSE_PATH,
-  licensePut,
+  uploadLicenseCommand,
 } from '../commands.ts'
-import { askLicense, askNode } from '../facts.ts'
+import { askLicense, askUcpNode } from '../facts.ts'
 
 const MANAGERS = 'UCP managers'
 const WORKERS = 'UCP workers'
@@ -41,31 +41,31 @@ const SETTINGS = 'UCP settings'
  * Installs or upgrades UCP, joins the other managers one by one and the workers in parallel, then applies the licence
  * and settings. Each host waits only for its own images.
  */
-export const converge: Play = ({ topology, facts: observed, after }) => {
+export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
   if (!topology.ucp) return []
-  const climb = climbOf(topology, observed)
+  const climb = planInterleavedUpgrade(topology, observed)
   const facts = climb?.facts ?? observed
-  const first = founder(topology.ucp, facts)
-  const isStuck = (host: HostName): boolean => neverLetIn(facts, host)
-  const ucp = takingPart(topology.ucp, facts)
+  const first = pickPrimaryManager(topology.ucp, facts)
+  const isStuck = (host: HostName): boolean => hasStuckJoin(facts, host)
+  const ucp = withoutUnavailableNodes(topology.ucp, facts)
   if (!ucp) return []
-  const fetched = ownImages(after, 'ucp')
+  const fetched = partitionImageSteps(after, 'ucp')
   const beginning = [...fetched.others, ...(fetched.of.get(first) ?? [])]
   const certificates =
-    ucp.certificates && !stands(ucp, facts)
-      ? [certificatesStep(ucp.certificates, certificateHolder(ucp, facts) ?? first, beginning)]
+    ucp.certificates && !isUcpInstalled(ucp, facts)
+      ? [copyCertificatesStep(ucp.certificates, findManagerWithCertificate(ucp, facts) ?? first, beginning)]
       : []
-  const removalSteps = strikeOff({ topology, facts }, after)
+  const removalSteps = removeDeadNodes({ topology, facts }, after)
   const steps: Step[] = [...removalSteps, ...certificates]
   const before = [...certificates, ...removalSteps.slice(-1)].map(step => step.id)
   const opening = before.length > 0 ? before : after
   // Content trust would reject the new images, so it is disabled before upgrading if the playbook says so.
-  const upgradeRoute = wayOf(ucp, facts)
+  const upgradeRoute = planUcpUpgradePath(ucp, facts)
   const isUpgrade = upgradeRoute?.kind === 'hops' && upgradeRoute.versions.length > 0
-  const trust = isUpgrade || climb ? trustOffSteps(ucp, first, facts, opening) : []
+  const trust = isUpgrade || climb ? disableContentTrustSteps(ucp, first, facts, opening) : []
   // A combined engine, UCP and DTR upgrade already contains these steps.
   if (!climb) steps.push(...trust)
-  const upgrades = upgrade(
+  const upgrades = upgradeUcpSteps(
     topology,
     topology.ucp,
     facts,
@@ -79,48 +79,48 @@ export const converge: Play = ({ topology, facts: observed, after }) => {
   const founding =
     upgrades.length > 0
       ? upgrades
-      : [installStep(topology, ucp, first, before.length > 0 ? before : beginning, facts)]
+      : [installUcpStep(topology, ucp, first, before.length > 0 ? before : beginning, facts)]
   steps.push(...founding)
   const founded: StepId = founding.at(-1)?.id ?? ''
   let last = founded
   for (const host of ucp.managers.filter(manager => manager !== first)) {
-    const join = managerStep(topology, ucp, host, first, [last, ...images(host)])
+    const join = joinManagerStep(topology, ucp, host, first, [last, ...images(host)])
     steps.push(join)
     last = join.id
   }
   // Workers need only the first manager to join [docker/docs: ee/ucp/admin/install/index.md].
-  const workers = ucp.workers.map(host => workerStep(topology, ucp, host, first, [founded, ...images(host)]))
+  const workers = ucp.workers.map(host => joinWorkerStep(topology, ucp, host, first, [founded, ...images(host)]))
   steps.push(...workers)
   const joined = [...(last === founded && workers.length > 0 ? [] : [last]), ...workers.map(step => step.id)]
-  const license = ucp.license ? [licenseStep(ucp, ucp.license, first, joined, facts)] : []
+  const license = ucp.license ? [ensureLicenseStep(ucp, ucp.license, first, joined, facts)] : []
   steps.push(...license)
   const settled = license.length > 0 ? license.map(step => step.id) : joined
-  const scheduling = topology.dtr ? [schedulingStep(ucp, first, settled)] : []
+  const scheduling = topology.dtr ? [enableAdminSchedulingStep(ucp, first, settled)] : []
   const set = scheduling.length > 0 ? scheduling.map(step => step.id) : settled
-  steps.push(...scheduling, ...sanSteps(ucp, facts, first, set), ...recertifySteps(topology, ucp, facts, set))
+  steps.push(...scheduling, ...addCertificateNameSteps(ucp, facts, first, set), ...replaceCertificateSteps(topology, ucp, facts, set))
   const done = new Set(trust.map(step => step.id))
   steps.push(
-    ...configSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
+    ...setUcpConfigSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
       step => !done.has(step.id),
     ),
   )
   // DTR images may still be downloading while a host installs or joins UCP.
   const besideOthers = (step: Step): Step => {
-    const beside = isJoin(step) || step.kind === 'ucp.install' ? fetched.beside.get(step.host) : undefined
+    const beside = isJoinStep(step) || step.kind === 'ucp.install' ? fetched.beside.get(step.host) : undefined
     return beside ? { ...step, beside } : step
   }
   return steps
     .map(besideOthers)
-    .map(step => returning(isStuck(step.host) ? anew(step) : step, topology, ucp, first, facts))
+    .map(step => markIfAlreadyMember(isStuck(step.host) ? cancelStuckJoinFirst(step) : step, topology, ucp, first, facts))
 }
 
-function certificatesStep(
+function copyCertificatesStep(
   { ca, cert, key }: CertificateSpec,
   host: HostName,
   needs: readonly StepId[],
 ): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `ucp.certificates@${host}`,
     kind: 'ucp.certificates',
     title: `Copy the playbook's certificate for UCP to ${host}`,
@@ -130,24 +130,24 @@ function certificatesStep(
     requires: [{ fact: 'ucp.node', host, is: null }],
     goal: [{ fact: 'ucp.certificates', host, is: { ca: ca.sha256, cert: cert.sha256, key: true } }],
     run: [
-      { exec: certificatePut('ca.pem', { file: ca.file, sha256: ca.sha256 }), timeoutSeconds: 60 },
-      { exec: certificatePut('cert.pem', { file: cert.file, sha256: cert.sha256 }), timeoutSeconds: 60 },
-      { exec: certificatePut('key.pem', key), timeoutSeconds: 60 },
+      { exec: writeCertificateCommand('ca.pem', { file: ca.file, sha256: ca.sha256 }), timeoutSeconds: 60 },
+      { exec: writeCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }), timeoutSeconds: 60 },
+      { exec: writeCertificateCommand('key.pem', key), timeoutSeconds: 60 },
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 2, p90Seconds: 5 },
   }
 }
 
-function installStep(
+function installUcpStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
   needs: readonly StepId[],
   facts: Facts,
 ): Step {
-  const isMissing = answerTo(askNode(host), facts) === null
-  const isSwarm = isMissing && swarmSays(facts, host, 'state') === 'active'
+  const isMissing = lookUpAnswer(askUcpNode(host), facts) === null
+  const isSwarm = isMissing && getSwarmField(facts, host, 'state') === 'active'
   const swarm = isSwarm ? 'into the swarm that is there' : 'which starts the swarm'
   const license: readonly Op[] = ucp.license
     ? [
@@ -160,7 +160,7 @@ function installStep(
       ]
     : []
   return {
-    ...plain,
+    ...stepDefaults,
     id: `ucp.install@${host}`,
     kind: 'ucp.install',
     title: `Install UCP ${ucp.version} on ${host}, ${swarm}`,
@@ -168,7 +168,7 @@ function installStep(
     host,
     needs,
     requires: [
-      engineRuns(topology.docker, host),
+      engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { worker: false } },
       // Wait for an installation that an interrupted run may have left running; it may complete this step.
       { fact: 'ucp.deploying', host, is: { atWork: false }, withinSeconds: 900 },
@@ -176,57 +176,57 @@ function installStep(
       // An installer container left by a failed run blocks the install and must be inspected first.
       { ...askBootstrapper(host), is: null },
     ],
-    goal: managerChecks(ucp, host, host),
-    run: [...license, bootstrap(installCommand(topology, ucp, host))],
+    goal: ucpManagerChecks(ucp, host, host),
+    run: [...license, runInstallerOp(installCommand(topology, ucp, host))],
     // UCP's agents are still starting when the installer exits.
     withinSeconds: 600,
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
 }
 
-function managerStep(
+function joinManagerStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
   primary: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinStep(topology, [host, 'manager'], primary, needs, {
+  return joinSwarmStep(topology, [host, 'manager'], primary, needs, {
     title: `Join ${host} as a manager and wait until its UCP is healthy`,
     section: MANAGERS,
-    goal: managerChecks(ucp, host, primary),
+    goal: ucpManagerChecks(ucp, host, primary),
     withinSeconds: 600,
     takes: { p50Seconds: 120, p90Seconds: 300 },
   })
 }
 
-function workerStep(
+function joinWorkerStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
   primary: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinStep(topology, [host, 'worker'], primary, needs, {
+  return joinSwarmStep(topology, [host, 'worker'], primary, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
-    goal: workerChecks(ucp, host, primary),
+    goal: ucpWorkerChecks(ucp, host, primary),
     withinSeconds: 300,
     takes: { p50Seconds: 30, p90Seconds: 180 },
   })
 }
 
-function licenseStep(
+function ensureLicenseStep(
   ucp: UcpSpec,
   license: { readonly file: string; readonly sha256: string },
   host: HostName,
   needs: readonly StepId[],
   facts: Facts,
 ): Step {
-  const until = renewedUntil(ucp, facts, host)
-  const end = until ?? answerTo(askLicense(host), facts)?.expires
+  const until = getRenewedLicenseExpiry(ucp, facts, host)
+  const end = until ?? lookUpAnswer(askLicense(host), facts)?.expires
   return {
-    ...plain,
+    ...stepDefaults,
     id: `ucp.license@${host}`,
     kind: 'ucp.license',
     title:
@@ -236,33 +236,33 @@ function licenseStep(
     section: SETTINGS,
     host,
     needs,
-    requires: managerChecks(ucp, host, host).slice(-1),
+    requires: ucpManagerChecks(ucp, host, host).slice(-1),
     // Prefer checking the expiry date, because an old licence would also pass the existence check.
-    goal: [end !== undefined ? { ...askLicense(host), is: { expires: end } } : isLicensed(host)],
+    goal: [end !== undefined ? { ...askLicense(host), is: { expires: end } } : licenseStoredCheck(host)],
     // A fresh install includes the licence. Only an existing UCP needs the API call.
     run:
-      answerTo(askNode(host), facts) === null
+      lookUpAnswer(askUcpNode(host), facts) === null
         ? []
-        : [{ exec: licensePut(ucp, { file: license.file, sha256: license.sha256 }), timeoutSeconds: 120 }],
+        : [{ exec: uploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 }), timeoutSeconds: 120 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }
 }
 
-function schedulingStep(ucp: UcpSpec, host: HostName, needs: readonly StepId[]): Step {
+function enableAdminSchedulingStep(ucp: UcpSpec, host: HostName, needs: readonly StepId[]): Step {
   return {
-    ...plain,
+    ...stepDefaults,
     id: `ucp.scheduling@${host}`,
     kind: 'ucp.scheduling',
     title: 'Let administrators run containers on managers and DTR nodes',
     section: SETTINGS,
     host,
     needs,
-    requires: managerChecks(ucp, host, host).slice(-1),
-    goal: [schedulingIsOn(ucp, host)],
+    requires: ucpManagerChecks(ucp, host, host).slice(-1),
+    goal: [adminSchedulingCheck(ucp, host)],
     run: [
       {
-        exec: configSet(
+        exec: setConfigCommand(
           ucp.controllerPort,
           { section: 'scheduling_configuration', key: 'enable_admin_ucp_scheduling', value: 'true' },
           ucp,

@@ -1,20 +1,20 @@
-import { answerTo, type Facts } from '../../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
-import { askOwnLabels, nodeIdOf } from '../../docker/swarmFacts.ts'
-import { plain } from '../../os/steps.ts'
-import { isHealthy } from '../cluster.ts'
-import { configSet } from '../commands.ts'
-import { askConfig, askWebCertificate } from '../facts.ts'
-import { trustOf, trustSwitchedOff } from '../trust.ts'
+import { askOwnLabels, nodeIdRef } from '../../docker/swarmFacts.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { ucpHealthyCheck } from '../cluster.ts'
+import { setConfigCommand } from '../commands.ts'
+import { askUcpConfig, askWebCertificate } from '../facts.ts'
+import { getContentTrustSetting, getContentTrustOffConfig } from '../trust.ts'
 
 const SECTION = 'UCP settings'
 
 /** DTR requires this setting, so it is set by a separate step. */
-const OWN = 'scheduling_configuration.enable_admin_ucp_scheduling'
+const ADMIN_SCHEDULING_KEY = 'scheduling_configuration.enable_admin_ucp_scheduling'
 
 /** Returns one step per key in `ucp.config`. The steps run in sequence because each rewrites the whole document. */
-export function configSteps(
+export function setUcpConfigSteps(
   ucp: UcpSpec,
   primary: HostName,
   hasDtr: boolean,
@@ -23,21 +23,21 @@ export function configSteps(
   const steps: Step[] = []
   for (const [section, keys] of Object.entries(ucp.config ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))) {
     for (const [key, value] of Object.entries(keys).sort(([a], [b]) => (a < b ? -1 : 1))) {
-      if (hasDtr && `${section}.${key}` === OWN) continue
+      if (hasDtr && `${section}.${key}` === ADMIN_SCHEDULING_KEY) continue
       const last = steps.at(-1)
       const toml = typeof value === 'string' ? JSON.stringify(value) : String(value)
       steps.push({
-        ...plain,
+        ...stepDefaults,
         id: `ucp.config@${primary}:${section}.${key}`,
         kind: 'ucp.config',
         title: `Set ${key} to ${toml} in section [${section}] of UCP's configuration`,
         section: SECTION,
         host: primary,
         needs: last ? [last.id] : after,
-        requires: [isHealthy(ucp, primary)],
-        goal: [{ ...askConfig(ucp, primary, section), is: { login: 'ok', settings: { [key]: value } } }],
+        requires: [ucpHealthyCheck(ucp, primary)],
+        goal: [{ ...askUcpConfig(ucp, primary, section), is: { login: 'ok', settings: { [key]: value } } }],
         run: [
-          { exec: configSet(ucp.controllerPort, { section, key, value: toml }, ucp), timeoutSeconds: 120 },
+          { exec: setConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp), timeoutSeconds: 120 },
         ],
         withinSeconds: 60,
         takes: { p50Seconds: 3, p90Seconds: 15 },
@@ -48,15 +48,15 @@ export function configSteps(
 }
 
 /** Returns the step that disables content trust before an upgrade, if the playbook turns content trust off. */
-export function trustOffSteps(
+export function disableContentTrustSteps(
   ucp: UcpSpec,
   primary: HostName,
   facts: Facts,
   after: readonly StepId[],
 ): readonly Step[] {
-  const trustOffConfig = trustSwitchedOff(ucp)
-  return trustOffConfig !== undefined && trustOf(ucp, primary, facts) === true
-    ? configSteps({ ...ucp, config: trustOffConfig }, primary, false, after)
+  const trustOffConfig = getContentTrustOffConfig(ucp)
+  return trustOffConfig !== undefined && getContentTrustSetting(ucp, primary, facts) === true
+    ? setUcpConfigSteps({ ...ucp, config: trustOffConfig }, primary, false, after)
     : []
 }
 
@@ -64,16 +64,16 @@ export function trustOffSteps(
  * Adds missing names (SANs) to the certificates that UCP generates, one manager at a time. Joining managers are
  * included, because they may get only the names given at installation.
  */
-export function sanSteps(
+export function addCertificateNameSteps(
   ucp: UcpSpec,
   facts: Facts,
   primary: HostName,
   after: readonly StepId[],
 ): readonly Step[] {
   if (ucp.certificates) return []
-  const certificateOf = (host: HostName) => answerTo(askWebCertificate(ucp, host), facts)
+  const certificateOf = (host: HostName) => lookUpAnswer(askWebCertificate(ucp, host), facts)
   const labelOf = (host: HostName): readonly string[] => {
-    const label = answerTo(askOwnLabels(host), facts)?.labels['com.docker.ucp.SANs']
+    const label = lookUpAnswer(askOwnLabels(host), facts)?.labels['com.docker.ucp.SANs']
     return typeof label === 'string' && label !== '' ? label.split(',') : []
   }
   const lacksNames = (host: HostName): boolean => (certificateOf(host)?.missing.length ?? 0) > 0
@@ -86,16 +86,16 @@ export function sanSteps(
   for (const host of toReissue) {
     const last = steps.at(-1)
     const names = [...new Set([...labelOf(host), ...ucp.sans])]
-    const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, isHealthy(ucp, host)]
+    const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, ucpHealthyCheck(ucp, host)]
     steps.push({
-      ...plain,
+      ...stepDefaults,
       id: `ucp.sans@${host}`,
       kind: 'ucp.sans',
       title: `Reissue ${host}'s certificate with all names in the playbook`,
       section: SECTION,
       host,
       needs: last ? [last.id] : after,
-      requires: [isHealthy(ucp, host)],
+      requires: [ucpHealthyCheck(ucp, host)],
       goal,
       ...(joins(host) && { mayFollow: { checks: goal, hosts: [host] } }),
       run: [
@@ -103,7 +103,7 @@ export function sanSteps(
           exec: {
             argv: [
               ...['docker', 'node', 'update', '--label-add', `com.docker.ucp.SANs=${names.join(',')}`],
-              nodeIdOf(host),
+              nodeIdRef(host),
             ],
           },
           timeoutSeconds: 60,

@@ -4,10 +4,10 @@ import type { Dispatcher } from 'undici'
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
 /** Creates a `fetch` that honours the proxy environment variables. */
-export function fetchThrough(env: NodeJS.ProcessEnv): Fetch {
+export function createProxyFetch(env: NodeJS.ProcessEnv): Fetch {
   const agents = new Map<string, Dispatcher>()
   return async (url, init) => {
-    const proxy = proxyFor(new URL(url), env)
+    const proxy = findProxy(new URL(url), env)
     if (proxy === undefined) return fetch(url, init)
     // Node's built-in fetch supports proxies only from Node 24 on, and only as an opt-in.
     const { default: undici } = await import('undici')
@@ -27,14 +27,14 @@ export function fetchThrough(env: NodeJS.ProcessEnv): Fetch {
  * Returns the proxy for a URL from `https_proxy`, `http_proxy` and `no_proxy`. Lower-case names take precedence. @see
  * https://curl.se/docs/manpage.html#ENVIRONMENT
  */
-export function proxyFor(url: URL, env: NodeJS.ProcessEnv): string | undefined {
+export function findProxy(url: URL, env: NodeJS.ProcessEnv): string | undefined {
   const valueOf = (name: string): string | undefined => env[name] || env[name.toUpperCase()]
   const proxy = valueOf(url.protocol === 'https:' ? 'https_proxy' : 'http_proxy')
-  if (proxy === undefined || isExcepted(url, valueOf('no_proxy') ?? '')) return undefined
+  if (proxy === undefined || matchesNoProxy(url, valueOf('no_proxy') ?? '')) return undefined
   return proxy.includes('://') ? proxy : `http://${proxy}`
 }
 
-function isExcepted({ protocol, hostname, port }: URL, list: string): boolean {
+function matchesNoProxy({ protocol, hostname, port }: URL, list: string): boolean {
   const host = hostname.replace(/^\[|\]$/g, '').toLowerCase()
   const effectivePort = port || (protocol === 'https:' ? '443' : '80')
   return list
@@ -43,7 +43,7 @@ function isExcepted({ protocol, hostname, port }: URL, list: string): boolean {
     .filter(entry => entry !== '')
     .some(entry => {
       if (entry === '*') return true
-      if (isIP(host) !== 0 && entry.includes('/')) return isWithin(host, entry)
+      if (isIP(host) !== 0 && entry.includes('/')) return isInSubnet(host, entry)
       const [, name = entry, entryPort] =
         /^\[?([^[\]]*?)\]?(?::(\d+))?$/.exec(isIP(entry) === 6 ? `[${entry}]` : entry) ?? []
       const domain = name.replace(/^\*?\./, '')
@@ -54,7 +54,7 @@ function isExcepted({ protocol, hostname, port }: URL, list: string): boolean {
     })
 }
 
-function isWithin(host: string, network: string): boolean {
+function isInSubnet(host: string, network: string): boolean {
   const [address = '', bits = ''] = network.split('/')
   const families = { 0: undefined, 4: 'ipv4', 6: 'ipv6' } as const
   const [family, hostFamily] = [families[isIP(address) as 0 | 4 | 6], families[isIP(host) as 0 | 4 | 6]]

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../run/world.ts'
 
-export interface Patience {
+export interface RetryPolicy {
   /** True if the request is idempotent. */
   readonly isRepeatable: boolean
   /** Maximum total time spent waiting between retries. */
@@ -18,9 +18,9 @@ const LONGEST_WAIT_MS = 30_000
  * @returns the last response, even an error response
  * @throws the error of the last attempt
  */
-export async function retried<Answer extends Pick<Response, 'status' | 'headers'>>(
+export async function sendWithRetries<Answer extends Pick<Response, 'status' | 'headers'>>(
   clock: Clock,
-  { isRepeatable, waitMs, isPassing }: Patience,
+  { isRepeatable, waitMs, isPassing }: RetryPolicy,
   send: () => Promise<Answer>,
 ): Promise<Answer> {
   let remainingMs = waitMs
@@ -31,14 +31,14 @@ export async function retried<Answer extends Pick<Response, 'status' | 'headers'
     )
     const mayRetry =
       'error' in result
-        ? isNotSent(result.error) || (isRepeatable && isLost(result.error))
-        : isTooMuch(result.answer) ||
+        ? isConnectFailure(result.error) || (isRepeatable && isConnectionLost(result.error))
+        : isRateLimited(result.answer) ||
           (isRepeatable &&
             (/^(408|500|502|503|504)$/.test(String(result.answer.status)) ||
               isPassing?.(result.answer) === true))
     // Add jitter, so that clients that failed together do not retry together.
     const jitteredMs = backoffMs * (0.75 + Math.random() / 2)
-    const wait = Math.max(jitteredMs, 'answer' in result ? askedWaitMs(result.answer, clock.now()) : 0)
+    const wait = Math.max(jitteredMs, 'answer' in result ? requestedDelayMs(result.answer, clock.now()) : 0)
     if (!mayRetry || wait > remainingMs) {
       if ('error' in result) throw result.error
       return result.answer
@@ -48,13 +48,13 @@ export async function retried<Answer extends Pick<Response, 'status' | 'headers'
   }
 }
 
-type Refusal = Pick<Response, 'status' | 'headers'>
+type ResponseHead = Pick<Response, 'status' | 'headers'>
 
 /**
  * True if the request was rejected by a rate limit. GitHub also uses 403 for that. @see
  * https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
  */
-function isTooMuch({ status, headers }: Refusal): boolean {
+function isRateLimited({ status, headers }: ResponseHead): boolean {
   return (
     status === 429 ||
     (status === 403 && (headers.has('retry-after') || headers.get('x-ratelimit-remaining') === '0'))
@@ -62,7 +62,7 @@ function isTooMuch({ status, headers }: Refusal): boolean {
 }
 
 /** Returns the delay that the server requests, or 0 if there is none. */
-function askedWaitMs({ headers }: Refusal, now: number): number {
+function requestedDelayMs({ headers }: ResponseHead, now: number): number {
   const after = headers.get('retry-after') ?? ''
   if (/^\d+$/.test(after)) return Number(after) * 1000
   const until = Date.parse(after)
@@ -72,22 +72,22 @@ function askedWaitMs({ headers }: Refusal, now: number): number {
 }
 
 /** True if connecting failed, so the request was never sent. Excludes unknown host names, which a retry cannot fix. */
-function isNotSent(error: unknown): boolean {
-  return codesOf(error).some(code =>
+function isConnectFailure(error: unknown): boolean {
+  return listErrorCodes(error).some(code =>
     /^(ECONNREFUSED|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|ENETDOWN|UND_ERR_CONNECT_TIMEOUT)$/.test(code),
   )
 }
 
 /** True if the connection broke or timed out, so the request may have been processed. */
-function isLost(error: unknown): boolean {
-  return codesOf(error).some(code =>
+function isConnectionLost(error: unknown): boolean {
+  return listErrorCodes(error).some(code =>
     /^(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|TimeoutError)$/.test(code),
   )
 }
 
 /** Collects the codes and names of an error and its causes. `fetch` reports the real reason only in `cause`. */
-function codesOf(error: unknown): readonly string[] {
+function listErrorCodes(error: unknown): readonly string[] {
   if (!(error instanceof Error)) return []
   const { code } = error as NodeJS.ErrnoException
-  return [...(typeof code === 'string' ? [code] : []), error.name, ...codesOf(error.cause)]
+  return [...(typeof code === 'string' ? [code] : []), error.name, ...listErrorCodes(error.cause)]
 }

@@ -1,7 +1,7 @@
 import { type Bytes, StoreError } from '../../../run/store.ts'
 
 /** Encrypts and decrypts byte streams. */
-export interface Seal {
+export interface StreamCipher {
   sealed(bytes: Bytes): Bytes
   opened(bytes: Bytes): Bytes
 }
@@ -12,17 +12,17 @@ export interface Seal {
  * @param identity reference to an identity file's text, resolved only for decryption @see
  * https://age-encryption.org/v1
  */
-export function age(
+export function createAgeCipher(
   recipients: readonly string[],
   identity: { readonly secret: string },
   secret: (reference: string) => string,
-): Seal {
+): StreamCipher {
   return {
     async *sealed(bytes) {
       const { Encrypter } = await import('age-encryption')
       const encrypter = new Encrypter()
       for (const recipient of recipients) encrypter.addRecipient(recipient)
-      yield* (await encrypter.encrypt(streamOf(bytes))) as unknown as Bytes
+      yield* (await encrypter.encrypt(toReadableStream(bytes))) as unknown as Bytes
     },
     async *opened(bytes) {
       const { Decrypter } = await import('age-encryption')
@@ -32,7 +32,7 @@ export function age(
         .filter(line => line.startsWith('AGE-SECRET-KEY-'))
       for (const key of keys) decrypter.addIdentity(key.trim())
       try {
-        yield* (await decrypter.decrypt(streamOf(bytes))) as unknown as Bytes
+        yield* (await decrypter.decrypt(toReadableStream(bytes))) as unknown as Bytes
       } catch (error) {
         if (error instanceof StoreError || !(error instanceof Error)) throw error
         throw new StoreError(
@@ -44,7 +44,7 @@ export function age(
   }
 }
 
-function streamOf(bytes: Bytes): ReadableStream<Uint8Array> {
+function toReadableStream(bytes: Bytes): ReadableStream<Uint8Array> {
   const iterator = bytes[Symbol.asyncIterator]()
   return new ReadableStream<Uint8Array>(
     {

@@ -2,18 +2,18 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../../run/store.ts'
-import { thisProcess } from '../../terminal/thisProcess.ts'
-import type { Raw } from './raw.ts'
+import { currentProcessId } from '../../terminal/thisProcess.ts'
+import type { RawStore } from './raw.ts'
 
 /**
  * Creates a store in a local folder (modes 0700 and 0600). Files are written to a temporary name, synced and renamed.
  */
-export function directory(folder: string): Raw {
+export function openDirectoryStore(folder: string): RawStore {
   const pathOf = (name: string): string => join(folder, name)
   return {
     async put(name, bytes) {
       const path = pathOf(name)
-      const temporaryPath = `${path}.${String(thisProcess().pid)}.tmp`
+      const temporaryPath = `${path}.${String(currentProcessId().pid)}.tmp`
       let file: FileHandle | undefined
       try {
         await makeFolder(dirname(path))
@@ -27,7 +27,7 @@ export function directory(folder: string): Raw {
       } catch (error) {
         await file?.close().catch(() => undefined)
         await rm(temporaryPath, { force: true }).catch(() => undefined)
-        throw trouble(error, `${path} could not be written`)
+        throw toStoreError(error, `${path} could not be written`)
       }
     },
     async *get(name) {
@@ -35,15 +35,15 @@ export function directory(folder: string): Raw {
         for await (const piece of createReadStream(pathOf(name), { highWaterMark: 256 * 1024 }))
           yield piece as Uint8Array
       } catch (error) {
-        throw trouble(error, `${pathOf(name)} cannot be read`)
+        throw toStoreError(error, `${pathOf(name)} cannot be read`)
       }
     },
     async text(name) {
       try {
         return await readFile(pathOf(name), 'utf8')
       } catch (error) {
-        if (codeOf(error) === 'ENOENT') return undefined
-        throw trouble(error, `${pathOf(name)} cannot be read`)
+        if (errorCodeOf(error) === 'ENOENT') return undefined
+        throw toStoreError(error, `${pathOf(name)} cannot be read`)
       }
     },
     async folders() {
@@ -51,15 +51,15 @@ export function directory(folder: string): Raw {
         const entries = await readdir(folder, { withFileTypes: true })
         return entries.filter(entry => entry.isDirectory()).map(entry => entry.name)
       } catch (error) {
-        if (codeOf(error) === 'ENOENT') return []
-        throw trouble(error, `${folder} cannot be read`)
+        if (errorCodeOf(error) === 'ENOENT') return []
+        throw toStoreError(error, `${folder} cannot be read`)
       }
     },
     async remove(name) {
       try {
         await rm(pathOf(name), { recursive: true, force: true })
       } catch (error) {
-        throw trouble(error, `${pathOf(name)} cannot be removed`)
+        throw toStoreError(error, `${pathOf(name)} cannot be removed`)
       }
     },
   }
@@ -69,24 +69,24 @@ export function directory(folder: string): Raw {
 async function makeFolder(folder: string): Promise<void> {
   const make = (): Promise<void> =>
     mkdir(folder, { mode: 0o700 }).catch((error: unknown) => {
-      if (codeOf(error) !== 'EEXIST') throw error
+      if (errorCodeOf(error) !== 'EEXIST') throw error
     })
   try {
     await make()
   } catch (error) {
-    if (codeOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error
+    if (errorCodeOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error
     await makeFolder(dirname(folder))
     await make()
   }
 }
 
-function codeOf(error: unknown): string | undefined {
+function errorCodeOf(error: unknown): string | undefined {
   return (error as NodeJS.ErrnoException).code
 }
 
 /** Converts a file system error to a StoreError. Returns other errors unchanged. */
-function trouble(error: unknown, action: string): unknown {
-  const code = codeOf(error)
+function toStoreError(error: unknown, action: string): unknown {
+  const code = errorCodeOf(error)
   if (error instanceof StoreError || code === undefined || !/^E[A-Z]+$/.test(code)) return error
   const reason =
     code === 'ENOSPC'

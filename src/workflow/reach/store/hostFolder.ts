@@ -1,8 +1,8 @@
 import type { Session } from '../../../hosts/session.ts'
 import { BLOCK_BYTES } from '../../../hosts/protocol/calls.ts'
 import { StoreError } from '../../../run/store.ts'
-import { pieces } from '../../../run/transfer.ts'
-import type { Raw } from './raw.ts'
+import { rechunk } from '../../../run/transfer.ts'
+import type { RawStore } from './raw.ts'
 
 /** Blocks per message (4 MiB). */
 const PIECE_BLOCKS = 64
@@ -11,7 +11,7 @@ const PIECE_BLOCKS = 64
  * Creates a store in a folder on one of the playbook's hosts. Writes are not atomic, but a partial file is ignored
  * because its metadata record is written last.
  */
-export function hostFolder(host: string, path: string, session: () => Promise<Session>): Raw {
+export function openHostFolderStore(host: string, path: string, session: () => Promise<Session>): RawStore {
   const pathOf = (name: string): string => `${path}/${name}`
   const storeError = (problem: string, stderr = '', mayBeDone = false): StoreError =>
     new StoreError(
@@ -31,7 +31,7 @@ export function hostFolder(host: string, path: string, session: () => Promise<Se
       const connection = await session()
       if (connection.take === undefined) throw storeError('this way to it takes no large files')
       let from = 0
-      for await (const piece of pieces(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
+      for await (const piece of rechunk(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
         const exit = await connection.take(pathOf(name), from, piece, '0600')
         if (exit.code !== 0)
           throw storeError(`${pathOf(name)} could not be written`, exit.stderr, exit.code === undefined)
@@ -54,7 +54,7 @@ export function hostFolder(host: string, path: string, session: () => Promise<Se
       return piece === undefined ? undefined : Buffer.from(piece.bytes).toString('utf8')
     },
     async folders() {
-      const { code, stdout } = await query(['sh', '-c', FOLDERS, 'runbook-store-folders', path])
+      const { code, stdout } = await query(['sh', '-c', LIST_FOLDERS_SCRIPT, 'runbook-store-folders', path])
       if (code !== 0) throw storeError(`${path} cannot be listed`)
       return stdout.split('\n').filter(line => line !== '')
     },
@@ -71,7 +71,7 @@ export function hostFolder(host: string, path: string, session: () => Promise<Se
   }
 }
 
-const FOLDERS = `[ -d "$1" ] || exit 0
+const LIST_FOLDERS_SCRIPT = `[ -d "$1" ] || exit 0
 for one in "$1"/*/; do
   [ -d "$one" ] || continue
   one=\${one%/}

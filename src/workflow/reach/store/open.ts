@@ -3,14 +3,14 @@ import { isAbsolute, join } from 'node:path'
 import type { StoreAddress } from '../../../plan/step.ts'
 import type { Bytes, Store } from '../../../run/store.ts'
 import type { Sessions } from '../../../run/world.ts'
-import { age } from './age.ts'
-import { directory } from './directory.ts'
-import { hostFolder } from './hostFolder.ts'
-import { openOpenPgp } from './openpgp.ts'
-import type { Raw } from './raw.ts'
-import { s3 } from './s3.ts'
+import { createAgeCipher } from './age.ts'
+import { openDirectoryStore } from './directory.ts'
+import { openHostFolderStore } from './hostFolder.ts'
+import { decryptOpenPgp } from './openpgp.ts'
+import type { RawStore } from './raw.ts'
+import { openS3Store } from './s3.ts'
 
-export interface OpenOptions {
+export interface OpenStoreOptions {
   /** The playbook's folder. */
   readonly folder: string
   readonly secret: (reference: string) => string
@@ -20,10 +20,10 @@ export interface OpenOptions {
 }
 
 /** Opens the backup store that a playbook declares. Makes no request yet. */
-export function openStore(store: StoreAddress, options: OpenOptions): Store {
+export function openStore(store: StoreAddress, options: OpenStoreOptions): Store {
   const { secret } = options
-  const raw = rawOf(store, options)
-  const seal = store.age && age(store.age.recipients, store.age.identity, secret)
+  const raw = openRawStore(store, options)
+  const seal = store.age && createAgeCipher(store.age.recipients, store.age.identity, secret)
   const get = (name: string): Bytes => (seal ? seal.opened(raw.get(name)) : raw.get(name))
   return {
     async put(name, bytes, expected) {
@@ -37,27 +37,27 @@ export function openStore(store: StoreAddress, options: OpenOptions): Store {
         }
       })()
       // Metadata and checksums stay unencrypted, so that sets can be listed without the key. They contain no secrets.
-      await raw.put(name, seal && !isOpen(name) ? seal.sealed(counted) : counted, expected)
+      await raw.put(name, seal && !isStoredUnencrypted(name) ? seal.sealed(counted) : counted, expected)
       return { bytes: size, sha256: hash.digest('hex') }
     },
-    get: name => (isOpen(name) ? raw.get(name) : get(name)),
-    opened: openOpenPgp,
+    get: name => (isStoredUnencrypted(name) ? raw.get(name) : get(name)),
+    opened: decryptOpenPgp,
     text: name => raw.text(name),
     folders: async () => [...(await raw.folders())].sort(),
     remove: folder => raw.remove(folder),
   }
 }
 
-function isOpen(name: string): boolean {
+function isStoredUnencrypted(name: string): boolean {
   return name.endsWith('.json') || name.endsWith('SHA256SUMS')
 }
 
-function rawOf(store: StoreAddress, { folder, secret, sessions, env }: OpenOptions): Raw {
+function openRawStore(store: StoreAddress, { folder, secret, sessions, env }: OpenStoreOptions): RawStore {
   if ('directory' in store)
-    return directory(isAbsolute(store.directory) ? store.directory : join(folder, store.directory))
-  if ('host' in store) return hostFolder(store.host, store.path, () => sessions.to(store.host))
+    return openDirectoryStore(isAbsolute(store.directory) ? store.directory : join(folder, store.directory))
+  if ('host' in store) return openHostFolderStore(store.host, store.path, () => sessions.to(store.host))
   const { accessKey, secretKey, ...rest } = store.s3
-  return s3({
+  return openS3Store({
     ...rest,
     accessKeyId: secret(accessKey.secret),
     secretAccessKey: secret(secretKey.secret),

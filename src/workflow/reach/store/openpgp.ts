@@ -10,7 +10,7 @@ import { type Bytes, StoreError } from '../../../run/store.ts'
  * Decrypts a passphrase-protected OpenPGP message with the local `gpg`, as UCP's manual does for backups. The
  * passphrase is passed through a separate pipe, and gpg gets a temporary home folder.
  */
-export async function* openOpenPgp(bytes: Bytes, passphrase: string): Bytes {
+export async function* decryptOpenPgp(bytes: Bytes, passphrase: string): Bytes {
   const home = await mkdtemp(join(tmpdir(), 'runbook-gpg-'))
   const child = spawn(
     'gpg',

@@ -1,7 +1,7 @@
 import type { Bytes } from '../../../run/store.ts'
 
 /** A store backend without encryption. All methods throw StoreError. */
-export interface Raw {
+export interface RawStore {
   /** Writes a file. @param expected returns the approximate size; called after the first chunk has arrived */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<void>
   get(name: string): Bytes

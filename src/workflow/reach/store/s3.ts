@@ -1,7 +1,7 @@
 import type { Bytes } from '../../../run/store.ts'
-import { pieces } from '../../../run/transfer.ts'
-import type { Raw } from './raw.ts'
-import { messageOf, type S3Access, type S3Answer, s3Requests, unable } from './s3Requests.ts'
+import { rechunk } from '../../../run/transfer.ts'
+import type { RawStore } from './raw.ts'
+import { rootCauseMessage, type S3Access, type S3Answer, createS3Client, createS3Error } from './s3Requests.ts'
 
 export interface S3Options extends S3Access {
   readonly endpoint: string
@@ -15,25 +15,25 @@ const MIB = 1024 * 1024
  * S3 allows 10,000 parts, each at least 5 MiB except the last. @see
  * https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html
  */
-const LEAST_PART = 8 * MIB
+const MIN_PART_BYTES = 8 * MIB
 /**
  * Completing a large multipart upload can take minutes. @see
  * https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html
  */
-const JOIN_LIMIT_MS = 30 * 60_000
+const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
-const MOST_BREAKS = 8
+const MAX_INTERRUPTIONS = 8
 
-type S3Client = ReturnType<typeof s3Requests>
+type S3Client = ReturnType<typeof createS3Client>
 
 /** Creates a store in an S3 bucket. Uses path-style URLs (`ENDPOINT/BUCKET/KEY`), which compatible servers support too. */
-export function s3(options: S3Options): Raw {
-  const client = s3Requests(options)
+export function openS3Store(options: S3Options): RawStore {
+  const client = createS3Client(options)
   const { bucket, prefix } = options
   const bucketUrl = `${options.endpoint.replace(/\/$/, '')}/${bucket}`
   const urlOfKey = (key: string): string => `${bucketUrl}/${key.split('/').map(encodeURIComponent).join('/')}`
   const list = async (query: string): Promise<string> =>
-    insist(
+    requireSuccess(
       await client.ask({ method: 'GET', url: `${bucketUrl}?list-type=2&${query}` }),
       `${bucket} cannot be listed`,
     ).text
@@ -51,25 +51,25 @@ export function s3(options: S3Options): Raw {
     async text(name) {
       const response = await client.ask({ method: 'GET', url: urlOfKey(prefix + name) })
       if (response.status === 404) return undefined
-      return insist(response, `${name} cannot be read from ${bucket}`).text
+      return requireSuccess(response, `${name} cannot be read from ${bucket}`).text
     },
     async folders() {
       const folders: string[] = []
       let continuation = ''
       do {
         const xml = await list(`delimiter=%2F&prefix=${encodeURIComponent(prefix)}${continuation}`)
-        folders.push(...tags(xml, 'CommonPrefixes').flatMap(element => tag(element, 'Prefix') ?? []))
-        const token = tag(xml, 'NextContinuationToken')
+        folders.push(...readXmlElements(xml, 'CommonPrefixes').flatMap(element => readXmlElement(element, 'Prefix') ?? []))
+        const token = readXmlElement(xml, 'NextContinuationToken')
         continuation = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
       } while (continuation !== '')
       return folders.map(folder => folder.slice(prefix.length).replace(/\/$/, ''))
     },
     async remove(folder) {
       for (;;) {
-        const keys = tags(await list(`prefix=${encodeURIComponent(`${prefix}${folder}/`)}`), 'Key')
+        const keys = readXmlElements(await list(`prefix=${encodeURIComponent(`${prefix}${folder}/`)}`), 'Key')
         if (keys.length === 0) return
         for (const key of keys)
-          insist(
+          requireSuccess(
             await client.ask({ method: 'DELETE', url: urlOfKey(key) }),
             `${key} could not be removed from ${bucket}`,
           )
@@ -92,22 +92,22 @@ async function uploadObject(
   const uploadPart = async (body: Uint8Array): Promise<void> => {
     if (uploadId === '') {
       uploadId =
-        tag(insist(await ask({ method: 'POST', url: `${url}?uploads=` }), failure).text, 'UploadId') ?? ''
-      if (uploadId === '') throw unable(failure, 'no upload was begun')
+        readXmlElement(requireSuccess(await ask({ method: 'POST', url: `${url}?uploads=` }), failure).text, 'UploadId') ?? ''
+      if (uploadId === '') throw createS3Error(failure, 'no upload was begun')
     }
     const partUrl = `${url}?partNumber=${String(etags.length + 1)}&uploadId=${encodeURIComponent(uploadId)}`
-    etags.push(insist(await ask({ method: 'PUT', url: partUrl, body }), failure).headers.get('etag') ?? '')
+    etags.push(requireSuccess(await ask({ method: 'PUT', url: partUrl, body }), failure).headers.get('etag') ?? '')
   }
   const uploadUrl = (): string => `${url}?uploadId=${encodeURIComponent(uploadId)}`
   try {
     let pendingPart: Uint8Array | undefined
-    for await (const part of pieces(bytes, () => partSize(readBytes, expected?.()))) {
+    for await (const part of rechunk(bytes, () => partSize(readBytes, expected?.()))) {
       readBytes += part.length
       if (pendingPart !== undefined) await uploadPart(pendingPart)
       pendingPart = part
     }
     if (uploadId === '') {
-      insist(await ask({ method: 'PUT', url, body: pendingPart ?? new Uint8Array() }), failure)
+      requireSuccess(await ask({ method: 'PUT', url, body: pendingPart ?? new Uint8Array() }), failure)
       return
     }
     if (pendingPart !== undefined) await uploadPart(pendingPart)
@@ -115,15 +115,15 @@ async function uploadObject(
       (etag, i) => `<Part><PartNumber>${String(i + 1)}</PartNumber><ETag>${etag}</ETag></Part>`,
     )
     const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
-    const completed = await ask({ method: 'POST', url: uploadUrl(), body, limitMs: JOIN_LIMIT_MS })
+    const completed = await ask({ method: 'POST', url: uploadUrl(), body, limitMs: COMPLETE_TIMEOUT_MS })
     // If a response was lost, the retry finds no upload. The first request succeeded if the object has the right size.
     if (completed.mayBeDone && completed.text.includes('NoSuchUpload')) {
       const { status, headers } = await ask({ method: 'HEAD', url })
       if (status === 200 && Number(headers.get('content-length')) === readBytes) return
     }
     // S3 can respond with status 200 and then report an error in the body.
-    if (insist(completed, failure).text.includes('<Error>'))
-      throw unable(failure, tag(completed.text, 'Message') ?? 'the parts were not put together')
+    if (requireSuccess(completed, failure).text.includes('<Error>'))
+      throw createS3Error(failure, readXmlElement(completed.text, 'Message') ?? 'the parts were not put together')
   } catch (error) {
     if (uploadId !== '') await ask({ method: 'DELETE', url: uploadUrl() }).catch(() => undefined)
     throw error
@@ -141,9 +141,9 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
         ? {}
         : { Range: `bytes=${String(offset)}-`, ...(etag !== undefined && { 'If-Match': etag }) }
     const response = await open({ method: 'GET', url, headers })
-    if (!response.ok) insist({ ...(await whole(response)), mayBeDone: false }, failure)
+    if (!response.ok) requireSuccess({ ...(await readWholeResponse(response)), mayBeDone: false }, failure)
     if (offset > 0 && response.status !== 206)
-      throw unable(failure, 'it broke off, and the store gives no ranges')
+      throw createS3Error(failure, 'it broke off, and the store gives no ranges')
     etag ??= response.headers.get('etag') ?? undefined
     try {
       for await (const chunk of response.body ?? []) {
@@ -153,8 +153,8 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
       }
       return
     } catch (error) {
-      if (++interruptions > MOST_BREAKS)
-        throw unable(`${name} broke off on its way from ${bucket}`, messageOf(error))
+      if (++interruptions > MAX_INTERRUPTIONS)
+        throw createS3Error(`${name} broke off on its way from ${bucket}`, rootCauseMessage(error))
       await clock.sleep(1000 * interruptions)
     }
   }
@@ -168,34 +168,34 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
  */
 export function partSize(readBytes: number, expected: number | undefined): number {
   const needed = expected === undefined ? readBytes / 1300 : (expected * 1.01) / 9900
-  return Math.max(LEAST_PART, Math.ceil(needed / MIB) * MIB)
+  return Math.max(MIN_PART_BYTES, Math.ceil(needed / MIB) * MIB)
 }
 
-async function whole(response: Response): Promise<Omit<S3Answer, 'mayBeDone'>> {
+async function readWholeResponse(response: Response): Promise<Omit<S3Answer, 'mayBeDone'>> {
   return { status: response.status, headers: response.headers, text: await response.text().catch(() => '') }
 }
 
-function insist(response: S3Answer, failure: string): S3Answer {
+function requireSuccess(response: S3Answer, failure: string): S3Answer {
   const { status, text, mayBeDone } = response
   if (status >= 200 && status <= 299) return response
-  throw unable(
+  throw createS3Error(
     failure,
-    `${String(status)} ${tag(text, 'Code') ?? ''} ${tag(text, 'Message') ?? ''}`.trim(),
+    `${String(status)} ${readXmlElement(text, 'Code') ?? ''} ${readXmlElement(text, 'Message') ?? ''}`.trim(),
     mayBeDone,
   )
 }
 
-function tags(xml: string, name: string): readonly string[] {
+function readXmlElements(xml: string, name: string): readonly string[] {
   return [...xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, 'gs'))].map(match =>
-    unescaped(match[1] ?? ''),
+    unescapeXml(match[1] ?? ''),
   )
 }
 
-function tag(xml: string, name: string): string | undefined {
-  return tags(xml, name)[0]
+function readXmlElement(xml: string, name: string): string | undefined {
+  return readXmlElements(xml, name)[0]
 }
 
-function unescaped(text: string): string {
+function unescapeXml(text: string): string {
   return text
     .replaceAll('&lt;', '<')
     .replaceAll('&gt;', '>')

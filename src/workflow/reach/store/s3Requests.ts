@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 import { StoreError } from '../../../run/store.ts'
 import type { Clock } from '../../../run/world.ts'
-import { steadyClock } from '../../terminal/steadyClock.ts'
-import { fetchThrough } from '../http/proxy.ts'
-import { retried } from '../http/retry.ts'
+import { createSteadyClock } from '../../terminal/steadyClock.ts'
+import { createProxyFetch } from '../http/proxy.ts'
+import { sendWithRetries } from '../http/retry.ts'
 
 export interface S3Access {
   readonly region: string
@@ -32,7 +32,7 @@ export interface S3Answer {
   readonly mayBeDone: boolean
 }
 
-const LIMIT_MS = 120_000
+const TIMEOUT_MS = 120_000
 /** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
 /** Retry only briefly until the first success, since the address may be wrong. After that, protect long uploads. */
@@ -42,14 +42,14 @@ const WAIT_MS = 300_000
 const NEVER_SENT =
   /^(ECONNREFUSED|ENOTFOUND|EAI_|EHOSTUNREACH|ENETUNREACH|CERT_|ERR_TLS|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)/
 /** Statuses after which a request may or may not have taken effect. */
-const UNSURE = new Set([500, 502, 504])
+const AMBIGUOUS_STATUSES = new Set([500, 502, 504])
 /** Transient S3 error codes. Some of them arrive with status 200. */
-const PASSING =
+const TRANSIENT_ERROR =
   /<Code>(BadDigest|RequestTimeout|OperationAborted|InternalError|ServiceUnavailable|SlowDown)<\/Code>/
 
 /** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
-export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Access) {
-  const fetch = fetchThrough(env)
+export function createS3Client({ env = {}, clock = createSteadyClock(), ...access }: S3Access) {
+  const fetch = createProxyFetch(env)
   let hasAnswered = false
 
   /** Signs and sends one attempt. Each attempt is signed again, because signatures expire after a few minutes. */
@@ -83,20 +83,20 @@ export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Acc
     let mayBeDone = false
     const waitMs = hasAnswered ? WAIT_MS : FIRST_WAIT_MS
     try {
-      const answer = await retried(clock, { isRepeatable: true, waitMs, isPassing }, async () => {
+      const answer = await sendWithRetries(clock, { isRepeatable: true, waitMs, isPassing: isTransientError }, async () => {
         try {
           const response = await attempt()
-          if (changes(request) && UNSURE.has(response.status)) mayBeDone = true
+          if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
           return response
         } catch (error) {
-          if (changes(request) && !NEVER_SENT.test(codeOf(error))) mayBeDone = true
+          if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
           throw error
         }
       })
       hasAnswered ||= answer.status < 400
       return Object.assign(answer, { mayBeDone })
     } catch (error) {
-      throw unable(`${request.method} ${request.url} was not answered`, messageOf(error), mayBeDone)
+      throw createS3Error(`${request.method} ${request.url} was not answered`, rootCauseMessage(error), mayBeDone)
     }
   }
   return {
@@ -104,7 +104,7 @@ export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Acc
     /** Sends a request and reads the whole response. */
     ask: (request: S3Request): Promise<S3Answer> => {
       const { length = 0 } = request.body ?? {}
-      const limitMs = (request.limitMs ?? LIMIT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
+      const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
       return sendPatiently(request, async () => {
         const response = await send(request, AbortSignal.timeout(limitMs))
         return { status: response.status, headers: response.headers, text: await response.text() }
@@ -115,25 +115,25 @@ export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Acc
   }
 }
 
-function isPassing(answer: object): boolean {
-  return 'text' in answer && typeof answer.text === 'string' && PASSING.test(answer.text)
+function isTransientError(answer: object): boolean {
+  return 'text' in answer && typeof answer.text === 'string' && TRANSIENT_ERROR.test(answer.text)
 }
 
-function changes({ method }: S3Request): boolean {
+function isModifying({ method }: S3Request): boolean {
   return method !== 'GET' && method !== 'HEAD'
 }
 
-export function unable(failure: string, reason: string, mayBeDone = false): StoreError {
+export function createS3Error(failure: string, reason: string, mayBeDone = false): StoreError {
   const help = 'look at endpoint, bucket and keys in the playbook, then resume or run it again'
   return new StoreError(`${failure}: ${reason}`, help, mayBeDone)
 }
 
-function codeOf(error: unknown): string {
+function causeCodeOf(error: unknown): string {
   const { cause } = error as { cause?: { code?: unknown } }
   return typeof cause?.code === 'string' ? cause.code : ''
 }
 
-export function messageOf(error: unknown): string {
+export function rootCauseMessage(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  return error.cause instanceof Error ? messageOf(error.cause) : error.message
+  return error.cause instanceof Error ? rootCauseMessage(error.cause) : error.message
 }

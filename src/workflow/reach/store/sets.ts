@@ -1,4 +1,4 @@
-import { type BackupSet, fileOf, type PartName, readSet } from '../../../catalog/backup/set.ts'
+import { type BackupSet, archiveFileName, type PartName, parseBackupSet } from '../../../catalog/backup/set.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { readRecord, type Store, type StoredRecord } from '../../../run/store.ts'
 
@@ -9,7 +9,7 @@ interface SetPart {
 }
 
 /** Summary of a backup set, built from its metadata without reading the archives. */
-export interface SeenSet {
+export interface SetSummary {
   readonly name: string
   /** Contents of set.json. Absent if that file is missing or invalid. */
   readonly set?: BackupSet
@@ -21,17 +21,17 @@ export interface SeenSet {
 }
 
 /** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
-export async function seenSets(store: Store): Promise<readonly SeenSet[]> {
+export async function listSetSummaries(store: Store): Promise<readonly SetSummary[]> {
   const names = await store.folders()
-  const summaries: SeenSet[] = []
-  for (const name of [...names].reverse()) summaries.push(await seenSet(store, name))
-  const begunMs = ({ keptAt }: SeenSet): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
+  const summaries: SetSummary[] = []
+  for (const name of [...names].reverse()) summaries.push(await readSetSummary(store, name))
+  const begunMs = ({ keptAt }: SetSummary): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
   return summaries.sort((a, b) => begunMs(b) - begunMs(a))
 }
 
-export async function seenSet(store: Store, name: string): Promise<SeenSet> {
+export async function readSetSummary(store: Store, name: string): Promise<SetSummary> {
   const text = await store.text(`${name}/set.json`)
-  const parsed = text === undefined ? undefined : readSet(text)
+  const parsed = text === undefined ? undefined : parseBackupSet(text)
   // Use the folder's name, because the folder may have been renamed.
   const set = parsed && { ...parsed, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
@@ -40,14 +40,14 @@ export async function seenSet(store: Store, name: string): Promise<SeenSet> {
   if (text === undefined) missing.push('its document set.json is not there')
   else if (set === undefined) missing.push('its document set.json is not one of a set')
   for (const part of set?.parts ?? []) {
-    const record = await readRecord(store, `${name}/${fileOf(part)}`)
+    const record = await readRecord(store, `${name}/${archiveFileName(part)}`)
     parts.push({ part, ...(record && { record }) })
-    if (record === undefined) missing.push(`${fileOf(part)} was not kept whole`)
+    if (record === undefined) missing.push(`${archiveFileName(part)} was not kept whole`)
   }
   const sums = await store.text(`${name}/SHA256SUMS`)
-  const listed = sumsIn(sums ?? '')
+  const listed = parseChecksumFile(sums ?? '')
   if (sums === undefined) missing.push('it was never read back whole: no SHA256SUMS')
-  else if (parts.some(({ part, record }) => record && listed.get(fileOf(part)) !== record.sha256))
+  else if (parts.some(({ part, record }) => record && listed.get(archiveFileName(part)) !== record.sha256))
     missing.push('it was never read back whole: SHA256SUMS names other files')
   return {
     name,
@@ -63,9 +63,9 @@ export async function seenSet(store: Store, name: string): Promise<SeenSet> {
  * Returns the complete sets with the playbook's name, newest first. Sets from other hosts come last, since the
  * playbook may be a copy.
  */
-export function completeSetsOf(topology: Topology, all: readonly SeenSet[]): readonly SeenSet[] {
+export function filterCompleteSets(topology: Topology, all: readonly SetSummary[]): readonly SetSummary[] {
   const complete = all.filter(({ set, missing }) => missing.length === 0 && set?.cluster === topology.name)
-  const isOfTheseHosts = ({ set }: SeenSet): boolean =>
+  const isOfTheseHosts = ({ set }: SetSummary): boolean =>
     set?.swarm.host === ''
       ? set.registry?.externalUrl === topology.registry?.externalUrl
       : topology.hosts[set?.swarm.host ?? '']?.address === set?.swarm.address
@@ -73,7 +73,7 @@ export function completeSetsOf(topology: Topology, all: readonly SeenSet[]): rea
 }
 
 /** Parses a SHA256SUMS file into digests by file name. */
-export function sumsIn(text: string): ReadonlyMap<string, string> {
+export function parseChecksumFile(text: string): ReadonlyMap<string, string> {
   return new Map(
     text.split('\n').flatMap(line => {
       const [, sum = '', file = ''] = /^([0-9a-f]{64}) {2}(.+)$/.exec(line) ?? []

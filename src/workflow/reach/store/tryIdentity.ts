@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { Readable } from 'node:stream'
 import type { StoreAddress } from '../../../plan/step.ts'
 import { Quit } from '../../terminal/exit.ts'
-import { age } from './age.ts'
+import { createAgeCipher } from './age.ts'
 
 /**
  * Encrypts and decrypts one byte, because a backup would reveal a wrong key only in its last step, hours later.
@@ -12,7 +12,7 @@ export async function requireWorkingIdentity(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
 ): Promise<void> {
-  const seal = age(recipients, identity, secret)
+  const seal = createAgeCipher(recipients, identity, secret)
   try {
     const sealed = await buffer(seal.sealed(Readable.from([Uint8Array.of(0)])))
     await buffer(seal.opened(Readable.from([sealed])))

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { fetchThrough, proxyFor } from '../../../../src/workflow/reach/http/proxy.ts'
+import { createProxyFetch, findProxy } from '../../../../src/workflow/reach/http/proxy.ts'
 
 describe('the way to an address', () => {
   const env = {
@@ -24,14 +24,14 @@ describe('the way to an address', () => {
     ['http://[fd00::7]/x', undefined],
     ['http://[fe80::7]/x', 'http://plain:8080'],
   ])('%s: %s', (url, proxy) => {
-    expect(proxyFor(new URL(url), env)).toBe(proxy)
+    expect(findProxy(new URL(url), env)).toBe(proxy)
   })
 
   it('is straight where no proxy is for it, or for none', () => {
     const url = new URL('https://api.github.com')
-    expect(proxyFor(url, {})).toBeUndefined()
-    expect(proxyFor(url, { http_proxy: 'http://proxy' })).toBeUndefined()
-    expect(proxyFor(url, { https_proxy: 'http://proxy', NO_PROXY: '*' })).toBeUndefined()
+    expect(findProxy(url, {})).toBeUndefined()
+    expect(findProxy(url, { http_proxy: 'http://proxy' })).toBeUndefined()
+    expect(findProxy(url, { https_proxy: 'http://proxy', NO_PROXY: '*' })).toBeUndefined()
   })
 })
 
@@ -59,7 +59,7 @@ describe('through a proxy', () => {
   })
 
   it('http is asked for as it is, with the name and password of the address', async () => {
-    const fetch = fetchThrough({ http_proxy: `http://me:geheim@${proxy}` })
+    const fetch = createProxyFetch({ http_proxy: `http://me:geheim@${proxy}` })
     const answer = await fetch('http://store.invalid/bucket', { method: 'GET' })
     expect(await answer.text()).toBe('from afar')
     const basic = Buffer.from('me:geheim').toString('base64')
@@ -67,7 +67,7 @@ describe('through a proxy', () => {
   })
 
   it('https goes in a tunnel, and a refusal says no password', async () => {
-    const fetch = fetchThrough({ https_proxy: `http://me:geheim@${proxy}` })
+    const fetch = createProxyFetch({ https_proxy: `http://me:geheim@${proxy}` })
     const failed: unknown = await fetch('https://forge.invalid/api', { method: 'GET' }).catch(
       (error: unknown) => error,
     )

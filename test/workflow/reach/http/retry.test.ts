@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { retried } from '../../../../src/workflow/reach/http/retry.ts'
+import { sendWithRetries } from '../../../../src/workflow/reach/http/retry.ts'
 
 /** What the server does with each request in turn; afterwards all is well. */
 let answers: ((request: IncomingMessage, response: ServerResponse) => void)[] = []
@@ -40,7 +40,7 @@ const says =
     void response.writeHead(status, headers).end()
 const drops = (request: IncomingMessage): void => void request.socket.destroy()
 const send = (isRepeatable: boolean, waitMs = 60_000) =>
-  retried(clock, { isRepeatable, waitMs }, () => fetch(url, { method: 'POST' }))
+  sendWithRetries(clock, { isRepeatable, waitMs }, () => fetch(url, { method: 'POST' }))
 
 describe('a call', () => {
   it('waits as long as it is asked to, whatever it does: it was not carried out', async () => {
@@ -92,6 +92,6 @@ it('waits for a server that starts anew, for nothing was sent', async () => {
     ...clock,
     sleep: () => new Promise<void>(resolve => server.listen(port, '127.0.0.1', resolve)),
   }
-  const answer = await retried(started, { isRepeatable: false, waitMs: 60_000 }, () => fetch(url))
+  const answer = await sendWithRetries(started, { isRepeatable: false, waitMs: 60_000 }, () => fetch(url))
   expect(await answer.text()).toBe('well')
 })

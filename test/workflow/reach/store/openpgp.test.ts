@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { openOpenPgp } from '../../../../src/workflow/reach/store/openpgp.ts'
+import { decryptOpenPgp } from '../../../../src/workflow/reach/store/openpgp.ts'
 import type { Bytes } from '../../../../src/run/store.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'runbook-pgp-'))
@@ -45,11 +45,11 @@ it.skipIf(!hasGpg)(
       { input: plain, maxBuffer: 10_000_000 },
     )
     expect(made.status).toBe(0)
-    expect((await all(openOpenPgp(of(made.stdout), 'long enough phrase'))).equals(plain)).toBe(true)
-    await expect(all(openOpenPgp(of(made.stdout), 'another phrase'))).rejects.toThrow(
+    expect((await all(decryptOpenPgp(of(made.stdout), 'long enough phrase'))).equals(plain)).toBe(true)
+    await expect(all(decryptOpenPgp(of(made.stdout), 'another phrase'))).rejects.toThrow(
       'could not be decrypted',
     )
-    await expect(all(openOpenPgp(of(made.stdout.subarray(0, 1000)), 'long enough phrase'))).rejects.toThrow(
+    await expect(all(decryptOpenPgp(of(made.stdout.subarray(0, 1000)), 'long enough phrase'))).rejects.toThrow(
       'could not be decrypted',
     )
   },
