@@ -52,7 +52,11 @@ export const planSizes = [
 ] as const
 
 /** Measures `plan --offline` on playbooks of growing size. */
-export function measurePlanning(rounds: number, directory: string, onRun: (text: string) => void): Promise<CostsByProgram> {
+export function measurePlanning(
+  rounds: number,
+  directory: string,
+  onRun: (text: string) => void,
+): Promise<CostsByProgram> {
   mkdirSync(directory, { recursive: true })
   const programs: { [name: string]: readonly string[] } = {}
   for (const { steps, hosts } of planSizes) {
@@ -81,7 +85,11 @@ export function measurePlanning(rounds: number, directory: string, onRun: (text:
 const network = 91
 
 /** Compares a command that prints 100,000 lines with the same command printing nothing. */
-export function measureOutputOverhead(rounds: number, at: BenchHosts, directory: string): Promise<CostsByProgram> {
+export function measureOutputOverhead(
+  rounds: number,
+  at: BenchHosts,
+  directory: string,
+): Promise<CostsByProgram> {
   mkdirSync(directory, { recursive: true })
   const [host] = at.hosts
   const book = (name: string, to: string): string => {

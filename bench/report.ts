@@ -78,7 +78,12 @@ export function renderResults(found: BenchResults): string {
   ].join('\n')
 }
 
-function selectRuns(found: BenchResults, workload: string, tool: string, roundTripMs: number): readonly Run[] {
+function selectRuns(
+  found: BenchResults,
+  workload: string,
+  tool: string,
+  roundTripMs: number,
+): readonly Run[] {
   return found.runs.filter(
     run =>
       run.workload === workload &&
@@ -130,13 +135,17 @@ function goalLines(found: BenchResults): readonly string[] {
     if (seen === undefined) return []
     const digits = unit === 's' ? 2 : 0
     const alone =
-      unit === 's' ? computeSpread(selectRuns(found, workload, library, 0).map(({ cost }) => cost.cpuSeconds)) : undefined
+      unit === 's'
+        ? computeSpread(selectRuns(found, workload, library, 0).map(({ cost }) => cost.cpuSeconds))
+        : undefined
     return [
       markdownRow([
         ...[`${workload} ${what}`, '', `${most} ${unit}`, `${formatSpread(seen, digits)} ${unit}`],
         alone === undefined ? '' : `${alone.median.toFixed(digits)} ${unit}`,
         verdict(seen.median, most, alone),
-        seen.median <= most || what !== 'controller CPU' ? '' : formatTopFunctions(found.profiles.get(workload)),
+        seen.median <= most || what !== 'controller CPU'
+          ? ''
+          : formatTopFunctions(found.profiles.get(workload)),
       ]),
     ]
   })
@@ -299,7 +308,14 @@ function renderWorkloadTable(workload: Workload, found: BenchResults): readonly 
       ]),
     ]
   })
-  return [`## ${workload.id} ${workload.title}`, '', markdownRow(header), markdownRow(header.map(() => '---')), ...rows, '']
+  return [
+    `## ${workload.id} ${workload.title}`,
+    '',
+    markdownRow(header),
+    markdownRow(header.map(() => '---')),
+    ...rows,
+    '',
+  ]
 }
 
 function aloneLines({ starts, plans, outputs, sweep }: BenchResults): readonly string[] {

@@ -51,8 +51,20 @@ const fleet: readonly Task[] = [
 ]
 
 export const workloads: readonly Workload[] = [
-  { id: 'W1', title: 'no-op: 7 hosts × 30 satisfied ordered steps', hosts: 7, tasks: mixedTasks, from: 'done' },
-  { id: 'W2', title: 'converge: the same 30 steps from nothing', hosts: 7, tasks: mixedTasks, from: 'nothing' },
+  {
+    id: 'W1',
+    title: 'no-op: 7 hosts × 30 satisfied ordered steps',
+    hosts: 7,
+    tasks: mixedTasks,
+    from: 'done',
+  },
+  {
+    id: 'W2',
+    title: 'converge: the same 30 steps from nothing',
+    hosts: 7,
+    tasks: mixedTasks,
+    from: 'nothing',
+  },
   {
     id: 'W3',
     title: 'fleet: `true` and hostname on 50 hosts',
@@ -141,7 +153,11 @@ export function snapshotHostFiles(workload: Workload, host: BenchHost): string {
 }
 
 /** Describes the first missing or unexpected change on the host, or returns undefined if all is correct. */
-export function verifyHost(workload: Workload, host: BenchHost, before: string | undefined): string | undefined {
+export function verifyHost(
+  workload: Workload,
+  host: BenchHost,
+  before: string | undefined,
+): string | undefined {
   for (const task of workload.tasks) {
     if (task.kind === 'command') {
       const made = /> (\S+)$/.exec(task.shell)?.[1]

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { exitMeanings, exits } from '../src/workflow/terminal/exit.ts'
-import { codePages, factPages, kindPages } from '../src/cli/explained.ts'
+import { codePages, factPages, kindPages } from '../src/cli/explainPages.ts'
 import { flags } from '../src/cli/flags.ts'
 import { supportLines } from '../src/catalog/support.ts'
 import type { VerbEntry } from '../src/cli/verbEntry.ts'

@@ -48,26 +48,43 @@ const may: {
   hosts: { any: ['plan'] },
   twin: { any: ['plan', 'hosts'] },
   run: { any: ['plan', 'hosts'] },
-  catalog: { any: ['plan'], type: ['playbook', 'twin', 'hosts'] },
+  catalog: { any: ['plan', 'steps'], type: ['playbook', 'twin', 'hosts'] },
+  steps: { any: ['plan', 'catalog'], type: ['playbook', 'twin', 'hosts'] },
+  import: { any: ['plan', 'catalog', 'steps'], type: ['playbook'] },
   views: { any: ['plan', 'run/fold.ts'], type: ['run', 'catalog'] },
-  workflow: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'views'] },
-  drills: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'views', 'workflow'] },
-  team: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'views', 'workflow', 'drills'] },
+  workflow: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views'] },
+  drills: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views', 'workflow'] },
+  team: {
+    any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views', 'workflow', 'drills'],
+  },
   cli: {
-    any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'views', 'workflow', 'drills', 'team'],
+    any: [
+      'plan',
+      'playbook',
+      'hosts',
+      'twin',
+      'run',
+      'catalog',
+      'steps',
+      'import',
+      'views',
+      'workflow',
+      'drills',
+      'team',
+    ],
   },
 }
 /** Single files that may do a little more than their folder. */
 const alsoMay: { readonly [path: string]: readonly string[] } = {
   // One reader, with its limits, for all YAML that people bring.
-  'src/catalog/import/leaves.ts': ['playbook/yaml.ts', 'playbook/lines.ts'],
-  'src/catalog/import/ansible/yamlValues.ts': ['playbook/yaml.ts', 'playbook/lines.ts', 'playbook/placed.ts'],
+  'src/import/leaves.ts': ['playbook/yaml.ts', 'playbook/lines.ts'],
+  'src/import/ansible/yamlValues.ts': ['playbook/yaml.ts', 'playbook/lines.ts', 'playbook/placed.ts'],
   // One schema and one set of defaults for actions, whether they are written out or come from a value.
-  'src/catalog/steps/whole.ts': ['playbook/wholeAction.ts'],
+  'src/steps/language/actionFromValue.ts': ['playbook/wholeAction.ts'],
   'src/twin/rehearse.ts': ['run'],
   'src/twin/leaks.ts': ['run'],
   'src/twin/play.ts': ['run'],
-  'src/twin/rests.ts': ['run'],
+  'src/twin/checkpoints.ts': ['run'],
 }
 
 function wrongDirections(seen: readonly Module[]): string[] {

@@ -77,7 +77,8 @@ function comparison(situation: Situation, runs: readonly ClusterRun[]): string {
       script.filter(one => one.round === round).map(one => seconds / one.seconds),
     ),
   )
-  const seconds = (some: readonly ClusterRun[]): string => formatSpread(computeSpread(some.map(run => run.seconds)), 1)
+  const seconds = (some: readonly ClusterRun[]): string =>
+    formatSpread(computeSpread(some.map(run => run.seconds)), 1)
   const verdict = x === undefined ? '' : x.median <= most ? 'PASS' : 'short'
   return markdownRow([title, seconds(script), seconds(own), formatSpread(x), `${most} x`, verdict])
 }

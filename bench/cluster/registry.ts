@@ -52,7 +52,11 @@ async function freePort(): Promise<number> {
 }
 
 /** The rate limit applies per host, across all connections of that host. */
-async function startThrottlingProxy(address: string, registry: number, bytesPerSecond: number): Promise<() => void> {
+async function startThrottlingProxy(
+  address: string,
+  registry: number,
+  bytesPerSecond: number,
+): Promise<() => void> {
   const freeMs = new Map<string, number>()
   const open = new Set<Socket>()
   const slow = (host: string): Transform =>

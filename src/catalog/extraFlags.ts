@@ -94,7 +94,8 @@ export function checkExtraFlags(product: 'ucp' | 'dtr', flags: readonly string[]
     const flag = written.split('=')[0] ?? written
     const path = [product, 'extraFlags', i]
     const instead = managedFlags[product][flag]
-    if (instead !== undefined) return [createFinding('RB0341', path, `${flag} is set by runbook`, `use ${instead}`)]
+    if (instead !== undefined)
+      return [createFinding('RB0341', path, `${flag} is set by runbook`, `use ${instead}`)]
     if (secretFlags.has(flag))
       return [
         createFinding(
@@ -105,10 +106,17 @@ export function checkExtraFlags(product: 'ucp' | 'dtr', flags: readonly string[]
         ),
       ]
     if (flag === '--unsafe-join')
-      return [createFinding('RB0343', path, '--unsafe-join may split the registry and lose data', 'delete it')]
+      return [
+        createFinding('RB0343', path, '--unsafe-join may split the registry and lose data', 'delete it'),
+      ]
     if (checkSkippingFlags.has(flag))
       return [
-        createFinding('RB0344', path, `${flag} switches off a check`, 'delete it, or accept RB0344 with a reason'),
+        createFinding(
+          'RB0344',
+          path,
+          `${flag} switches off a check`,
+          'delete it, or accept RB0344 with a reason',
+        ),
       ]
     return []
   })

@@ -40,7 +40,8 @@ export function findUpgradePath(
   const versions: string[] = []
   for (const line of lines.slice(start + 1, Math.max(start + 1, end))) {
     const known = stations[line]
-    const isReached = minorVersionOf(newest) === line && (known === undefined || compareVersions(newest, known) > 0)
+    const isReached =
+      minorVersionOf(newest) === line && (known === undefined || compareVersions(newest, known) > 0)
     const station = isReached ? newest : known
     if (station === undefined) return { kind: 'no-station', line }
     versions.push(station)
@@ -50,7 +51,8 @@ export function findUpgradePath(
     kind: 'hops',
     versions: versions.flatMap((version, i) => {
       const before = versions[i - 1] ?? from
-      const entry = minorVersionOf(before) === minorVersionOf(version) ? undefined : entries[minorVersionOf(version)]
+      const entry =
+        minorVersionOf(before) === minorVersionOf(version) ? undefined : entries[minorVersionOf(version)]
       if (!entry || compareVersions(before, entry.least) >= 0) return [version]
       // If some hosts are already past the stopover, use their version, unless it is in the target minor version.
       const stop = compareVersions(newest, entry.stop) > 0 ? newest : entry.stop

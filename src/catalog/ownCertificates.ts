@@ -23,11 +23,16 @@ export interface ContentReaders {
 }
 
 /** Checks the chain, names, dates and keys of the playbook's certificates. Unreadable files are reported elsewhere. */
-export function checkCertificates(topology: Topology, texts: ContentReaders, nowMs: number): readonly Finding[] {
+export function checkCertificates(
+  topology: Topology,
+  texts: ContentReaders,
+  nowMs: number,
+): readonly Finding[] {
   const findings = listSuppliedCertificates(topology, texts).flatMap(supplied => {
     const [chain, authorities] = [parseCertificates(supplied.cert), parseCertificates(supplied.ca)]
     if (typeof chain === 'string') return [createDamagedFileFinding([...supplied.path, 'cert'], chain)]
-    if (typeof authorities === 'string') return [createDamagedFileFinding([...supplied.path, 'ca'], authorities)]
+    if (typeof authorities === 'string')
+      return [createDamagedFileFinding([...supplied.path, 'ca'], authorities)]
     const [leaf] = chain
     if (leaf === undefined || authorities.length === 0) return []
     return [
@@ -40,7 +45,10 @@ export function checkCertificates(topology: Topology, texts: ContentReaders, now
   return applyAcceptances(topology, certificateRulePages, findings)
 }
 
-function listSuppliedCertificates({ hosts, ucp, dtr, registry, loadBalancer }: Topology, texts: ContentReaders): readonly SuppliedCertificate[] {
+function listSuppliedCertificates(
+  { hosts, ucp, dtr, registry, loadBalancer }: Topology,
+  texts: ContentReaders,
+): readonly SuppliedCertificate[] {
   const ucpNames = [
     ...(loadBalancer?.ucp === undefined ? [] : [loadBalancer.ucp.name]),
     // DTR connects to each manager by the manager's own address.
@@ -91,7 +99,12 @@ function parseCertificates(pem: string): readonly X509Certificate[] | string {
 }
 
 function createDamagedFileFinding(path: readonly string[], message: string): Finding {
-  return createFinding('RB0215', path, message, 'get a fresh copy of the file from the issuer of the certificate')
+  return createFinding(
+    'RB0215',
+    path,
+    message,
+    'get a fresh copy of the file from the issuer of the certificate',
+  )
 }
 
 function checkPrivateKey(
@@ -160,7 +173,9 @@ function checkChain(
     const next = authority ?? chain.find(other => other !== last && hasSigned(other, last))
     const flaw = next && findSignatureFlaw(next, last)
     if (flaw !== undefined)
-      return [createFinding('RB0215', at, flaw, 'have it issued again by a certificate authority, with SHA-256')]
+      return [
+        createFinding('RB0215', at, flaw, 'have it issued again by a certificate authority, with SHA-256'),
+      ]
     if (authority !== undefined) return []
     if (next === undefined) {
       const sameName = [...chain, ...authorities].some(

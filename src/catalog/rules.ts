@@ -4,30 +4,30 @@ import { backupRequiredPages } from './backup/wanted.ts'
 import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import type { Topology } from '../playbook/topology.ts'
-import * as backup from './backup/rules.ts'
+import { pages as backupRulePages, rules as backupRules } from './backup/rules.ts'
 import { dockerPreflightPages } from './docker/preflight.ts'
-import * as docker from './docker/rules.ts'
+import { pages as dockerRulePages, rules as dockerRules } from './docker/rules.ts'
 import { dtrFindingPages } from './dtr/pages.ts'
-import * as dtr from './dtr/rules.ts'
+import { pages as dtrRulePages, rules as dtrRules } from './dtr/rules.ts'
 import { balancerFindingPages } from './loadBalancer/findings.ts'
 import { imageFindingPages } from './images/pages.ts'
-import * as images from './images/rules.ts'
-import * as loadBalancer from './loadBalancer/rules.ts'
+import { pages as imagesRulePages, rules as imagesRules } from './images/rules.ts'
+import { balancerRulePages, balancerRules } from './loadBalancer/rules.ts'
 import { certificateRulePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
 import { osFindingPages } from './os/preflight.ts'
-import { formerPages } from './registry/former.ts'
+import { formerPages } from './registry/formerMembers.ts'
 import { upstreamPages } from './registry/mirror.ts'
-import * as registry from './registry/rules.ts'
+import { registryRulePages, registryRules } from './registry/rules.ts'
 import { registryFindingPages } from './registry/findings.ts'
-import { playbookStepPages } from './steps/pages.ts'
+import { playbookStepPages } from '../steps/pages.ts'
 import { storageFindingPages } from './storage/findings.ts'
-import * as storage from './storage/rules.ts'
+import { storageRulePages, storageRules } from './storage/rules.ts'
 import { swarmFindingPages } from './swarm/findings.ts'
-import * as swarm from './swarm/rules.ts'
+import { pages as swarmRulePages, rules as swarmRules } from './swarm/rules.ts'
 import { ucpFindingPages } from './ucp/pages.ts'
 import { supportPages } from './support.ts'
-import * as ucp from './ucp/rules.ts'
+import { pages as ucpRulePages, rules as ucpRules } from './ucp/rules.ts'
 
 const acceptPages: readonly RulePage[] = [
   {
@@ -46,13 +46,32 @@ const acceptPages: readonly RulePage[] = [
   },
 ]
 
-const products = [docker, images, ucp, swarm, dtr, registry, storage, loadBalancer, backup]
+const productRules = [
+  dockerRules,
+  imagesRules,
+  ucpRules,
+  swarmRules,
+  dtrRules,
+  registryRules,
+  storageRules,
+  balancerRules,
+  backupRules,
+]
+const productPages = [
+  dockerRulePages,
+  imagesRulePages,
+  ucpRulePages,
+  swarmRulePages,
+  dtrRulePages,
+  registryRulePages,
+  storageRulePages,
+  balancerRulePages,
+  backupRulePages,
+]
 
 /** Help pages of all rules that need no host, deduplicated and sorted by code. */
 export const rulePages: readonly RulePage[] = [
-  ...new Map(
-    [...products.flatMap(({ pages }) => pages), ...acceptPages].map(page => [page.code, page]),
-  ).values(),
+  ...new Map([...productPages.flat(), ...acceptPages].map(page => [page.code, page])).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
 /** Help pages of findings that need host facts. Offline validation cannot tell whether accepting them is needed. */
@@ -83,7 +102,7 @@ const createFinding = createFindingFactory(acceptPages)
  * @param more findings for custom steps, whose rules are loaded on demand
  */
 export function checkPlaybookRules(topology: Topology, more: readonly Finding[] = []): readonly Finding[] {
-  const findings = [...products.flatMap(({ rules }) => rules(topology)), ...more]
+  const findings = [...productRules.flatMap(rules => rules(topology)), ...more]
   return [...findings, ...checkAcceptances(topology, findings)]
 }
 
@@ -91,7 +110,9 @@ function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding
   return accepts.flatMap(({ code }, i) => {
     const path = ['accept', i, 'code']
     if (hostFindingPages.some(page => page.code === code && page.acceptable === true)) return []
-    const page = [...rulePages, ...playbookStepPages, ...hostFindingPages].find(candidate => candidate.code === code)
+    const page = [...rulePages, ...playbookStepPages, ...hostFindingPages].find(
+      candidate => candidate.code === code,
+    )
     if (page?.acceptable !== true)
       return [
         createFinding(

@@ -7,7 +7,11 @@ import type { SupportLine } from './supportLine.ts'
 import { ucpReleaseLines } from './ucp/support.ts'
 
 /** The known release lines of each product with their support dates, oldest first. */
-export const supportLines: { readonly [product in SupportedProduct]: readonly SupportLine[] } = { docker: engineReleaseLines, ucp: ucpReleaseLines, dtr: dtrSupportLines }
+export const supportLines: { readonly [product in SupportedProduct]: readonly SupportLine[] } = {
+  docker: engineReleaseLines,
+  ucp: ucpReleaseLines,
+  dtr: dtrSupportLines,
+}
 
 export interface SupportEnd extends SupportLine {
   /** If no date is published: the nearest later release line with a date, which serves as an upper bound. */
@@ -48,7 +52,10 @@ export function listLinesSupportedAfter(
     .map(({ line }) => line)
 }
 
-function listSupportLines(product: SupportedProduct, overrides: readonly SupportOverride[]): readonly SupportLine[] {
+function listSupportLines(
+  product: SupportedProduct,
+  overrides: readonly SupportOverride[],
+): readonly SupportLine[] {
   const corrected = overrides
     .filter(entry => entry.product === product)
     .map(({ line, ends }) => ({ line, ends, source: '`support` of the playbook' }))

@@ -1,6 +1,6 @@
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { getClusterSpec } from './swarm/swarmIn.ts'
+import { getClusterSpec } from './swarm/clusterSpec.ts'
 
 /** Returns the hosts to query and lock: no pure jump hosts and, without a swarm, only hosts that are used. */
 export function usedHosts(topology: Topology): HostName[] {

@@ -1,4 +1,4 @@
-import { codeCachePath, createChunkLoader } from './pieces.ts'
+import { codeCachePath, createChunkLoader } from './codeCache.ts'
 import type * as startModule from './start.ts'
 
 /** The file name of the chunk that contains start.ts. Defined by scripts/build.mjs. */

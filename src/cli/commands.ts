@@ -1,7 +1,7 @@
 import yargs, { type Argv } from 'yargs'
 import { exits } from '../workflow/terminal/exit.ts'
 import { flags } from './flags.ts'
-import { toUsageError, rejectAmbiguousFlags } from './misuse.ts'
+import { toUsageError, rejectAmbiguousFlags } from './usageErrors.ts'
 import { createProcessIo } from './processIo.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import { getCommandName, verbTable } from './verbTable.ts'

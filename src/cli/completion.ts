@@ -62,7 +62,12 @@ export function completeCommandLine(line: string, idsIn: ListIds): Completion {
   if (choices !== undefined) return { words: toCandidates(choices) }
   const folder = idWords[name]
   if (folder !== undefined)
-    return { words: [...second, ...toCandidates([...idsIn(findFlagValue(before, folder) ?? getFlagDefault(folder))].reverse())] }
+    return {
+      words: [
+        ...second,
+        ...toCandidates([...idsIn(findFlagValue(before, folder) ?? getFlagDefault(folder))].reverse()),
+      ],
+    }
   const files = getCommandName(entry) === 'apply' ? [...playbooks, ...plans] : fileWords[name]
   return { words: second, ...(files && { files }) }
 }

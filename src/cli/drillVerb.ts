@@ -8,7 +8,7 @@ export const drillVerb: VerbEntry = {
   does: 'Break something on purpose and measure how it comes back; without a second word: its status',
   words: { drill: { describe: 'Its id; by default the newest' } },
   flags: ['drills-dir'],
-  load: async () => (await import('./verbs/drillLook.ts')).drillStatus,
+  load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
   more: [
     {
       typed: 'plan <file>',
@@ -46,7 +46,7 @@ export const drillVerb: VerbEntry = {
       does: 'How far it is, and which faults are on. Exit 18 when one is',
       words: { drill: { describe: 'Its id; by default the newest' } },
       flags: ['drills-dir'],
-      load: async () => (await import('./verbs/drillLook.ts')).drillStatus,
+      load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
     },
     {
       typed: 'report [drill]',
@@ -59,14 +59,14 @@ export const drillVerb: VerbEntry = {
           choices: ['text', 'md', 'json', 'html', 'junit', 'csv', 'chaostoolkit', 'in-toto'],
         },
       },
-      load: async () => (await import('./verbs/drillLook.ts')).drillReportVerb,
+      load: async () => (await import('./verbs/drillReports.ts')).drillReportVerb,
     },
     {
       typed: 'history [name]',
       does: 'Drills that were carried out from here, with the trend',
       words: { name: { describe: 'Only drills of this name' } },
       flags: ['json', 'drills-dir'],
-      load: async () => (await import('./verbs/drillLook.ts')).drillHistory,
+      load: async () => (await import('./verbs/drillReports.ts')).drillHistory,
     },
     {
       typed: 'check <file>',
@@ -74,7 +74,7 @@ export const drillVerb: VerbEntry = {
       words: { file: { describe: 'A drill, or a folder of drills' } },
       flags: ['count', 'drills-dir', 'set'],
       needs: 'a drill, or a folder of them',
-      load: async () => (await import('./verbs/drillLook.ts')).drillCheck,
+      load: async () => (await import('./verbs/drillReports.ts')).drillCheck,
     },
   ],
 }

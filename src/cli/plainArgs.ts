@@ -19,7 +19,8 @@ export function parseSimpleArgs(
 ): { readonly entry: VerbEntry; readonly args: { readonly [name: string]: unknown } } | undefined {
   const [verb, ...rest] = argv
   const entry = verbTable.find(candidate => getCommandName(candidate) === verb)
-  if (entry === undefined || rest.some(needsFullParser) || findRepeatedListFlag(rest) !== undefined) return undefined
+  if (entry === undefined || rest.some(needsFullParser) || findRepeatedListFlag(rest) !== undefined)
+    return undefined
   if (entry.more?.some(candidate => getCommandName(candidate) === rest[0]) === true) return undefined
   const verbFlags = entry.flags.map((name): readonly [string, Flag] => [
     name,

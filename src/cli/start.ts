@@ -1,8 +1,8 @@
 import { handleSignalsAsPid1 } from '../hosts/signalEnds.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
-import { addSetFlags } from '../workflow/terminal/givenValues.ts'
+import { addSetFlags } from '../workflow/terminal/setValues.ts'
 import { readPrebuiltHelp, packageVersion } from '../workflow/terminal/package.ts'
-import { extractSetOptions } from './givenValues.ts'
+import { extractSetOptions } from './setOptions.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
@@ -29,7 +29,10 @@ export async function start(argv: readonly string[]): Promise<number> {
     const { words, set } = extractSetOptions(argv)
     const plain = parseSimpleArgs(words)
     if (plain !== undefined) {
-      const [verb, { createProcessIo: processIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
+      const [verb, { createProcessIo: processIo }] = await Promise.all([
+        plain.entry.load(),
+        import('./processIo.ts'),
+      ])
       return await verb(plain.args as never, { ...processIo(undefined), set })
     }
     const { runCommand } = await import('./commands.ts')
@@ -41,13 +44,15 @@ export async function start(argv: readonly string[]): Promise<number> {
 
 /** Prints the error with secrets masked, and returns the exit code. */
 async function reportFatalError(thrown: unknown, argv: readonly string[]): Promise<number> {
-  const [{ maskKnownSecrets: maskAllMet }, { Unreachable }, { escapeForDisplay: visible }] = await Promise.all([
-    import('../run/redact.ts'),
-    import('../hosts/session.ts'),
-    import('../plan/visible.ts'),
-  ])
+  const [{ maskKnownSecrets: maskAllMet }, { Unreachable }, { escapeForDisplay: visible }] =
+    await Promise.all([
+      import('../run/redact.ts'),
+      import('../hosts/session.ts'),
+      import('../plan/visible.ts'),
+    ])
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
-  const printMasked = (text: string): void => void process.stderr.write(visible(maskAllMet(addSetFlags(text))))
+  const printMasked = (text: string): void =>
+    void process.stderr.write(visible(maskAllMet(addSetFlags(text))))
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)

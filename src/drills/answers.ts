@@ -6,7 +6,7 @@ import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { parseForeignYaml } from '../playbook/yaml.ts'
-import { type Answer, Unanswered } from './engine/stage.ts'
+import { type Answer, Unanswered } from './engine/context.ts'
 import { parseDurationSeconds } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
@@ -40,7 +40,11 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
         throw invalidFile(`'after' of '${id}' must be a duration like 90s or 5m`)
       return [
         id,
-        { by, answer: answer as Json, ...(after !== undefined && { afterSeconds: parseDurationSeconds(after) }) },
+        {
+          by,
+          answer: answer as Json,
+          ...(after !== undefined && { afterSeconds: parseDurationSeconds(after) }),
+        },
       ]
     }),
   )
@@ -53,7 +57,12 @@ export function needsHumanAnswer(phase: Phase, mode: Drill['mode']): boolean {
   )
 }
 
-const placeholderValues: { readonly [type: string]: Json } = { integer: 0, number: 0, string: '', boolean: true }
+const placeholderValues: { readonly [type: string]: Json } = {
+  integer: 0,
+  number: 0,
+  string: '',
+  boolean: true,
+}
 
 /** Builds placeholder answers for a planned or simulated drill: always yes, after the phase's planned duration. */
 export function assumeAnswers(drill: Drill): Answers {

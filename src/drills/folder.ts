@@ -102,7 +102,9 @@ export function readAllDrills(drillsDir: string, warn: (text: string) => void): 
       return []
     }
   }
-  return readOrWarn(() => listDrillIds(drillsDir)).flatMap(id => readOrWarn(() => [readSavedDrill(drillsDir, id)]))
+  return readOrWarn(() => listDrillIds(drillsDir)).flatMap(id =>
+    readOrWarn(() => [readSavedDrill(drillsDir, id)]),
+  )
 }
 
 export function readPhasePlan({ folder }: DrillFolder, phase: string): Plan | undefined {

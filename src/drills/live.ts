@@ -11,7 +11,7 @@ import { fenceSessions } from '../run/lease.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { exits } from '../workflow/terminal/exit.ts'
 import { indexFactDefinitions } from '../workflow/reach/connect.ts'
-import { type DrillSegment, runDrillSegment } from './carry.ts'
+import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 import { usesBackups } from './load.ts'
 
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
@@ -34,7 +34,10 @@ export async function runDrillWithLocks(
   const stores = usesBackups(drill) ? playbook.topology.backup : undefined
   const { world: base, sessions, seen } = await readHosts(playbook, products, 'change', io, undefined, stores)
   // Recovery recipes may need facts that a normal apply does not.
-  const world = { ...base, facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]) }
+  const world = {
+    ...base,
+    facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),
+  }
   try {
     const unreachable = [...seen.unreachable.keys()]
     if (unreachable.length > 0 && job.past.length === 0)

@@ -3,10 +3,10 @@ import { findRecipeByName, recipes } from '../catalog/recover/index.ts'
 import { type Drill, type DrillIdentity, type DrillMode, drillModes } from '../plan/drill.ts'
 import { hasErrors } from '../playbook/diagnostic.ts'
 import { loadDrill } from './file/read.ts'
-import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/frame.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { resolveDrill } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../workflow/terminal/setValues.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../workflow/reach/load.ts'
 import { requireBackupSpec } from '../workflow/backups.ts'
@@ -27,7 +27,8 @@ export const recipeNames: readonly string[] = ['apply', 'undo', ...recipes.map((
 /** True if the drill creates or restores a backup. */
 export function usesBackups({ phases }: Drill): boolean {
   return phases.some(
-    phase => phase.kind === 'backup' || ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
+    phase =>
+      phase.kind === 'backup' || ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
   )
 }
 
@@ -43,7 +44,8 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     if (diagnostics.length === 0) return
     const named = diagnostics.map(diagnostic => ({ ...diagnostic, file }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
-    if (hasErrors(named)) throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(named)}; nothing was done`)
+    if (hasErrors(named))
+      throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(named)}; nothing was done`)
   }
   if (parsed.file === undefined || hasErrors(parsed.diagnostics)) {
     printAndCheck(parsed.diagnostics)

@@ -22,7 +22,10 @@ export function daysSinceLastCompleted(
 }
 
 /** Filters by host address, because other clusters may keep drills of the same name in the same folder. */
-export function buildReportsForHosts(hosts: Plan['hosts'], drills: readonly SavedDrill[]): readonly DrillReport[] {
+export function buildReportsForHosts(
+  hosts: Plan['hosts'],
+  drills: readonly SavedDrill[],
+): readonly DrillReport[] {
   const addresses = new Set(Object.values(hosts).map(({ address }) => address))
   return drills
     .filter(({ record }) => Object.values(record.hosts).some(({ address }) => addresses.has(address)))

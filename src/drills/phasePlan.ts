@@ -1,19 +1,24 @@
 import { products } from '../catalog/index.ts'
 import { buildFaultSteps, buildUndoStep } from '../catalog/faults/faults.ts'
-import { keepAbandonedHostsOff, listAbandonedHosts } from '../catalog/faults/givenUp.ts'
+import { keepAbandonedHostsOff, listAbandonedHosts } from '../catalog/faults/abandonedHosts.ts'
 import { productsForRestore } from '../catalog/backup/restoring.ts'
 import type { Product } from '../catalog/product.ts'
 import { findRecipeByName } from '../catalog/recover/index.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { HostName, Plan, Step } from '../plan/step.ts'
-import type { PhasePlan } from './engine/stage.ts'
+import type { PhasePlan } from './engine/context.ts'
 import { FAULTS_FACT, getObservedFaults } from './engine/watch.ts'
 import { readFactsFromHosts } from '../run/observe.ts'
 import { monotonicMs, type Sessions, type World } from '../run/world.ts'
-import { excludeHosts } from '../workflow/reach/leaveOut.ts'
+import { excludeHosts } from '../workflow/reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../workflow/reach/load.ts'
-import { quitOnStoreError, createBackupProducts, requireBackupSpec, verifySetForRestore } from '../workflow/backups.ts'
+import {
+  quitOnStoreError,
+  createBackupProducts,
+  requireBackupSpec,
+  verifySetForRestore,
+} from '../workflow/backups.ts'
 import { type Survey, surveyHosts } from '../workflow/reach/survey.ts'
 
 /** Returns the products that a recovery recipe plans with. For `apply`, returns all products. */
@@ -59,11 +64,23 @@ export async function buildPhasePlan(
   if (phase.kind === 'fault') {
     const steps = buildFaultSteps(phase.faults, topology, drillId, phase.id)
     const plan = wrapStepsInPlan(playbook, `${drill.name}, ${phase.id}`, steps)
-    const faults = steps.map(({ id, host, goal }) => ({ step: id, host, fault: getFaultIdFromGoal(goal[0]?.is) }))
+    const faults = steps.map(({ id, host, goal }) => ({
+      step: id,
+      host,
+      fault: getFaultIdFromGoal(goal[0]?.is),
+    }))
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
   if (phase.kind === 'backup')
-    return surveyAndPlan(playbook, phase, 'the backup', createBackupProducts(playbook, drillId), [], world, sessions)
+    return surveyAndPlan(
+      playbook,
+      phase,
+      'the backup',
+      createBackupProducts(playbook, drillId),
+      [],
+      world,
+      sessions,
+    )
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
@@ -132,7 +149,8 @@ async function surveyAndPlan(
 ): Promise<PhasePlan> {
   const runSurvey = async (): Promise<Survey> =>
     excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, lost), lost)
-  const isSettled = ({ findings }: Survey): boolean => !findings.some(({ code }) => staleStateCodes.includes(code))
+  const isSettled = ({ findings }: Survey): boolean =>
+    !findings.some(({ code }) => staleStateCodes.includes(code))
   let surveyed = await runSurvey()
   const untilMs = monotonicMs(world.clock) + STALE_STATE_TIMEOUT_MS
   while (!isSettled(surveyed) && monotonicMs(world.clock) < untilMs) {

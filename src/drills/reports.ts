@@ -13,7 +13,10 @@ import { type DrillFolder, listDrillIds, readSavedDrill, type SavedDrill } from 
 
 /** The file name and renderer of each report format. */
 const reportFormats = {
-  json: ['report.json', (report: DrillReport) => `${escapeInvisibleInJson(JSON.stringify(report, null, 1))}\n`],
+  json: [
+    'report.json',
+    (report: DrillReport) => `${escapeInvisibleInJson(JSON.stringify(report, null, 1))}\n`,
+  ],
   md: ['report.md', withVisibleCharacters(renderDrillMarkdown)],
   html: ['report.html', withVisibleCharacters(renderDrillHtml)],
   junit: ['report.xml', withVisibleCharacters(renderDrillJunit)],
@@ -34,7 +37,9 @@ function withVisibleCharacters(render: ReportRenderer): ReportRenderer {
 /** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
 export function buildSavedDrillReport({ at, record, past }: SavedDrill): DrillReport {
   const journal = createHash('sha256').update(readFileSync(at.journal).subarray(0, past.bytes)).digest('hex')
-  const earlierIds = listDrillIds(dirname(at.folder)).filter(id => id < at.id && id.includes(record.drill.name))
+  const earlierIds = listDrillIds(dirname(at.folder)).filter(
+    id => id < at.id && id.includes(record.drill.name),
+  )
   const { note } = past
   return buildDrillReport(
     { ...record, journal, ...(note !== undefined && { note }) },

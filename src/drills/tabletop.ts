@@ -1,11 +1,18 @@
 import { localUserName } from '../hosts/login/localUser.ts'
 import type { DrillEvent, DrillOutcome } from '../run/drillEvent.ts'
-import { Unanswered } from './engine/stage.ts'
+import { Unanswered } from './engine/context.ts'
 import { getAnswer } from './answers.ts'
-import type { DrillSegment } from './carry.ts'
+import type { DrillSegment } from './runSegment.ts'
 
 /** Runs a drill as a discussion: each phase is a question whose answer is recorded. No host is contacted. */
-export async function runTabletopDrill({ of, id, answers, emit, signal, io }: DrillSegment): Promise<DrillOutcome> {
+export async function runTabletopDrill({
+  of,
+  id,
+  answers,
+  emit,
+  signal,
+  io,
+}: DrillSegment): Promise<DrillOutcome> {
   const { drill, identity } = of
   const record = (event: DrillEvent): void => {
     emit({ at: new Date(io.clock.now()).toISOString(), ...event })

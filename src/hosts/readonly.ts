@@ -10,7 +10,9 @@ export function connectReadOnly(connect: Connect): Connect {
   return async host => {
     const session = await connect(host)
     const refuse = (action: string): never => {
-      throw new ReadOnlyViolation(`${action} on ${host.name} in a read-only session; this is a bug in runbook`)
+      throw new ReadOnlyViolation(
+        `${action} on ${host.name} in a read-only session; this is a bug in runbook`,
+      )
     }
     return {
       probe: (lines, options) => session.probe(lines, options),

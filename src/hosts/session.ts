@@ -63,7 +63,13 @@ export interface Session {
    */
   read?(path: string, from: number, blocks: number): Promise<FileChunk | undefined>
   /** Truncates the file after `from` blocks and appends the bytes. Creates the file if `from` is 0. Safe to retry. */
-  take?(path: string, from: number, bytes: Uint8Array | ByteSource, mode: string, fence?: Fence): Promise<Exit>
+  take?(
+    path: string,
+    from: number,
+    bytes: Uint8Array | ByteSource,
+    mode: string,
+    fence?: Fence,
+  ): Promise<Exit>
   close(): Promise<void>
 }
 

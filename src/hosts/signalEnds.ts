@@ -14,7 +14,10 @@ export function handleSignalsAsPid1(): void {
   if (process.pid === 1) process.on('SIGINT', exitUnlessHandled).on('SIGTERM', exitUnlessHandled)
 }
 
-export function hasOtherSignalHandler(signal: NodeJS.Signals, ownHandler?: (signal: 'SIGINT') => void): boolean {
+export function hasOtherSignalHandler(
+  signal: NodeJS.Signals,
+  ownHandler?: (signal: 'SIGINT') => void,
+): boolean {
   return process.listeners(signal).some(listener => listener !== ownHandler && listener !== exitUnlessHandled)
 }
 

@@ -1,6 +1,6 @@
 import { isObject } from './check.ts'
 import { stripNoteHandling } from './owed.ts'
-import { normalizePath, findAccessedPaths } from './plainCommand.ts'
+import { normalizePath, findAccessedPaths } from './commandPaths.ts'
 import type { Check, Command, HostName, Json, Step, Touches } from './step.ts'
 
 /** True for a step of the playbook's `steps:`, as opposed to a step of a product. */

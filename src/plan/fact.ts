@@ -59,7 +59,11 @@ export type Facts = ReadonlyMap<string, Json>
  */
 export type Question<Answer extends Json> = FactRef & { readonly answer?: Answer }
 
-export function factQuery<Answer extends Json>(fact: Fact<Answer>, host: HostName, args?: Json): Question<Answer> {
+export function factQuery<Answer extends Json>(
+  fact: Fact<Answer>,
+  host: HostName,
+  args?: Json,
+): Question<Answer> {
   return { fact: fact.name, host, ...(args !== undefined && { args }) }
 }
 

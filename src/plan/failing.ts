@@ -32,7 +32,9 @@ export function listContinuableSteps(
   isDone: (step: StepId) => boolean,
 ): readonly Step[] {
   const needsFailedHost = createHostDependencyTest(plan, failedHosts)
-  const workOnOtherHosts = new Set(plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost))
+  const workOnOtherHosts = new Set(
+    plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost),
+  )
   const postponed = new Set<StepId>()
   /** Postponed steps that do not block their dependents, mapped to their own dependencies. */
   const bypassed = new Map<StepId, readonly StepId[]>()

@@ -1,6 +1,6 @@
 import { listStepCommands, type Effects, getMember, checkedPath } from './effects.ts'
 import { OWED_FACT } from './owed.ts'
-import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './plainCommand.ts'
+import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
 /** The effect of a step on a later check. 'may': unknown beforehand. 'makes' and 'breaks': the check then certainly holds, or fails. */

@@ -60,12 +60,19 @@ export function writeNotesOp(cause: string, steps: readonly NoteName[]): Op {
 
 /** Returns an operation that deletes a step's notes on the host `on`. */
 export function clearNotesOp(on: HostName, step: NoteName): Op {
-  return { exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, step] }, on, timeoutSeconds: 30 }
+  return {
+    exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, step] },
+    on,
+    timeoutSeconds: 30,
+  }
 }
 
 /** Wraps a command so that it deletes the step's notes on its host if it succeeds. */
 export function clearNotesOnSuccess(command: Command, step: NoteName): Command {
-  return { ...command, argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, step, ...command.argv] }
+  return {
+    ...command,
+    argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, step, ...command.argv],
+  }
 }
 
 /** Returns the command without its note handling, or undefined if it only handles notes. */

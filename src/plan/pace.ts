@@ -41,7 +41,10 @@ function percentile(sorted: readonly number[], fraction: number): number {
 }
 
 /** Estimates a step's duration from earlier runs of its kind, and falls back to the catalog's estimate. */
-export function estimateStepDuration({ kind, takes }: Pick<Step, 'kind' | 'takes'>, paces: Paces = {}): Step['takes'] {
+export function estimateStepDuration(
+  { kind, takes }: Pick<Step, 'kind' | 'takes'>,
+  paces: Paces = {},
+): Step['takes'] {
   const pace = Object.hasOwn(paces, kind) ? paces[kind] : undefined
   if (pace === undefined) return takes
   const seconds = (factor: number): number => Math.round(takes.p50Seconds * factor * 10) / 10

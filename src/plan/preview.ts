@@ -59,7 +59,11 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       activeIds.add(step.id)
     }
     if (will !== 'hold') guess([...step.during, ...step.goal])
-    const lowest = computeMargins(plan.quorums, will === 'hold' ? expected : assumeChecks(expected, step.during), guessed)
+    const lowest = computeMargins(
+      plan.quorums,
+      will === 'hold' ? expected : assumeChecks(expected, step.during),
+      guessed,
+    )
     if (will !== 'hold') assumeChecksInPlace(expected, step.goal)
     pendingNotes.add(step, will, expected)
     return {

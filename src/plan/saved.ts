@@ -2,7 +2,7 @@ import { canonicalJson, digest, planDigest } from './canonical.ts'
 import type { Facts } from './fact.ts'
 import type { Finding } from './finding.ts'
 import type { Paces } from './pace.ts'
-import { parseFactKey } from './moved.ts'
+import { parseFactKey } from './factChanges.ts'
 import type { RehearsalResult } from './rehearsed.ts'
 import type { Digest, HostName, Json, Plan } from './step.ts'
 
@@ -82,7 +82,8 @@ export function readSavedPlan(text: string): SavedPlan {
   } catch (error) {
     throw new InvalidSavedPlanError(`it is not JSON: ${(error as Error).message}`)
   }
-  if (!isSavedPlan(parsed)) throw new InvalidSavedPlanError('it is not a saved plan (format runbook.saved-plan/1)')
+  if (!isSavedPlan(parsed))
+    throw new InvalidSavedPlanError('it is not a saved plan (format runbook.saved-plan/1)')
   const isComplete =
     typeof parsed.plan === 'object' &&
     (parsed.plan.format as string) === 'runbook.plan/1' &&
@@ -92,8 +93,12 @@ export function readSavedPlan(text: string): SavedPlan {
   if (digest(parsed.plan) !== parsed.digest)
     throw new InvalidSavedPlanError('its plan was changed after it was made: the digest does not fit')
   if (digest(parsed.facts) !== parsed.plan.from.facts)
-    throw new InvalidSavedPlanError('what the plan was made from was changed afterwards: the digest does not fit')
-  if (canonicalJson(digestFactsPerHost(new Map(Object.entries(parsed.facts)))) !== canonicalJson(parsed.perHost))
+    throw new InvalidSavedPlanError(
+      'what the plan was made from was changed afterwards: the digest does not fit',
+    )
+  if (
+    canonicalJson(digestFactsPerHost(new Map(Object.entries(parsed.facts)))) !== canonicalJson(parsed.perHost)
+  )
     throw new InvalidSavedPlanError('the digests of its hosts were changed afterwards')
   return parsed
 }

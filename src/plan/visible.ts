@@ -38,7 +38,9 @@ export function escapeForDisplay(text: string): string {
 
 /** Like `escapeForDisplay`, but also escapes newlines and tabs. */
 export function escapeToOneLine(text: string): string {
-  return /[\n\t]/.test(text) ? escapeForDisplay(text.replaceAll('\n', '\\n').replaceAll('\t', '\\t')) : escapeForDisplay(text)
+  return /[\n\t]/.test(text)
+    ? escapeForDisplay(text.replaceAll('\n', '\\n').replaceAll('\t', '\\t'))
+    : escapeForDisplay(text)
 }
 
 /** Applies `escapeToOneLine` to every key and string in a value. Returns the same object if nothing needs escaping. */
@@ -46,7 +48,10 @@ export function escapeStringsDeep<T>(value: T): T {
   if (typeof value === 'string') return escapeToOneLine(value) as T
   if (typeof value !== 'object' || value === null) return value
   const members: [string, unknown][] = Object.entries(value)
-  const escaped = members.map(([key, member]): [string, unknown] => [escapeToOneLine(key), escapeStringsDeep(member)])
+  const escaped = members.map(([key, member]): [string, unknown] => [
+    escapeToOneLine(key),
+    escapeStringsDeep(member),
+  ])
   if (escaped.every(([key, member], i) => key === members[i]?.[0] && member === members[i][1])) return value
   return (Array.isArray(value) ? escaped.map(([, member]) => member) : Object.fromEntries(escaped)) as T
 }

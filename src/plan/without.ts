@@ -53,7 +53,10 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     only === undefined
       ? excluded
       : Object.keys(plan.hosts).filter(host => excluded.includes(host) || !only.hosts.includes(host))
-  const [needsOut, needsBeyond] = [createHostDependencyTest(plan, excluded), createHostDependencyTest(plan, excludedForProducts)]
+  const [needsOut, needsBeyond] = [
+    createHostDependencyTest(plan, excluded),
+    createHostDependencyTest(plan, excludedForProducts),
+  ]
   const needs = (step: Step): string | undefined => (comesFromPlaybook(step) ? needsOut : needsBeyond)(step)
   /** True if a step whose goal is met can be dropped, because checking it again would need an excluded host. */
   const needsNoRecheck = (step: Step): boolean =>
@@ -61,7 +64,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     (only !== undefined &&
       !comesFromPlaybook(step) &&
       (excludedForProducts.includes(step.host) || step.during.length > 0))
-  const isMet = (step: Step): boolean => step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts))
+  const isMet = (step: Step): boolean =>
+    step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts))
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : needs(step)]))
   /** Number of steps with each id prefix that need no excluded host. */
   const runnableCounts = new Map<string, number>()
@@ -98,7 +102,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     }
     left.set(step.id, reason)
     if (only !== undefined && !comesFromPlaybook(step)) ignored.set(step.id, transitive)
-    const others = (runnableCounts.get(stepIdPrefix(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
+    const others =
+      (runnableCounts.get(stepIdPrefix(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
     if (others > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
   const byId = new Map(plan.steps.map(step => [step.id, step]))
@@ -118,13 +123,19 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
       const byPlaybookSteps = findEndangeredQuorum(quorum, changing.filter(comesFromPlaybook), excluded)
       const others = changing.filter(step => !comesFromPlaybook(step))
-      return byPlaybookSteps.length > 0 ? byPlaybookSteps : findEndangeredQuorum(quorum, others, excludedForProducts)
+      return byPlaybookSteps.length > 0
+        ? byPlaybookSteps
+        : findEndangeredQuorum(quorum, others, excludedForProducts)
     }),
   }
 }
 
 /** Counts excluded hosts against each group's `mayFail` limit. */
-function reduceFailureLimits(plan: Plan, steps: readonly Step[], excluded: readonly HostName[]): readonly Step[] {
+function reduceFailureLimits(
+  plan: Plan,
+  steps: readonly Step[],
+  excluded: readonly HostName[],
+): readonly Step[] {
   const excludedByGroup = new Map<string, Set<HostName>>()
   for (const { host, mayFail } of plan.steps)
     if (mayFail !== undefined && excluded.includes(host))
@@ -139,7 +150,10 @@ function reduceFailureLimits(plan: Plan, steps: readonly Step[], excluded: reado
 }
 
 /** Returns a function that explains why a step needs an excluded host, or returns undefined if it does not. */
-export function createHostDependencyTest(plan: Plan, excluded: readonly HostName[]): (step: Step) => string | undefined {
+export function createHostDependencyTest(
+  plan: Plan,
+  excluded: readonly HostName[],
+): (step: Step) => string | undefined {
   const names = new Set([...excluded, ...plan.quorums.flatMap(quorum => listVoterAliases(quorum, excluded))])
   return step => {
     const host = [step.host, ...listOpHosts(step)].find(name => excluded.includes(name))

@@ -1,7 +1,8 @@
 import type { Value } from './step.ts'
 
 /** Runs a command and treats the exit codes listed in $1 as success. */
-const ACCEPT_EXITS_SCRIPT = 'codes=$1; shift; "$@"; code=$?; case " $codes " in *" $code "*) exit 0 ;; esac; exit "$code"'
+const ACCEPT_EXITS_SCRIPT =
+  'codes=$1; shift; "$@"; code=$?; case " $codes " in *" $code "*) exit 0 ;; esac; exit "$code"'
 const ACCEPT_EXITS_SCRIPT_NAME = 'runbook-step-exits'
 
 /** Wraps a command to run as another user. Requires root. */

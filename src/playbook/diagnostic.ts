@@ -118,7 +118,10 @@ function extractExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt
 
 /** Masks passwords and keys, so that an error message does not leak them into a log. */
 function maskSecrets(line: string): string {
-  return line.replace(secretLine, replaceWithAsterisks).replace(secretMember, replaceWithAsterisks).replace(secretFlag, replaceWithAsterisks)
+  return line
+    .replace(secretLine, replaceWithAsterisks)
+    .replace(secretMember, replaceWithAsterisks)
+    .replace(secretFlag, replaceWithAsterisks)
 }
 
 const secretName =

@@ -63,7 +63,12 @@ export function expandFolderCopy(
       one.kind === 'link'
         ? { ...place, state: 'link', target: one.target ?? '' }
         : one.kind === 'folder'
-          ? { ...place, ...owners, state: 'directory', ...(mode !== undefined && { mode: toDirectoryMode(mode) }) }
+          ? {
+              ...place,
+              ...owners,
+              state: 'directory',
+              ...(mode !== undefined && { mode: toDirectoryMode(mode) }),
+            }
           : {
               ...place,
               ...owners,

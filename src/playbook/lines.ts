@@ -8,7 +8,10 @@ export function findLineStarts(text: string): Lines {
 }
 
 /** Converts an offset to a line and column, both starting at 1. Columns count UTF-16 code units. */
-export function offsetToPosition(lines: Lines, offset: number): { readonly line: number; readonly column: number } {
+export function offsetToPosition(
+  lines: Lines,
+  offset: number,
+): { readonly line: number; readonly column: number } {
   let [low, high] = [0, lines.length - 1]
   while (low < high) {
     const middle = (low + high + 1) >> 1

@@ -17,7 +17,13 @@ import { digest } from '../plan/canonical.ts'
 import { toUtf8, detectUtf16Order } from '../plan/encoding.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Digest } from '../plan/step.ts'
-import { type Diagnostic, createDiagnostic, createFileDiagnostic, hasErrors, sortDiagnostics } from './diagnostic.ts'
+import {
+  type Diagnostic,
+  createDiagnostic,
+  createFileDiagnostic,
+  hasErrors,
+  sortDiagnostics,
+} from './diagnostic.ts'
 import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
 import { getSeverity } from './pages.ts'
@@ -58,7 +64,11 @@ type Rules = (topology: Topology) => readonly Finding[]
  * @param rules product checks, which run even after errors so that all problems are reported together
  * @param given `--set` overrides in the form 'NAME=VALUE'
  */
-export function loadPlaybook(path: string, rules: Rules = () => [], given: readonly string[] = []): LoadedPlaybook {
+export function loadPlaybook(
+  path: string,
+  rules: Rules = () => [],
+  given: readonly string[] = [],
+): LoadedPlaybook {
   const text = readText(path)
   if (typeof text !== 'string') {
     const loaded: LoadedPlaybook = {
@@ -97,7 +107,13 @@ export function readPlaybook(
   if (shape.playbook === undefined) {
     const place = (findings: readonly Finding[]) =>
       sortDiagnostics(findings.map(finding => locateFinding(finding, mainSource)))
-    const loaded: LoadedPlaybook = { file, source, diagnostics: sortDiagnostics(placed), place, under: () => loaded }
+    const loaded: LoadedPlaybook = {
+      file,
+      source,
+      diagnostics: sortDiagnostics(placed),
+      place,
+      under: () => loaded,
+    }
     return loaded
   }
   const sources = new Sources(file, read, find)

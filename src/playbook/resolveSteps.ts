@@ -86,7 +86,12 @@ type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
   readonly within: readonly string[]
 }
 
-function resolveStep(step: OwnStep, path: Path, inherited: InheritedSettings, context: StepContext): StepSpec {
+function resolveStep(
+  step: OwnStep,
+  path: Path,
+  inherited: InheritedSettings,
+  context: StepContext,
+): StepSpec {
   const { when, risk, onChange, atOnce, mayFail, drain, retries, uses } = step
   // Treat a misspelt `forEach` as present, to avoid a second error about an undefined `item`.
   const forEach = step.forEach ?? (Object.keys(step).some(isMisspeltForEach) ? [] : undefined)
@@ -154,7 +159,12 @@ function resolveStep(step: OwnStep, path: Path, inherited: InheritedSettings, co
           ? drain
           : {
               ...drain,
-              on: expandHostsAndRoles(drain.on, [...path, 'drain', 'on'], Object.keys(context.hosts).sort(), context),
+              on: expandHostsAndRoles(
+                drain.on,
+                [...path, 'drain', 'on'],
+                Object.keys(context.hosts).sort(),
+                context,
+              ),
             },
     }),
   }
@@ -173,7 +183,12 @@ function requireName(step: OwnStep, path: Path, { find, findings }: StepContext)
 }
 
 /** Reports `before` or `after` on a step inside a group, since only the whole group can be positioned. */
-function rejectOrderingInsideGroup(step: OwnStep, path: Path, { group }: InheritedSettings, { find, findings }: StepContext): void {
+function rejectOrderingInsideGroup(
+  step: OwnStep,
+  path: Path,
+  { group }: InheritedSettings,
+  { find, findings }: StepContext,
+): void {
   if (group === undefined) return
   for (const key of ['before', 'after'] as const)
     if (step[key] !== undefined) {

@@ -61,7 +61,9 @@ export function findSchemaAt(
 
 /** Lists the allowed values of `kind` for a section with several variants. */
 export function listSectionKinds(section: SchemaNode | undefined): readonly string[] {
-  return (section?.oneOf ?? []).flatMap(variant => listAllowedValues(resolveSchemaRef(variant)?.properties?.['kind']))
+  return (section?.oneOf ?? []).flatMap(variant =>
+    listAllowedValues(resolveSchemaRef(variant)?.properties?.['kind']),
+  )
 }
 
 function selectVariant(node: SchemaNode | undefined, value: unknown): SchemaNode | undefined {

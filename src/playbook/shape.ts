@@ -2,7 +2,14 @@ import { helpForAnsibleKey, helpForAnsibleState } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { findKeyNamingRule } from './keyNames.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
-import { findKeyRange, getNodeAt, type Path, type LocatedNode, findSourceRange, type Range } from './placed.ts'
+import {
+  findKeyRange,
+  getNodeAt,
+  type Path,
+  type LocatedNode,
+  findSourceRange,
+  type Range,
+} from './placed.ts'
 import type { Problem } from './problem.ts'
 import { listSectionKinds, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
 import type { Playbook } from './schema.gen.ts'
@@ -146,11 +153,18 @@ function dropRedundantErrors(errors: readonly SchemaProblem[]): readonly SchemaP
       if (dependent !== error) return false
     } else if (error.keyword !== 'required') return true
     const missing = String(error.params['missingProperty'])
-    return !(unknownBy.get(error.instancePath) ?? []).some(key => findClosestMatch(key, [missing]) !== undefined)
+    return !(unknownBy.get(error.instancePath) ?? []).some(
+      key => findClosestMatch(key, [missing]) !== undefined,
+    )
   })
 }
 
-function describeSchemaError(error: SchemaProblem, root: LocatedNode, source: string, fileKind: FileKind): Problem {
+function describeSchemaError(
+  error: SchemaProblem,
+  root: LocatedNode,
+  source: string,
+  fileKind: FileKind,
+): Problem {
   const path = parseJsonPointer(error.instancePath, root)
   const schema = findSchemaAt(path, root.value, fileKind.schema)
   const subject = path.length === 0 ? `the ${fileKind.name}` : `'${formatKeyPath(path)}'`

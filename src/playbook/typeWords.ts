@@ -1,5 +1,10 @@
 /** Returns the help text for a value of the wrong type. */
-export function helpForWrongType(wanted: string, value: unknown, written: string, exampleHint: string): string {
+export function helpForWrongType(
+  wanted: string,
+  value: unknown,
+  written: string,
+  exampleHint: string,
+): string {
   if (value === null) return `give it a value${exampleHint}, or delete the key`
   if (wanted === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
     return `quote it: '${written}'`

@@ -13,7 +13,10 @@ const URL_KEYS = [
 const NAME_KEYS = ['loadBalancer/ucp/name', 'loadBalancer/dtr/name', 'loadBalancer/registry/name']
 
 /** Finds URLs and host names that pass the schema's pattern but cannot be parsed, such as port 99999 or IP 300.1.1.1. */
-export function findInvalidUrls(root: LocatedNode, known: readonly SchemaProblem[]): readonly SchemaProblem[] {
+export function findInvalidUrls(
+  root: LocatedNode,
+  known: readonly SchemaProblem[],
+): readonly SchemaProblem[] {
   return [...URL_KEYS, ...NAME_KEYS].flatMap(key => {
     const value = getNodeAt(root, key.split('/'))?.value
     const instancePath = `/${key}`

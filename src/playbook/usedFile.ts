@@ -84,7 +84,9 @@ function validateStepFile(
   const { root } = source
   const value = root.value as { readonly vars?: NamedValues; readonly steps?: readonly OwnStep[] }
   const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
-    sources.diagnostics.push(createDiagnostic(source, range, { code, severity: getSeverity(code), message, help }))
+    sources.diagnostics.push(
+      createDiagnostic(source, range, { code, severity: getSeverity(code), message, help }),
+    )
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {
     report('RB0123', "a file that is used has 'steps', and maybe 'vars'", "write its steps under 'steps:'")

@@ -49,7 +49,8 @@ interface VariableContext {
  */
 export function resolveValues(playbook: Playbook, context: VariableContext): Values {
   const { roles } = context
-  const layersOf = (section: Section, path: Path): readonly Layer[] => loadSectionLayers(section, path, context)
+  const layersOf = (section: Section, path: Path): readonly Layer[] =>
+    loadSectionLayers(section, path, context)
   const layers: Layers = {
     common: layersOf(playbook, []),
     roles: mapValuesDroppingEmpty(playbook.roles ?? {}, (role, name) => layersOf(role, ['roles', name])),
@@ -89,7 +90,11 @@ interface Section {
   readonly varsFiles?: readonly string[]
 }
 
-function loadSectionLayers({ vars, varsFiles = [] }: Section, path: Path, context: VariableContext): readonly Layer[] {
+function loadSectionLayers(
+  { vars, varsFiles = [] }: Section,
+  path: Path,
+  context: VariableContext,
+): readonly Layer[] {
   const files = varsFiles.flatMap((file, i): readonly Layer[] => {
     const here = [...path, 'varsFiles', i]
     const source = context.sources.open(file, here, context.findings)
@@ -120,7 +125,11 @@ function mapValuesDroppingEmpty<Value, Made>(
   )
 }
 
-function checkRoleHasHosts(name: string, { hosts }: Playbook, { roles, find, findings }: VariableContext): void {
+function checkRoleHasHosts(
+  name: string,
+  { hosts }: Playbook,
+  { roles, find, findings }: VariableContext,
+): void {
   if ((roles[name] ?? []).length > 0) return
   const known = Object.keys(roles).filter(role => (roles[role] ?? []).length > 0)
   const help = suggestName(name, known, `roles of the ${Object.keys(hosts).length} hosts`)

@@ -28,7 +28,8 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
   if (!validate(value)) {
     const [error] = validate.errors ?? []
     const fileKind = { schema: playbookSchema, name: 'playbook' }
-    const [problem] = error === undefined ? [] : describeSchemaErrors([error], toLocatedNode(value), '', fileKind).problems
+    const [problem] =
+      error === undefined ? [] : describeSchemaErrors([error], toLocatedNode(value), '', fileKind).problems
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']

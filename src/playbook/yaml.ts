@@ -3,7 +3,7 @@ import { findLineStarts, offsetToPosition } from './lines.ts'
 import type { LocatedNode } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { findSyntaxProblems, tooDeepProblem } from './syntax.ts'
-import { type Parsed, convertYamlDocument } from './walk.ts'
+import { type Parsed, convertYamlDocument } from './convertYaml.ts'
 
 /**
  * Parses one YAML 1.2 document into values with source ranges, in linear time and without throwing. Rejects duplicate

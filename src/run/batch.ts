@@ -149,7 +149,11 @@ async function bindBatchStep(step: Step, attempt: number, context: StepContext):
   for (const [index, op] of step.run.entries()) {
     if ('exec' in op) {
       const job = jobName(context.runId, step, attempt, index)
-      effects.push({ exec: await bindCommand(op.exec, world, rejectLateFact), job, timeoutSeconds: op.timeoutSeconds })
+      effects.push({
+        exec: await bindCommand(op.exec, world, rejectLateFact),
+        job,
+        timeoutSeconds: op.timeoutSeconds,
+      })
     } else if ('write' in op)
       effects.push({
         write: op.write,

@@ -4,7 +4,7 @@ import { type Exit, factKey } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
 import type { Step, StepId } from '../plan/step.ts'
 import type { Failure } from './event.ts'
-import { LAST_LINES, maskAndSplitLine } from './shown.ts'
+import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
 import type { StepContext } from './stepContext.ts'
 
 interface TrackedStep {

@@ -27,7 +27,11 @@ export type LateFactReader = (ref: FactRef, pick: string) => Promise<Json | unde
  * Resolves all references in a command and registers its secrets for masking.
  * @throws UnboundValueError, UnresolvedReferenceError, or Error if a secret appears in argv (a bug in the catalog)
  */
-export async function bindCommand(command: Command, world: World, late: LateFactReader): Promise<CommandLine> {
+export async function bindCommand(
+  command: Command,
+  world: World,
+  late: LateFactReader,
+): Promise<CommandLine> {
   if (command.argv.some(argument => containsSecret(argument, world)))
     throw new Error('a secret may not stand in argv, where every user of the host can read it')
   const resolve = async (value: Value): Promise<string> => bindValue(value, world, late)
@@ -56,7 +60,8 @@ export async function bindValue(value: Value, world: World, late: LateFactReader
   }
   if ('run' in value) return world.run ?? ''
   const found = pickByPath(await late(value.fact, value.pick), value.pick)
-  if (typeof found !== 'string' && typeof found !== 'number') throw new UnboundValueError(value.fact, value.pick)
+  if (typeof found !== 'string' && typeof found !== 'number')
+    throw new UnboundValueError(value.fact, value.pick)
   const text = String(found)
   if (world.facts.get(value.fact.fact)?.secret) world.redact.add(text)
   return text
@@ -66,7 +71,9 @@ function readOrThrowUnresolved(read: () => string): string {
   try {
     return read()
   } catch (error) {
-    throw new UnresolvedReferenceError(error instanceof Error ? error.message : String(error), { cause: error })
+    throw new UnresolvedReferenceError(error instanceof Error ? error.message : String(error), {
+      cause: error,
+    })
   }
 }
 

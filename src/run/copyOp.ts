@@ -72,7 +72,8 @@ export async function runCopyOp(
   const { failed } = result
   if (failed.length > 0) {
     const named = failed.slice(0, MAX_LISTED_IMAGES).map(({ image, why }) => `${image}: ${why}`)
-    const more = failed.length > MAX_LISTED_IMAGES ? `; and ${String(failed.length - MAX_LISTED_IMAGES)} more` : ''
+    const more =
+      failed.length > MAX_LISTED_IMAGES ? `; and ${String(failed.length - MAX_LISTED_IMAGES)} more` : ''
     throw refuse(
       `${String(failed.length)} images could not be copied: ${named.join('; ')}${more}`,
       'fix the cause, or skip these images with --except, then run the same command again',

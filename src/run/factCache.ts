@@ -71,7 +71,8 @@ export function createFactCache(
       for (const { ref, exit } of answers) {
         const key = factKey(ref)
         const fact = world.facts.get(ref.fact)
-        const value = fact && exit?.code !== undefined ? parseFactOutput(fact, exit, ref.args, world) : undefined
+        const value =
+          fact && exit?.code !== undefined ? parseFactOutput(fact, exit, ref.args, world) : undefined
         queryNumbers.set(key, ++queryCount)
         readInEpoch.delete(key)
         if (value === undefined) latest.delete(key)

@@ -29,7 +29,11 @@ export interface Fidelity {
  * Compares the effects that a run started with its plan. A step whose forecast is 'depend', or that has no forecast,
  * counts as planned if the step was started.
  */
-export function compareRunWithPlan(plan: Plan, events: readonly Event[], outlooks?: readonly StepForecast[]): Fidelity {
+export function compareRunWithPlan(
+  plan: Plan,
+  events: readonly Event[],
+  outlooks?: readonly StepForecast[],
+): Fidelity {
   const begun = new Map<string, Effect>()
   let repeated = 0
   for (const event of events) {

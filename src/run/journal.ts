@@ -156,7 +156,9 @@ function openWriter(path: string, validBytes: number | undefined) {
   let bufferedBytes = 0
   let writeError: JournalWriteError | undefined
   const fail = (error: unknown): JournalWriteError =>
-    (writeError = new JournalWriteError(`${path} cannot be written: ${(error as Error).message}`, { cause: error }))
+    (writeError = new JournalWriteError(`${path} cannot be written: ${(error as Error).message}`, {
+      cause: error,
+    }))
   const flush = (): void => {
     if (writeError !== undefined) throw writeError
     if (buffered.length === 0) return

@@ -110,7 +110,10 @@ export async function takeLease(
   }
 }
 
-async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions): Promise<readonly HostLease[]> {
+async function readLeasesOrThrow(
+  hosts: readonly HostName[],
+  sessions: Sessions,
+): Promise<readonly HostLease[]> {
   const { seen: states, unreachable } = await readLeases(hosts, sessions)
   const [firstError] = unreachable
   if (firstError) throw firstError
@@ -118,12 +121,17 @@ async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions)
 }
 
 /** Returns the leases from the earlier snapshot, if the snapshot covers all hosts and all of them can be acquired. */
-function findAvailableInSnapshot(hosts: readonly HostName[], options: TakeLeaseOptions): readonly HostLease[] | undefined {
+function findAvailableInSnapshot(
+  hosts: readonly HostName[],
+  options: TakeLeaseOptions,
+): readonly HostLease[] | undefined {
   const states = hosts.flatMap(host => {
     const lease = options.before?.leases.get(host)
     return lease === undefined ? [] : [interpretLease(host, lease)]
   })
-  return states.length === hosts.length && states.every(state => canTakeLease(state, options)) ? states : undefined
+  return states.length === hosts.length && states.every(state => canTakeLease(state, options))
+    ? states
+    : undefined
 }
 
 /** True if the competing holder is gone or withdraws shortly. False if the holder keeps the lease or finishes a run. */
@@ -205,7 +213,10 @@ async function tryTakeAll(
         ...{ how: 'withdrawn', at: holder.since, who: holder.who },
         ...(before && { before }),
       }
-      const { untold } = await createLease(new Map([[host, fence]]), continued, sessions).end(how, steppedBack)
+      const { untold } = await createLease(new Map([[host, fence]]), continued, sessions).end(
+        how,
+        steppedBack,
+      )
       if (untold.length > 0) unsure.add(host)
     }),
   )
@@ -246,7 +257,9 @@ interface SuspendedFreeze {
 function findFreeze({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
   if (state === 'frozen' && holder !== undefined)
     return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
-  return state === 'free' || holder?.frozen === undefined ? undefined : shortenFreeze(holder.frozen, ageSeconds)
+  return state === 'free' || holder?.frozen === undefined
+    ? undefined
+    : shortenFreeze(holder.frozen, ageSeconds)
 }
 
 function shortenFreeze(freeze: Holder, bySeconds: number): Holder {
@@ -256,7 +269,10 @@ function shortenFreeze(freeze: Holder, bySeconds: number): Holder {
     : { ...freeze, ttlSeconds: Math.max(0, Math.round(ttlSeconds - bySeconds)) }
 }
 
-function canTakeLease({ state, holder }: HostLease, { continues, isGone, mayPass }: TakeLeaseOptions): boolean {
+function canTakeLease(
+  { state, holder }: HostLease,
+  { continues, isGone, mayPass }: TakeLeaseOptions,
+): boolean {
   if (state === 'free') return true
   if (state === 'frozen') return holder !== undefined && mayPass?.(holder) === true
   if (holder === undefined || !continues.includes(holder.run)) return false

@@ -125,7 +125,11 @@ export function pickAuditFields({ who, from, ci, run, backup, plan, name, reason
 
 type LeaseRequest = Parameters<NonNullable<Awaited<ReturnType<Sessions['to']>>['lease']>>[0]
 
-export async function sendLeaseRequest(host: HostName, sessions: Sessions, request: LeaseRequest): Promise<LeaseStatus> {
+export async function sendLeaseRequest(
+  host: HostName,
+  sessions: Sessions,
+  request: LeaseRequest,
+): Promise<LeaseStatus> {
   const session = await sessions.to(host)
   if (session.lease === undefined) throw new Error(`the session with ${host} knows no leases`)
   return session.lease(request)

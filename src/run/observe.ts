@@ -79,7 +79,10 @@ export async function readFactsFromHosts(
           const answer =
             exit?.code === undefined ? undefined : parseFactOutput(fact, { ...exit, asking }, ref.args, world)
           if (answer === undefined) {
-            untold.set(key, fact.secret ? 'its answer is secret and was not as expected' : describeFailedQuery(exit, world))
+            untold.set(
+              key,
+              fact.secret ? 'its answer is secret and was not as expected' : describeFailedQuery(exit, world),
+            )
             continue
           }
           facts.set(key, answer)
@@ -115,7 +118,11 @@ export interface FactQuery {
 const queryCache = new WeakMap<World, Map<string, FactQuery>>()
 
 /** Builds the command that reads a fact. @throws UnboundValueError if a late value is unavailable */
-export async function buildFactQuery(ref: FactRef, world: World, late: LateFactReader = rejectLateFact): Promise<FactQuery> {
+export async function buildFactQuery(
+  ref: FactRef,
+  world: World,
+  late: LateFactReader = rejectLateFact,
+): Promise<FactQuery> {
   const key = factKey(ref)
   let cache = queryCache.get(world)
   if (!cache) queryCache.set(world, (cache = new Map<string, FactQuery>()))
@@ -154,7 +161,9 @@ function describeFailedQuery(exit: Exit | undefined, { redact }: World): string 
     .map(text => text?.trim())
     .find(text => text !== undefined && text !== '')
   const lastLine =
-    output === undefined ? 'no output' : redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
+    output === undefined
+      ? 'no output'
+      : redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
   return exit?.code === undefined
     ? `the question was not answered (${lastLine})`
     : `the question ended with ${exit.code} (${lastLine})`

@@ -10,7 +10,8 @@ export interface Redact {
 }
 
 /** Matches control and invisible characters, except tab and newline. */
-const INVISIBLE = /[\u0000-\u0008\u000B-\u001F\u007F-\u009F\u00AD\u200B-\u200F\u202A-\u202E\u2060-\u2069\uFEFF]/
+const INVISIBLE =
+  /[\u0000-\u0008\u000B-\u001F\u007F-\u009F\u00AD\u200B-\u200F\u202A-\u202E\u2060-\u2069\uFEFF]/
 
 const MASK = '‹masked›'
 /** Minimum length of a masked secret. Shorter ones would match ordinary text, and no supported product accepts them. */

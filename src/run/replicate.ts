@@ -158,7 +158,10 @@ function trackRemoteCopies(
   }
   /** True if a file has a large backlog or was never uploaded. A resume elsewhere needs all files. */
   const isUrgent = (): boolean =>
-    [...files].some(([file, { length }]) => length - (sizes.get(file)?.bytes ?? -URGENT_BACKLOG_BYTES) >= URGENT_BACKLOG_BYTES)
+    [...files].some(
+      ([file, { length }]) =>
+        length - (sizes.get(file)?.bytes ?? -URGENT_BACKLOG_BYTES) >= URGENT_BACKLOG_BYTES,
+    )
   return {
     isUrgent,
     needsUpload: (): boolean => failures < MAX_FAILURES && pendingChunks().length > 0,
@@ -259,7 +262,11 @@ export async function fetchReplica(
 }
 
 /** Downloads a replicated file without decoding it. */
-async function downloadEncoded(host: HostName, path: string, sessions: Sessions): Promise<Buffer | undefined> {
+async function downloadEncoded(
+  host: HostName,
+  path: string,
+  sessions: Sessions,
+): Promise<Buffer | undefined> {
   const session = await sessions.to(host)
   const pieces: Uint8Array[] = []
   for (let offset = 0; ;) {

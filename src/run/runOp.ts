@@ -7,7 +7,7 @@ import type { Failure } from './event.ts'
 import { getObservedValue } from './observe.ts'
 import { runCopyOp } from './copyOp.ts'
 import { runTransferOp } from './transfer.ts'
-import { LAST_LINES, maskAndSplitLine } from './shown.ts'
+import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
 import { waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
@@ -91,7 +91,8 @@ async function runEffect(
   const host = op.on ?? step.host
   const shown = showOp(op)
   const session = await context.unlessBroken(context.sessions.to(host))
-  const send = 'exec' in op ? await bindCommandEffect(step, op, position, context) : await bindWriteEffect(op, context)
+  const send =
+    'exec' in op ? await bindCommandEffect(step, op, position, context) : await bindWriteEffect(op, context)
   record({ kind: 'op-started', step: step.id, op: position.op, host, shown })
   const output: string[] = []
   let fatal: string | undefined
@@ -176,7 +177,10 @@ export function jobName(runId: string, step: Step, attempt: number, op: number):
 }
 
 /** Prepares a file write. Writes are atomic, so a write with an unknown result is safe to repeat. */
-async function bindWriteEffect(op: Extract<Op, { write: string }>, context: StepContext): Promise<BoundEffect> {
+async function bindWriteEffect(
+  op: Extract<Op, { write: string }>,
+  context: StepContext,
+): Promise<BoundEffect> {
   const content = Buffer.from(await bindValue(op.content, context.world, createLateFactReader(context)))
   return { sendTo: session => session.write(op.write, content, op.mode) }
 }

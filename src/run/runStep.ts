@@ -8,7 +8,13 @@ import type { Failure } from './event.ts'
 import type { StepRun } from './fold.ts'
 import { type InDoubtFailure, runOp } from './runOp.ts'
 import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
-import { readChecks, explainFactValue, waitForSelfRecovery, waitForBlockingOperations, waitUntil } from './waitFor.ts'
+import {
+  readChecks,
+  explainFactValue,
+  waitForSelfRecovery,
+  waitForBlockingOperations,
+  waitUntil,
+} from './waitFor.ts'
 
 /** Maximum wait for the goal after an operator aborted the command. */
 const WAIT_AFTER_ABORT_SECONDS = 30
@@ -152,7 +158,12 @@ export async function finishStep(step: Step, from: StepProgress, context: StepCo
  * Runs the step, with retries, until its goal is met.
  * @throws StepFailed, or another error that `toFailure` converts
  */
-async function runAttempts(step: Step, from: StepProgress, midway: boolean, context: StepContext): Promise<void> {
+async function runAttempts(
+  step: Step,
+  from: StepProgress,
+  midway: boolean,
+  context: StepContext,
+): Promise<void> {
   const { record } = context
   let { attempt, ended, open } = from
   let retries = step.retries ?? 0
@@ -268,7 +279,10 @@ async function runOps(
   return undefined
 }
 
-async function verifyChecks(checks: readonly Check[], { cache, unlessBroken }: StepContext): Promise<boolean> {
+async function verifyChecks(
+  checks: readonly Check[],
+  { cache, unlessBroken }: StepContext,
+): Promise<boolean> {
   if (checks.length === 0) return true
   const { facts } = await unlessBroken(cache.ask(checks))
   return checks.every(check => checkHolds(check, facts))

@@ -165,7 +165,11 @@ export class Scheduler {
 
   private dropStepsOfFailedHosts(): void {
     this.recorder.hasNewFailure = false
-    const remaining = listContinuableSteps(this.plan, this.recorder.failing.hosts(), id => this.stateOf(id) === 'done')
+    const remaining = listContinuableSteps(
+      this.plan,
+      this.recorder.failing.hosts(),
+      id => this.stateOf(id) === 'done',
+    )
     this.reducedNeeds.clear()
     for (const { id, needs } of remaining) this.reducedNeeds.set(id, needs)
     for (const id of [...this.waiting.keys()]) {

@@ -67,15 +67,23 @@ export async function runTransferOp(
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-type TransferRunner = (startMeter: (size: number | undefined) => Meter, log: (line: string) => void) => Promise<void>
+type TransferRunner = (
+  startMeter: (size: number | undefined) => Meter,
+  log: (line: string) => void,
+) => Promise<void>
 
 /** Returns the function that performs the transfer, or undefined if no store or local file access is available. */
-function selectTransferRunner(op: Transfer | FileUpload, host: HostName, context: StepContext): TransferRunner | undefined {
+function selectTransferRunner(
+  op: Transfer | FileUpload,
+  host: HostName,
+  context: StepContext,
+): TransferRunner | undefined {
   const { openStore, stream } = context.world
   if ('store' in op)
     return (
       openStore &&
-      ((startMeter, log) => runStoreTransfer(op, host, openStore(op.store, context.sessions), context, startMeter, log))
+      ((startMeter, log) =>
+        runStoreTransfer(op, host, openStore(op.store, context.sessions), context, startMeter, log))
     )
   return (
     stream &&

@@ -4,7 +4,7 @@ import type { Bytes, Store, StoredRecord } from './store.ts'
 import { StoreError } from './store.ts'
 import type { Meter } from './meter.ts'
 import { CorruptArchiveError, readTar } from './readTar.ts'
-import { verifyRegistryArchive } from './imagesIn.ts'
+import { verifyRegistryArchive } from './verifyRegistryArchive.ts'
 
 /** Result of verifying one stored file. */
 export interface VerifiedArchive {

@@ -93,7 +93,11 @@ export async function waitUntil(
       return unreachable.size > 0 || JSON.stringify(facts.get(factKey(last))) !== before
     }
     do {
-      startedMs += await sleepAndDetectClockJump(Math.min(pauseMs, deadlineMs() - clock.now()), context, isReadOnly)
+      startedMs += await sleepAndDetectClockJump(
+        Math.min(pauseMs, deadlineMs() - clock.now()),
+        context,
+        isReadOnly,
+      )
       pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MAX_MS)
     } while (
       pollsLastOnly &&
@@ -104,7 +108,12 @@ export async function waitUntil(
   }
 }
 
-function describeUnmetCheck(missing: Check, observed: Observed, elapsedSeconds: number, context: StepContext): Failure {
+function describeUnmetCheck(
+  missing: Check,
+  observed: Observed,
+  elapsedSeconds: number,
+  context: StepContext,
+): Failure {
   const connectionError = observed.unreachable.get(missing.host)
   if (connectionError)
     return {

@@ -42,7 +42,10 @@ export async function watchWorkers(
               missed.set(other, count)
               if (count >= MAX_MISSED_POLLS) await resumeWorkflowsOf(other, DBOS, log)
             } finally {
-              await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [WORKER_LOCK_CLASS, other])
+              await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [
+                WORKER_LOCK_CLASS,
+                other,
+              ])
             }
           }
         }
@@ -72,7 +75,11 @@ const listPendingWorkflows = (DBOS: Dbos['DBOS'], executorId?: string) =>
   })
 
 /** Call only while holding the dead worker's lock, so that two workers do not take over the same workflows. */
-async function resumeWorkflowsOf(deadWorker: string, DBOS: Dbos['DBOS'], log: (text: string) => void): Promise<void> {
+async function resumeWorkflowsOf(
+  deadWorker: string,
+  DBOS: Dbos['DBOS'],
+  log: (text: string) => void,
+): Promise<void> {
   for (const { workflowID, queueName } of await listPendingWorkflows(DBOS, deadWorker)) {
     log(`${workflowID} is resumed: its worker ${deadWorker} is gone\n`)
     await DBOS.resumeWorkflow(workflowID, queueName === undefined ? {} : { queueName })

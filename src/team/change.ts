@@ -47,7 +47,12 @@ export interface ChangeStages {
     plan: string,
     approvals: readonly Approval[],
   ) => Promise<StageResult | null>
-  readonly apply: (id: string, request: ChangeRequest, plan: string, approvals: readonly Approval[]) => Promise<StageResult>
+  readonly apply: (
+    id: string,
+    request: ChangeRequest,
+    plan: string,
+    approvals: readonly Approval[],
+  ) => Promise<StageResult>
 }
 
 const APPROVAL_TIMEOUT_SECONDS = 30 * 86_400
@@ -58,7 +63,10 @@ const MAX_REPLANS = 20
  * Creates the durable workflow that plans a change, waits for approvals and applies the plan. DBOS stores each step's
  * result and reruns interrupted steps.
  */
-export function createChangeWorkflow({ DBOS }: Dbos, stages: ChangeStages): (request: ChangeRequest) => Promise<StageResult> {
+export function createChangeWorkflow(
+  { DBOS }: Dbos,
+  stages: ChangeStages,
+): (request: ChangeRequest) => Promise<StageResult> {
   return async request => {
     const id = DBOS.workflowID ?? ''
     let approvals: readonly Approval[] = []
@@ -72,7 +80,9 @@ export function createChangeWorkflow({ DBOS }: Dbos, stages: ChangeStages): (req
         })
         if (missing === null) break
         if (missing.code !== exits.unanswered) return missing
-        const message = await DBOS.recv<ChangeMessage>(workflowNames.heard, { timeoutSeconds: APPROVAL_TIMEOUT_SECONDS })
+        const message = await DBOS.recv<ChangeMessage>(workflowNames.heard, {
+          timeoutSeconds: APPROVAL_TIMEOUT_SECONDS,
+        })
         if (message === null)
           return { code: exits.unanswered, said: `nobody answered for 30 days\n${missing.said}` }
         if (message.kind === 'withdrawn')

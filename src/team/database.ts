@@ -46,7 +46,8 @@ function requireLocalDatabaseUrl(io: Io): string {
 }
 
 async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string | undefined> {
-  const reference = databaseFlag ?? ((io.env[DATABASE_VARIABLE] ?? '') === '' ? undefined : `env:${DATABASE_VARIABLE}`)
+  const reference =
+    databaseFlag ?? ((io.env[DATABASE_VARIABLE] ?? '') === '' ? undefined : `env:${DATABASE_VARIABLE}`)
   if (reference === undefined) return undefined
   const isUrl = /^postgres(ql)?:\/\//.test(reference)
   const url = isUrl

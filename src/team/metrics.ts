@@ -13,7 +13,10 @@ export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'
     try {
       const requests = await TeamClient.open(url)
       try {
-        writeFileSync(`${path}.part`, formatMetrics(await requests.list(MAX_CHANGES_COUNTED), await requests.schedules()))
+        writeFileSync(
+          `${path}.part`,
+          formatMetrics(await requests.list(MAX_CHANGES_COUNTED), await requests.schedules()),
+        )
         renameSync(`${path}.part`, path)
       } finally {
         await requests.close()
@@ -40,7 +43,9 @@ export function formatMetrics(changes: readonly TeamChange[], schedules: readonl
     metric(
       'runbook_team_changes',
       'Number of unfinished changes.',
-      OPEN_STAGES.map(stage => `{stage="${stage}"} ${changes.filter(change => change.stage === stage).length}`),
+      OPEN_STAGES.map(
+        stage => `{stage="${stage}"} ${changes.filter(change => change.stage === stage).length}`,
+      ),
     ),
     metric(
       'runbook_team_schedule_wrong',

@@ -3,7 +3,7 @@ import type { DBOSClient } from '@dbos-inc/dbos-sdk'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { StageResult, ChangeMessage, PlanResult, ChangeRequest } from './change.ts'
 import { databaseUnreachableError, createDatabaseConnection, loadDbos } from './dbos.ts'
-import type { ScheduleResult } from './look.ts'
+import type { ScheduleResult } from './scheduledTask.ts'
 import { DBOS_APPLICATION, workflowNames } from './names.ts'
 import type { Schedule } from './settings.ts'
 
@@ -127,7 +127,10 @@ export class TeamClient {
 
   /** @throws Quit if there is no change with this id */
   async find(id: string): Promise<TeamChange & { readonly plan?: string; readonly said: string }> {
-    const [found] = await this.#client.listWorkflows({ workflowIDs: [id], workflowName: workflowNames.change })
+    const [found] = await this.#client.listWorkflows({
+      workflowIDs: [id],
+      workflowName: workflowNames.change,
+    })
     if (found === undefined)
       throw new Quit('usage', `there is no change '${id}'`, 'runbook team list shows them')
     const steps = await this.#steps(id)

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import schema from '../../schemas/team.schema.json' with { type: 'json' }
 import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
-import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/frame.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { findLineStarts } from '../playbook/lines.ts'
 import { getSeverity } from '../playbook/pages.ts'
 import { readText } from '../playbook/read.ts'
@@ -45,7 +45,9 @@ export function readTeamSettings(io: Pick<Io, 'cwd' | 'err' | 'coloured'>): Team
   if (root === undefined || !isValid || all.length > 0) {
     const at = { file: TEAM_FILE, source, lines: findLineStarts(source) }
     const diagnostics = sortDiagnostics(
-      all.map(problem => createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) })),
+      all.map(problem =>
+        createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+      ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
     throw new Quit('invalid', `${TEAM_FILE}: ${formatDiagnosticCounts(diagnostics)}; nothing was done`)

@@ -3,7 +3,12 @@ import { isAbsolute, join, relative, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readSavedPlan } from '../plan/saved.ts'
 import type { HostLease } from '../run/leaseState.ts'
-import { approvalsPath, requireSignatures, RULES_FILE, readApprovalRules } from '../workflow/review/approvals.ts'
+import {
+  approvalsPath,
+  requireSignatures,
+  RULES_FILE,
+  readApprovalRules,
+} from '../workflow/review/approvals.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { Approval, StageResult, ChangeStages, ChangeRequest } from './change.ts'
@@ -88,7 +93,13 @@ export function ensureWorkflowFolder(kind: 'changes' | 'schedules', id: string, 
   return folder
 }
 
-function checkApprovals(file: string, path: string, plan: string, rulesFrom: string, io: Io): StageResult | null {
+function checkApprovals(
+  file: string,
+  path: string,
+  plan: string,
+  rulesFrom: string,
+  io: Io,
+): StageResult | null {
   try {
     const rules = readApprovalRules(rulesFrom, file, io)
     if (rules === undefined)
@@ -175,7 +186,11 @@ export async function runOrResume(work: ResumableCommand, io: Pick<Io, 'cwd'>): 
   }
 }
 
-function startOrResumeArgs(work: ResumableCommand, run: RunFolder | undefined, host: string | undefined): readonly string[] {
+function startOrResumeArgs(
+  work: ResumableCommand,
+  run: RunFolder | undefined,
+  host: string | undefined,
+): readonly string[] {
   // A run that was killed before its first step may still lock hosts. Abandon that run, then start again.
   if (run !== undefined) return run.isBegun ? ['resume', run.id] : ['abandon', run.id, '--yes']
   return host === undefined ? work.begin : ['resume', `--from-host=${host}`, work.file]
@@ -199,7 +214,10 @@ function findNewestRun(runsDir: string): RunFolder | undefined {
 }
 
 /** Returns a host whose lock belongs to an active or interrupted run of this plan. */
-async function findHostLockedByPlan({ digest, file }: ResumableCommand, cwd: string): Promise<string | undefined> {
+async function findHostLockedByPlan(
+  { digest, file }: ResumableCommand,
+  cwd: string,
+): Promise<string | undefined> {
   if (digest === undefined) return undefined
   const { out } = await spawnRunbook(['lock', 'status', file, '--json'], cwd)
   try {

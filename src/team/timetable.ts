@@ -2,14 +2,23 @@ import type { ScheduledWorkflowFn } from '@dbos-inc/dbos-sdk'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { Dbos } from './dbos.ts'
-import { type ScheduleResult, haveProblemsChanged, runScheduledTask, sendNotification } from './look.ts'
+import {
+  type ScheduleResult,
+  haveProblemsChanged,
+  runScheduledTask,
+  sendNotification,
+} from './scheduledTask.ts'
 import { workflowNames } from './names.ts'
 import { type Schedule, TEAM_FILE } from './settings.ts'
 
 type ScheduleWorkflow = (at: Date, schedule: unknown) => Promise<ScheduleResult>
 
 /** Creates the workflow for one occurrence of a schedule. Sends a notification if the problems differ from the last run. */
-export function createScheduleWorkflow({ DBOS }: Dbos, command: readonly string[] | undefined, io: Io): ScheduleWorkflow {
+export function createScheduleWorkflow(
+  { DBOS }: Dbos,
+  command: readonly string[] | undefined,
+  io: Io,
+): ScheduleWorkflow {
   return async (_, context) => {
     const schedule = context as Schedule
     const id = DBOS.workflowID ?? ''
@@ -24,7 +33,8 @@ export function createScheduleWorkflow({ DBOS }: Dbos, command: readonly string[
     if (!haveProblemsChanged(result, last?.output as ScheduleResult | undefined)) return result
     await DBOS.runStep(
       async () => {
-        const problem = command === undefined ? undefined : await sendNotification(command, schedule, result, io)
+        const problem =
+          command === undefined ? undefined : await sendNotification(command, schedule, result, io)
         io.err(
           `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
         )

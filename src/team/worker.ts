@@ -6,7 +6,13 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { watchWorkers } from './alive.ts'
 import { createChangeWorkflow } from './change.ts'
 import { stopAllChildren } from './child.ts'
-import { databaseUnreachableError, type DatabaseConnection, createDatabaseConnection, type Dbos, loadDbos } from './dbos.ts'
+import {
+  databaseUnreachableError,
+  type DatabaseConnection,
+  createDatabaseConnection,
+  type Dbos,
+  loadDbos,
+} from './dbos.ts'
 import { writeMetrics } from './metrics.ts'
 import { DBOS_APPLICATION, workflowNames } from './names.ts'
 import { readTeamSettings } from './settings.ts'

@@ -2,7 +2,7 @@ import { type Fence, Fenced, FENCED_CODE } from '../hosts/agent/lease.ts'
 import { CHECK_TIMEOUT_SECONDS } from '../hosts/protocol/batch.ts'
 import type { BatchCall, BatchEventWord } from '../hosts/protocol/batchCalls.ts'
 import type { Session } from '../hosts/session.ts'
-import { buildPathProbe } from '../plan/pathLook.ts'
+import { buildPathProbe } from '../plan/pathProbe.ts'
 import { judgeAnswer } from '../plan/shellCheck.ts'
 import type { Exit } from '../plan/fact.ts'
 

@@ -1,7 +1,7 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import type { Plan } from '../plan/step.ts'
 import { type Fault, faultKinds } from './faults.ts'
-import type { TimeoutFault } from './late.ts'
+import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulationSetup } from './play.ts'
 import type { Rehearsal } from './rehearse.ts'

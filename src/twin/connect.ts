@@ -12,7 +12,13 @@ import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { VirtualClock } from './clock.ts'
-import { applyRunStoreAction, applyLeaseAction, isFenceCurrent, ensureLeaseState, emptyLeaseState } from './lease.ts'
+import {
+  applyRunStoreAction,
+  applyLeaseAction,
+  isFenceCurrent,
+  ensureLeaseState,
+  emptyLeaseState,
+} from './lease.ts'
 import type { Estate, EstateHost, CommandModel, MutableJson, PendingCommand } from './estate.ts'
 
 export interface TwinOptions {
@@ -27,7 +33,12 @@ export interface TwinOptions {
 }
 
 const NOT_MODELLED_CODE = 127
-const TIMEOUT_RESULT: Exit = { code: TIMED_OUT, stdout: '', stderr: 'stopped at its time limit', timedOut: true }
+const TIMEOUT_RESULT: Exit = {
+  code: TIMED_OUT,
+  stdout: '',
+  stderr: 'stopped at its time limit',
+  timedOut: true,
+}
 const unknownResult = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
 
 /** Opens sessions to simulated hosts. Like real hosts, these remember jobs by name across controller restarts. */
@@ -126,7 +137,9 @@ export function connectTwin(
           asked = []
         }
         guard()
-        return exits.map(exit => (exit.timedOut ? unknownResult('the question was not answered in time') : exit))
+        return exits.map(exit =>
+          exit.timedOut ? unknownResult('the question was not answered in time') : exit,
+        )
       },
       exec,
       async write(path, content, mode, fence) {
@@ -188,7 +201,8 @@ export function connectTwin(
       const known = host.jobs[job] as unknown as { exit?: Exit } | undefined
       let ended: Promise<Exit>
       if (known?.exit) ended = Promise.resolve(known.exit)
-      else if (known) ended = running.get(key) ?? Promise.resolve(unknownResult('the job is gone and left no exit'))
+      else if (known)
+        ended = running.get(key) ?? Promise.resolve(unknownResult('the job is gone and left no exit'))
       else if (attachOnly) return unknownResult('the host knows no such job')
       else {
         assertLeaseCurrent(host, fence)

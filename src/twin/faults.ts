@@ -116,9 +116,10 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
       } catch (error) {
         // If only the reply was lost, the host still runs the rest of the batch.
         if (fault?.kind === 'reply-lost' || fault?.kind === 'killed-after')
-          await runBatchSequentially(session, { steps: batch.steps.slice(finishedSteps), listener: silentListener }).catch(
-            () => undefined,
-          )
+          await runBatchSequentially(session, {
+            steps: batch.steps.slice(finishedSteps),
+            listener: silentListener,
+          }).catch(() => undefined)
         throw error
       }
     }

@@ -17,7 +17,11 @@ export function isFenceCurrent(host: EstateHost, fence: Fence): boolean {
 }
 
 /** Simulates the shell function `rb_lease`. An uptime below the last heartbeat means that the host has rebooted. */
-export function applyLeaseAction(custody: HostLeaseState, action: LeaseAction, uptimeSeconds: number): LeaseStatus {
+export function applyLeaseAction(
+  custody: HostLeaseState,
+  action: LeaseAction,
+  uptimeSeconds: number,
+): LeaseStatus {
   const { leases, audit } = custody
   const newest = leases.at(-1)
   const isFree = newest === undefined || newest.ended !== undefined
@@ -45,7 +49,10 @@ export function applyLeaseAction(custody: HostLeaseState, action: LeaseAction, u
 }
 
 /** Simulates the shell function `rb_keep`, which stores run records on a host. */
-export function applyRunStoreAction({ kept }: HostLeaseState, action: RunStoreAction): Uint8Array | undefined {
+export function applyRunStoreAction(
+  { kept }: HostLeaseState,
+  action: RunStoreAction,
+): Uint8Array | undefined {
   if (action.verb === 'list') {
     const runs = Object.keys(kept).flatMap(path => /^([^/]+)\/plan\.kept$/.exec(path)?.[1] ?? [])
     return Buffer.from(runs.map(run => `${run}\n`).join(''))

@@ -14,9 +14,9 @@ import { connectTwin, type TwinOptions } from './connect.ts'
 import { simulateImageCopy, createSimulatedStore } from './store.ts'
 import type { Estate, CommandModel } from './estate.ts'
 import { type CallCounter, type Fault, ControllerKilled, injectFault } from './faults.ts'
-import { type TimeoutFault, injectTimeout } from './late.ts'
+import { type TimeoutFault, injectTimeout } from './timeouts.ts'
 import { findSecretLeaks, recordSecrets } from './leaks.ts'
-import type { IdleState, Checkpoint } from './rests.ts'
+import type { IdleState, Checkpoint } from './checkpoints.ts'
 
 export interface SimulationSetup {
   readonly estate: Estate
@@ -185,7 +185,10 @@ export async function simulateFromCheckpoint(
 
 function replayEvents(plan: Plan, events: readonly Event[], before?: Run): Run {
   const [first] = events
-  return applyEvents(before ?? createRunState(REHEARSAL_RUN_ID, plan, first?.kind === 'run-started' ? first.plan : ''), events)
+  return applyEvents(
+    before ?? createRunState(REHEARSAL_RUN_ID, plan, first?.kind === 'run-started' ? first.plan : ''),
+    events,
+  )
 }
 
 const serializeSteps = ({ steps }: Run): string => JSON.stringify([...steps])

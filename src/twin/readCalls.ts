@@ -180,7 +180,13 @@ function parseCheckRole(word: string): CheckRole {
   return word
 }
 
-function parseLeaseAction([verb, epoch = '', nonce = '', record = '', audit = '']: readonly string[]): LeaseAction {
+function parseLeaseAction([
+  verb,
+  epoch = '',
+  nonce = '',
+  record = '',
+  audit = '',
+]: readonly string[]): LeaseAction {
   const records = { record: unescapeText(record), audit: unescapeText(audit) }
   switch (verb) {
     case 'look':

@@ -59,7 +59,8 @@ export async function rehearse(
       if (!isWanted(fault)) continue
       cases += 1
       onCase?.()
-      if (canonicalFault(fault, whole.calls) !== fault && isWanted(canonicalFault(fault, whole.calls))) continue
+      if (canonicalFault(fault, whole.calls) !== fault && isWanted(canonicalFault(fault, whole.calls)))
+        continue
       played += 1
       const { end, leaks } = await play([fault])
       for (const leak of leaks) leaking.add(leak)

@@ -150,7 +150,8 @@ function serveConnection(
       sessions -= 1
     })
     channelSession.on('exec', (acceptExec, rejectExec, { command }) => {
-      if (command === shellStartCommand(host.sudo)) serveShell(acceptExec(), host, session, jobs, options, drop)
+      if (command === shellStartCommand(host.sudo))
+        serveShell(acceptExec(), host, session, jobs, options, drop)
       else rejectExec()
     })
   })

@@ -6,7 +6,7 @@ import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../hosts/agent/scripts.ts'
 import { formatMarker } from '../hosts/protocol/scan.ts'
 import type { CommandLine, Session } from '../hosts/session.ts'
 import { SUDO_MARKERS } from '../hosts/login/sudo.ts'
-import { buildPathProbe } from '../plan/pathLook.ts'
+import { buildPathProbe } from '../plan/pathProbe.ts'
 import { createCallParser } from './readCalls.ts'
 import type { AgentCall } from '../hosts/protocol/calls.ts'
 import { createBatchInterpreter } from './batch.ts'
@@ -121,7 +121,10 @@ export function serveShell(
           return
         }
         if (job?.failed !== undefined) throw job.failed
-        writeOutput(bytesFromOffset(job?.exit?.stdout, call.out), bytesFromOffset(job?.exit?.stderr, call.err))
+        writeOutput(
+          bytesFromOffset(job?.exit?.stdout, call.out),
+          bytesFromOffset(job?.exit?.stderr, call.err),
+        )
         endCall(call, ...jobStateWords(job))
         return
       }
@@ -286,7 +289,13 @@ export function serveShell(
 }
 
 /** Starts a job. Output is sent only after the job ends, because streamed lines may differ from the final output. */
-function startJob(session: Session, name: string, line: CommandLine, seconds: number, fence: Fence | undefined): Job {
+function startJob(
+  session: Session,
+  name: string,
+  line: CommandLine,
+  seconds: number,
+  fence: Fence | undefined,
+): Job {
   const running = session.exec(line, {
     job: name,
     timeoutMs: seconds * 1000,

@@ -1,12 +1,12 @@
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan } from '../plan/step.ts'
 import type { TwinOptions } from './connect.ts'
-import { type CaseOutcome, findStoppingPoint, classifyOutcome, normalizeEstate } from './ends.ts'
+import { type CaseOutcome, findStoppingPoint, classifyOutcome, normalizeEstate } from './outcomes.ts'
 import type { Fault } from './faults.ts'
-import type { TimeoutFault } from './late.ts'
+import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
 import { type SimulatedRun, simulateFromCheckpoint, type SimulationSetup } from './play.ts'
-import { hashIdleState, type Checkpoint, createCheckpoint } from './rests.ts'
+import { hashIdleState, type Checkpoint, createCheckpoint } from './checkpoints.ts'
 
 /** The faults of one test case. The first fault hits the initial run, and the second hits the resume. */
 export type FaultCase = readonly (Fault | TimeoutFault)[]
@@ -18,7 +18,9 @@ export interface Trials {
    * Simulates one case, from the last checkpoint before its first fault until the outcome is known. Returns only leaks
    * that earlier cases could not have reported.
    */
-  readonly play: (faults: FaultCase) => Promise<{ readonly end: CaseOutcome; readonly leaks: readonly string[] }>
+  readonly play: (
+    faults: FaultCase,
+  ) => Promise<{ readonly end: CaseOutcome; readonly leaks: readonly string[] }>
 }
 
 interface KnownOutcome {

@@ -1,5 +1,5 @@
 import * as overview from './overview.ts'
-import { escapeReportForDisplay } from './seen.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 
 /** A finding or risk attached to a line of the playbook. */
@@ -22,7 +22,11 @@ export interface HostLocations {
 }
 
 /** Lists findings and risks, most severe first. Items without a location point to line 1 of the playbook. */
-export function buildAnnotations(rawReport: PlanReport, playbook: string, places: HostLocations): readonly Annotation[] {
+export function buildAnnotations(
+  rawReport: PlanReport,
+  playbook: string,
+  places: HostLocations,
+): readonly Annotation[] {
   const report = escapeReportForDisplay(rawReport)
   const rank = { error: 0, warning: 1, note: 2 }
   const found = report.findings.map(({ finding, place }): Annotation => {

@@ -5,8 +5,8 @@ import type { Check, Command, FactRef, Host, Op, Step, Value } from '../plan/ste
 import { replaceInvisible, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { BASH_HEAD } from './bashHead.ts'
 import * as overview from './overview.ts'
-import { getManualChecks, type FactDefinitions } from './paper.ts'
-import { escapeReportForDisplay } from './seen.ts'
+import { getManualChecks, type FactDefinitions } from './printableRunbook.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 
 /**
@@ -37,7 +37,9 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     '',
     "# host  user@address  port  jump host  how commands become root's",
     ...Object.values(hosts).map(host => renderHostLine(host, variables)),
-    ...[...variables.files].map(([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`),
+    ...[...variables.files].map(
+      ([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`,
+    ),
     ...pending.flatMap(step => renderStepFunction(report, step, variables, facts)),
     '',
     "echo 'All steps are done.'",
@@ -98,7 +100,12 @@ function renderHostLine({ name, user, address, port, jump, sudo }: Host, variabl
   return `host ${quote(name)} ${quoteForBash(`${user}@${address}`)} ${port} ${quote(jump ?? '')} ${root}${password}`
 }
 
-function renderStepFunction(report: PlanReport, step: Step, variables: ShellVariables, facts: FactDefinitions): readonly string[] {
+function renderStepFunction(
+  report: PlanReport,
+  step: Step,
+  variables: ShellVariables,
+  facts: FactDefinitions,
+): readonly string[] {
   const number = overview.getStepNumber(report, step)
   const { goal, requires } = getManualChecks(step)
   return [
@@ -107,10 +114,15 @@ function renderStepFunction(report: PlanReport, step: Step, variables: ShellVari
     `step_${number}() {`,
     ...[
       `title ${quote(`${number}. ${step.title}`)}`,
-      ...(step.given === undefined ? [] : [`${renderConditionPrompt(step.given, variables, facts)} || return 0`]),
-      ...(goal.length === 0 ? [] : [`if ${renderAllChecks(goal, variables, facts, 'held', 0)}; then return 0; fi`]),
+      ...(step.given === undefined
+        ? []
+        : [`${renderConditionPrompt(step.given, variables, facts)} || return 0`]),
+      ...(goal.length === 0
+        ? []
+        : [`if ${renderAllChecks(goal, variables, facts, 'held', 0)}; then return 0; fi`]),
       ...requires.map(
-        check => `${renderCheckPrompt(check, variables, facts, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
+        check =>
+          `${renderCheckPrompt(check, variables, facts, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
       ),
       ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
       ...step.run.flatMap(op => renderOperation(op, step, variables, facts)),
@@ -124,7 +136,12 @@ function renderStepFunction(report: PlanReport, step: Step, variables: ShellVari
   ]
 }
 
-function renderOperation(op: Op, step: Step, variables: ShellVariables, facts: FactDefinitions): readonly string[] {
+function renderOperation(
+  op: Op,
+  step: Step,
+  variables: ShellVariables,
+  facts: FactDefinitions,
+): readonly string[] {
   if ('ask' in op) return [`agree ${quote(escapeForDisplay(op.ask))}`]
   if ('await' in op)
     return op.await.map(
@@ -161,7 +178,11 @@ function renderCommandVariables(command: Command, variables: ShellVariables): re
 }
 
 /** Renders the commands that look up values known only at run time, such as join tokens. */
-function renderRuntimeLookups(values: readonly Value[], variables: ShellVariables, facts: FactDefinitions): readonly string[] {
+function renderRuntimeLookups(
+  values: readonly Value[],
+  variables: ShellVariables,
+  facts: FactDefinitions,
+): readonly string[] {
   const found = new Map<string, { readonly fact: FactRef; readonly pick: string }>()
   const visit = (value: Value): void => {
     if (typeof value === 'string') return
@@ -181,12 +202,19 @@ function renderRuntimeLookups(values: readonly Value[], variables: ShellVariable
   })
 }
 
-function renderCheckPrompt(check: Check, variables: ShellVariables, facts: FactDefinitions, mode: string, seconds: number): string {
+function renderCheckPrompt(
+  check: Check,
+  variables: ShellVariables,
+  facts: FactDefinitions,
+  mode: string,
+  seconds: number,
+): string {
   const probe = facts.get(check.fact)?.probe(check.args)
   if (probe === undefined) return `stop ${quote(`no question is called ${check.fact}`)}`
-  const assignments = [...renderRuntimeLookups(listCommandValues(probe), variables, facts), ...renderCommandVariables(probe, variables)].join(
-    '; ',
-  )
+  const assignments = [
+    ...renderRuntimeLookups(listCommandValues(probe), variables, facts),
+    ...renderCommandVariables(probe, variables),
+  ].join('; ')
   return `{ ${assignments}; judge ${mode} ${quote(check.host)} ${seconds} ${quote(showCheck(check))}; }`
 }
 

@@ -26,7 +26,11 @@ export interface MeasuredPath {
  * Returns undefined if no step ran, or if the run was interrupted and resumed.
  * @param tookSeconds wall-clock duration of the run
  */
-export function measureCriticalPath({ steps }: Plan, run: Run, tookSeconds: number): MeasuredPath | undefined {
+export function measureCriticalPath(
+  { steps }: Plan,
+  run: Run,
+  tookSeconds: number,
+): MeasuredPath | undefined {
   /** Maps each step to its timing. Barriers and skipped steps map to the timing of their latest dependency. */
   const timings = new Map<StepId, StepTiming | undefined>()
   const byPlace = new Map<string, StepTiming[]>()

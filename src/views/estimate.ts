@@ -43,7 +43,10 @@ export function estimateCriticalPath(steps: readonly Step[], paces?: Paces): rea
 }
 
 /** Simulates the schedule and returns the step that ends last, or undefined if there are no steps. */
-function scheduleSteps(steps: readonly Step[], getSeconds: (step: Step) => number): ScheduledStep | undefined {
+function scheduleSteps(
+  steps: readonly Step[],
+  getSeconds: (step: Step) => number,
+): ScheduledStep | undefined {
   const slots = new Map<StepId, ScheduledStep>()
   const lastByPlace = new Map<string, ScheduledStep>()
   let last: ScheduledStep | undefined

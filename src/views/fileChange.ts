@@ -47,12 +47,21 @@ function listLineEdits(step: Step, present: CurrentFiles): readonly FileChange[]
 }
 
 /** Shows three lines of context, or none if only the owner may read the file. */
-export function diffEditedFile(path: string, before: string | null, after: string, isOwnerOnly: boolean): string {
+export function diffEditedFile(
+  path: string,
+  before: string | null,
+  after: string,
+  isOwnerOnly: boolean,
+): string {
   const old = maskOldText(before ?? '', after, isOwnerOnly)
   return buildUnifiedDiff(path, before === null, old, after, isOwnerOnly ? 0 : 3).diff
 }
 
-function describeFileWrite(step: Step, op: Extract<Op, { write: string }>, present: CurrentFiles): FileChange {
+function describeFileWrite(
+  step: Step,
+  op: Extract<Op, { write: string }>,
+  present: CurrentFiles,
+): FileChange {
   const host = op.on ?? step.host
   const path = op.replaces ?? op.write
   const target = { step: step.id, host, path, mode: op.mode }
@@ -85,10 +94,19 @@ let lastPatch:
 
 function buildPatch(path: string, before: string | null | undefined, after: string): Patch {
   const old = maskOldText(before ?? '', after)
-  return { ...buildUnifiedDiff(path, before === null || before === undefined, old, after, 3), ...buildDiffNote(before, old) }
+  return {
+    ...buildUnifiedDiff(path, before === null || before === undefined, old, after, 3),
+    ...buildDiffNote(before, old),
+  }
 }
 
-function buildUnifiedDiff(path: string, isNew: boolean, old: string, after: string, context: number): CountedDiff {
+function buildUnifiedDiff(
+  path: string,
+  isNew: boolean,
+  old: string,
+  after: string,
+  context: number,
+): CountedDiff {
   const patch = createTwoFilesPatch(
     isNew ? '/dev/null' : `a${path}`,
     `b${path}`,

@@ -83,7 +83,11 @@ interface DetailLevel {
   readonly sections: 'all' | 'some' | 'none'
 }
 
-function renderAtDetailLevel(rows: readonly ProgressRow[], level: DetailLevel, options: FrameOptions): readonly string[] {
+function renderAtDetailLevel(
+  rows: readonly ProgressRow[],
+  level: DetailLevel,
+  options: FrameOptions,
+): readonly string[] {
   const { glyphs, paint, columns } = options
   const sections = [...new Set(rows.map(row => row.section))].map(name => ({
     name,
@@ -140,7 +144,8 @@ function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptio
   const { glyphs, paint, columns, nowMs } = options
   const spin = glyphs.spin[Math.floor(nowMs / 100) % glyphs.spin.length] ?? ''
   const failed = row.state === 'failed'
-  const time = row.sinceMs === undefined || failed ? '' : `  ${formatDuration(wholeSecondsBetween(row.sinceMs, nowMs))}`
+  const time =
+    row.sinceMs === undefined || failed ? '' : `  ${formatDuration(wholeSecondsBetween(row.sinceMs, nowMs))}`
   const end = `  ${row.host}${time}`
   const head = `  ${failed ? glyphs.failed : spin} ${truncate(row.title, Math.max(10, columns - 5 - end.length))}${end}`
   const below = row.note === undefined ? row.tail : [...row.tail, row.note]

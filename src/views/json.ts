@@ -2,7 +2,13 @@ import { canonicalJson } from '../plan/canonical.ts'
 import { listPendingFollowers } from '../plan/only.ts'
 import { escapeInvisibleInJson } from '../plan/visible.ts'
 import { computeMargins } from '../plan/quorum.ts'
-import { getPlanCriticalPath, estimatePlanDuration, countIfNeededSteps, countStepsWithHistory, countOpaqueSteps } from './overview.ts'
+import {
+  getPlanCriticalPath,
+  estimatePlanDuration,
+  countIfNeededSteps,
+  countStepsWithHistory,
+  countOpaqueSteps,
+} from './overview.ts'
 import { countForecasts, type PlanReport } from './text.ts'
 import { listRuntimeValues } from './unknowns.ts'
 
@@ -24,7 +30,11 @@ export function renderPlanJson(report: PlanReport): string {
     level: report.level,
     after: report.after,
     rehearsed: report.rehearsed,
-    counts: { ...countForecasts(report.outlooks), opaque: countOpaqueSteps(report), ...(ifNeeded > 0 && { ifNeeded }) },
+    counts: {
+      ...countForecasts(report.outlooks),
+      opaque: countOpaqueSteps(report),
+      ...(ifNeeded > 0 && { ifNeeded }),
+    },
     estimate: {
       ...estimatePlanDuration(report),
       ...(learnt > 0 && { learnt }),

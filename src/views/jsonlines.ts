@@ -4,7 +4,10 @@ import type { Event } from '../run/event.ts'
 import type { View } from './view.ts'
 
 /** Writes each event as one line of JSON; `run-started` also carries the format name. Notices go to `writeNotice`. */
-export function createJsonLinesView(write: (text: string) => void, writeNotice: (text: string) => void): View {
+export function createJsonLinesView(
+  write: (text: string) => void,
+  writeNotice: (text: string) => void,
+): View {
   return {
     show: (event: Event) =>
       write(

@@ -4,7 +4,7 @@ import { formatApproxDuration } from './layout.ts'
 import { escapeMarkup } from './markup.ts'
 import { describeRunCondition, describePlanSource } from './overview.ts'
 import type { ReportOrigin } from './sarif.ts'
-import { escapeReportForDisplay } from './seen.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 
 /**

@@ -3,7 +3,7 @@ import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
 import { describeFailure } from './failure.ts'
 import { abbreviateCommand, pluralize, formatDuration } from './layout.ts'
-import { escapePlanForDisplay } from './seen.ts'
+import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
 import { type FactDescriptions, describeWait } from './waiting.ts'
 
@@ -17,7 +17,11 @@ const doneLabels: { readonly [how in StepResult]: string } = {
 }
 
 /** Logs one plain line per event, for CI: no colours and no redrawing. Times are UTC. */
-export function createLogView(rawPlan: Plan, write: (text: string) => void, subjects: FactDescriptions = new Map()): View {
+export function createLogView(
+  rawPlan: Plan,
+  write: (text: string) => void,
+  subjects: FactDescriptions = new Map(),
+): View {
   const plan = escapePlanForDisplay(rawPlan)
   const steps = new Map(plan.steps.map((step, i) => [step.id, { step, position: i + 1 }]))
   const hostWidth = Math.min(24, Math.max(4, ...plan.steps.map(step => step.host.length)))

@@ -5,13 +5,13 @@ import { comparePlans, arePlansEqual } from '../plan/difference.ts'
 import { pluralize, formatMinutes } from './layout.ts'
 import { renderHostSections, renderOrderedStepList } from './markdownHosts.ts'
 import { renderCollapsible, escapeMarkdown } from './markdownText.ts'
-import { formatStepNumbers, formatGroupTitle } from './alike.ts'
-import { groupRiskRows } from './alikeRisks.ts'
+import { formatStepNumbers, formatGroupTitle } from './groupSteps.ts'
+import { groupRiskRows } from './groupRisks.ts'
 import * as overview from './overview.ts'
-import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './marginWords.ts'
+import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './quorumText.ts'
 import { renderMarkdownTable } from './markup.ts'
 import { describeDeferredWork } from './owed.ts'
-import { escapeReportForDisplay } from './seen.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
 import { countForecasts, type PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
 
@@ -108,7 +108,10 @@ export function getSeverityEmoji(report: PlanReport): string {
   return worst === 'error' ? '🔴' : worst === 'warning' ? '🟠' : '🟢'
 }
 
-function renderHeader(report: PlanReport, { playbook, saved, age, commit }: MarkdownOptions): readonly string[] {
+function renderHeader(
+  report: PlanReport,
+  { playbook, saved, age, commit }: MarkdownOptions,
+): readonly string[] {
   const { run, depend } = countForecasts(report.outlooks)
   const name = playbook.split('/').at(-1) ?? playbook
   const level = `${overview.describePlanSource(report)}${age === undefined ? '' : `, ${age} old`}`
@@ -144,7 +147,10 @@ function renderHeader(report: PlanReport, { playbook, saved, age, commit }: Mark
 }
 
 /** Returns no lines for a clean rehearsal, because the header already reports that. */
-function renderRehearsalFailures({ rehearsed }: PlanReport, { rows: maxRows = 20 }: MarkdownOptions): readonly string[] {
+function renderRehearsalFailures(
+  { rehearsed }: PlanReport,
+  { rows: maxRows = 20 }: MarkdownOptions,
+): readonly string[] {
   if (rehearsed === undefined || isRehearsalClean(rehearsed)) return []
   const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   return [
@@ -157,7 +163,10 @@ function renderRehearsalFailures({ rehearsed }: PlanReport, { rows: maxRows = 20
 
 const severityEmojis = { error: '🔴', warning: '🟠', note: '🟡' } as const
 
-function renderFindings(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
+function renderFindings(
+  report: PlanReport,
+  { rows: maxRows = Infinity }: MarkdownOptions,
+): readonly string[] {
   if (report.findings.length === 0) return []
   return [
     '',
@@ -189,7 +198,10 @@ function renderRisks(report: PlanReport, { rows: maxRows = Infinity }: MarkdownO
   ]
 }
 
-function renderQuorumTimeline(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
+function renderQuorumTimeline(
+  report: PlanReport,
+  { rows: maxRows = Infinity }: MarkdownOptions,
+): readonly string[] {
   const rows = overview.buildQuorumTimeline(report)
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (rows.length === 0) return []
@@ -202,7 +214,9 @@ function renderQuorumTimeline(report: PlanReport, { rows: maxRows = Infinity }: 
         .slice(0, maxRows)
         .map(row => [
           row.label === 'now' ? 'now' : `\`${row.label}\``,
-          ...names.map(name => boldIfNoSpare(row.after[name], formatQuorumCell(row.low[name], row.after[name]))),
+          ...names.map(name =>
+            boldIfNoSpare(row.after[name], formatQuorumCell(row.low[name], row.after[name])),
+          ),
         ]),
     ),
     ...renderOmittedCount(rows.length - maxRows),
@@ -258,13 +272,19 @@ function renderChangesSinceLastPush(
 }
 
 /** Lists the values that are only known at run time, in a collapsed block. */
-function renderRuntimeValues(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
+function renderRuntimeValues(
+  report: PlanReport,
+  { rows: maxRows = Infinity }: MarkdownOptions,
+): readonly string[] {
   const unknowns = listRuntimeValues(report)
   if (unknowns.length === 0) return []
   return renderCollapsible(`Known only later (${unknowns.length})`, [
     ...unknowns
       .slice(0, maxRows)
-      .map(unknown => `- \`${formatRuntimeValueName(unknown)}\` ${describeWhenKnown(report, unknown)}, \`${unknown.step}\``),
+      .map(
+        unknown =>
+          `- \`${formatRuntimeValueName(unknown)}\` ${describeWhenKnown(report, unknown)}, \`${unknown.step}\``,
+      ),
     ...renderOmittedCount(unknowns.length - maxRows),
   ])
 }

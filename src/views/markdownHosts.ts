@@ -1,13 +1,21 @@
 import { estimateStepDuration } from '../plan/pace.ts'
 import { showOp } from '../plan/show.ts'
 import type { HostName, Step } from '../plan/step.ts'
-import { groupEquivalentSteps, groupByKeyIfMany, formatHostRanges, formatStepNumbers, maskStepHost, replaceHostInTitle, getStepSignature } from './alike.ts'
+import {
+  groupEquivalentSteps,
+  groupByKeyIfMany,
+  formatHostRanges,
+  formatStepNumbers,
+  maskStepHost,
+  replaceHostInTitle,
+  getStepSignature,
+} from './groupSteps.ts'
 import { type FileChange, listFileChanges } from './fileChange.ts'
 import { pluralize, formatMinutes } from './layout.ts'
 import type { AbridgeLevel } from './markdown.ts'
 import { renderInlineCode, renderCollapsible, renderCodeBlock, escapeMarkdown } from './markdownText.ts'
 import * as overview from './overview.ts'
-import { findLaterBatches } from './turns.ts'
+import { findLaterBatches } from './rollingBatches.ts'
 import type { PlanReport } from './text.ts'
 
 /** Renders a collapsible block of steps per host. `degree` controls whether commands and diffs are included. */
@@ -23,7 +31,9 @@ export function renderHostSections(report: PlanReport, degree: AbridgeLevel): re
       ? []
       : degree >= 1
         ? [`${pluralize(idle.length, 'host')} unchanged.`]
-        : renderCollapsible(`${pluralize(idle.length, 'host')} unchanged`, [idle.map(escapeMarkdown).join(' ')])),
+        : renderCollapsible(`${pluralize(idle.length, 'host')} unchanged`, [
+            idle.map(escapeMarkdown).join(' '),
+          ])),
   ]
 }
 
@@ -63,7 +73,9 @@ function renderStep(
   return [
     `${title}${step.needs.length === 0 ? '' : ` (after ${overview.formatDependencies(report, step, id => `\`${id}\``, escapeMarkdown)})`}`,
     ...(step.run.length === 0 ? [] : renderCodeBlock('sh', step.run.map(showOp).join('\n'))),
-    ...files.flatMap(file => renderFileChange(equivalent.length === 1 ? file : { ...file, host: 'each' }, degree)),
+    ...files.flatMap(file =>
+      renderFileChange(equivalent.length === 1 ? file : { ...file, host: 'each' }, degree),
+    ),
     '',
   ]
 }
@@ -93,10 +105,15 @@ export function renderOrderedStepList(report: PlanReport): readonly string[] {
         const [step, ...others] = steps
         if (step === undefined) return []
         const needed = overview.describeRunCondition(report, step, others)
-        const name = others.length === 0 ? `\`${step.id}\` ${escapeMarkdown(step.title)}` : escapeMarkdown(replaceHostInTitle(step))
+        const name =
+          others.length === 0
+            ? `\`${step.id}\` ${escapeMarkdown(step.title)}`
+            : escapeMarkdown(replaceHostInTitle(step))
         const hosts = formatHostRanges(steps.map(({ host }) => host))
         // A range such as "3-7." is not a valid Markdown list marker, so use bullets if any steps are grouped.
-        const marker = isFolded ? `- ${formatStepNumbers(report, steps)}:` : `${formatStepNumbers(report, steps)}.`
+        const marker = isFolded
+          ? `- ${formatStepNumbers(report, steps)}:`
+          : `${formatStepNumbers(report, steps)}.`
         return [
           `${marker} ${name}, on ${escapeMarkdown(hosts)}, ${formatMinutes(estimateStepDuration(step, report.paces).p50Seconds)}${needed === '' ? '' : `, ${escapeMarkdown(needed)}`}`,
           ...turns

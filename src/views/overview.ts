@@ -8,9 +8,14 @@ import { isMajorityLost, type Margin, computeMargins } from '../plan/quorum.ts'
 import { summarizeRehearsal } from '../plan/rehearsed.ts'
 import type { HostName, Step, StepId } from '../plan/step.ts'
 import type { StepForecast } from '../plan/preview.ts'
-import { estimateCriticalPath, type DurationEstimate, estimateDuration, type CriticalStep } from './estimate.ts'
+import {
+  estimateCriticalPath,
+  type DurationEstimate,
+  estimateDuration,
+  type CriticalStep,
+} from './estimate.ts'
 import { pluralize } from './layout.ts'
-import { findStepForecast, getStepPosition } from './places.ts'
+import { findStepForecast, getStepPosition } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 
 /** A risky step with the reason for the risk and the safeguard against it. */
@@ -122,7 +127,9 @@ export function describeRunCondition(report: PlanReport, step: Step, grouped: re
   }
   if (after !== undefined) return `only if still needed after ${formatStepList(report, after)}`
   if (will === 'depend' && sourceSteps !== '') return `only if it does not hold after ${sourceSteps}`
-  return changedBy === undefined ? '' : `only if it no longer holds after ${formatStepList(report, changedBy)}`
+  return changedBy === undefined
+    ? ''
+    : `only if it no longer holds after ${formatStepList(report, changedBy)}`
 }
 
 /** Returns the first step's forecast, extended with the earlier steps that any step of the group depends on. */
@@ -265,7 +272,8 @@ export function buildQuorumTimeline(report: PlanReport): readonly TimelineRow[] 
   for (const outlook of report.outlooks) {
     const hasMoved = names.some(
       name =>
-        haveDifferentCounts(before[name], outlook.margins[name]) || haveDifferentCounts(outlook.margins[name], outlook.lowest[name]),
+        haveDifferentCounts(before[name], outlook.margins[name]) ||
+        haveDifferentCounts(outlook.margins[name], outlook.lowest[name]),
     )
     if (hasMoved && outlook.will !== 'hold') rows.push(buildTimelineRow(report, outlook))
     before = outlook.margins

@@ -1,10 +1,13 @@
 import { listPendingFollowers } from '../plan/only.ts'
 import type { Follower } from '../plan/step.ts'
-import { formatHostRanges } from './alike.ts'
+import { formatHostRanges } from './groupSteps.ts'
 import type { PlanReport } from './text.ts'
 
 /** Lists follow-up work that a partial plan leaves for the next full apply: 'owed afterwards: Time service on w1'. */
-export function describeDeferredWork({ plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>): readonly string[] {
+export function describeDeferredWork({
+  plan,
+  outlooks,
+}: Pick<PlanReport, 'plan' | 'outlooks'>): readonly string[] {
   const { sure, may } = listPendingFollowers(plan, outlooks)
   return [
     ...(sure.length === 0 ? [] : [`owed afterwards: ${formatFollowers(sure)}`]),

@@ -12,7 +12,7 @@ import { estimateDuration } from './estimate.ts'
 import { describeFailure } from './failure.ts'
 import { asciiGlyphs, renderProgressFrame, type ProgressRow, unicodeGlyphs } from './frame.ts'
 import type { Paint } from './layout.ts'
-import { escapePlanForDisplay } from './seen.ts'
+import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
 import { type FactDescriptions, describeWait } from './waiting.ts'
 
@@ -84,7 +84,9 @@ export function createProgressView(
     render(): void {
       screen.begin()
       draw = () => {
-        const rows = this.tasks.map((task, i) => toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? '')))
+        const rows = this.tasks.map((task, i) =>
+          toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? '')),
+        )
         screen.draw(size =>
           renderProgressFrame(rows, {
             ...size,

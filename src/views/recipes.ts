@@ -17,7 +17,10 @@ export interface RecipeList {
 }
 
 /** Lists all recovery recipes, marks those that match, and prints the procedure of each matching recipe. */
-export function renderRecipeList({ name, recipes, fits, silent }: RecipeList, paint: Paint = noPaint): string {
+export function renderRecipeList(
+  { name, recipes, fits, silent }: RecipeList,
+  paint: Paint = noPaint,
+): string {
   const longest = Math.max(...recipes.map(recipe => recipe.name.length))
   return [
     `${paint.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
@@ -39,7 +42,9 @@ export function renderRecipeList({ name, recipes, fits, silent }: RecipeList, pa
       : [
           '',
           paint.bold('Could not be asked, and so taken for lost here'),
-          ...silent.flatMap(entry => wrapText(`  ${prefixWithHost(entry.host, entry.message)}`, paint.columns, '    ')),
+          ...silent.flatMap(entry =>
+            wrapText(`  ${prefixWithHost(entry.host, entry.message)}`, paint.columns, '    '),
+          ),
         ]),
   ]
     .join('\n')

@@ -1,5 +1,5 @@
-import { formatStepNumbers, formatGroupTitle } from './alike.ts'
-import { groupRiskySteps } from './alikeRisks.ts'
+import { formatStepNumbers, formatGroupTitle } from './groupSteps.ts'
+import { groupRiskySteps } from './groupRisks.ts'
 import { listPendingSteps } from './overview.ts'
 import { type Paint, alignColumns } from './layout.ts'
 import type { PlanReport } from './text.ts'

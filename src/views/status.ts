@@ -4,7 +4,7 @@ import type { Finding } from '../plan/finding.ts'
 import type { Margin } from '../plan/quorum.ts'
 import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
 import { pluralize, truncate, noPaint, prefixWithHost, type Paint, alignColumns, wrapText } from './layout.ts'
-import { formatMembersUp, describeSpareMembers } from './marginWords.ts'
+import { formatMembersUp, describeSpareMembers } from './quorumText.ts'
 
 /** The current state of a cluster, as shown by `runbook status`. */
 export interface StatusReport {
@@ -100,8 +100,11 @@ export function renderStatusLine(rawReport: StatusReport): string {
   const report = escapeStringsDeep(rawReport)
   const verdicts = report.health.map(product => `${product.product} ${product.verdict.join(' and ')}`)
   const margins = Object.entries(report.quorums).map(([name, margin]) => `${name} ${formatMembersUp(margin)}`)
-  const drift = report.drift.length === 0 ? [] : [pluralize(report.drift.length, 'change') + ' to the playbook']
-  return [`${report.at} ${report.name}: ${getOverallState(report)}`, ...verdicts, ...margins, ...drift].join('; ')
+  const drift =
+    report.drift.length === 0 ? [] : [pluralize(report.drift.length, 'change') + ' to the playbook']
+  return [`${report.at} ${report.name}: ${getOverallState(report)}`, ...verdicts, ...margins, ...drift].join(
+    '; ',
+  )
 }
 
 export function renderStatusJson(report: StatusReport): string {
@@ -116,7 +119,10 @@ function renderLockingRun({ run }: StatusReport, paint: Paint): readonly string[
   return ['', ...wrapText(text, paint.columns, '')]
 }
 
-function getStateColour(state: OverallState | ProductHealth['state'], paint: Paint): (text: string) => string {
+function getStateColour(
+  state: OverallState | ProductHealth['state'],
+  paint: Paint,
+): (text: string) => string {
   if (state === 'ok' || state === 'healthy') return paint.green
   if (state === 'absent') return paint.dim
   return state === 'degraded' ? paint.yellow : paint.red

@@ -8,8 +8,8 @@ import { describeTimeSpent } from './criticalPath.ts'
 import { formatPlanFidelity } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
 import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
-import { isMajorityUnknown, formatMembersUp, describeSpareMembers } from './marginWords.ts'
-import { escapePlanForDisplay } from './seen.ts'
+import { isMajorityUnknown, formatMembersUp, describeSpareMembers } from './quorumText.ts'
+import { escapePlanForDisplay } from './escapedPlan.ts'
 
 /** Data for the summary that is printed when a run ends. */
 export interface RunReport {
@@ -27,7 +27,9 @@ export interface RunReport {
 }
 
 /** Counts the steps of a run by outcome. */
-export function tallySteps(run: Run): { readonly [how in StepResult | 'failed' | 'in-doubt' | 'left']: number } {
+export function tallySteps(run: Run): {
+  readonly [how in StepResult | 'failed' | 'in-doubt' | 'left']: number
+} {
   const tally = { changed: 0, already: 0, assumed: 0, failed: 0, 'in-doubt': 0, left: 0 }
   for (const step of run.steps.values()) {
     if (step.state === 'done') tally[step.how ?? 'changed'] += 1
@@ -157,6 +159,8 @@ function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] 
       : unknown !== ''
         ? paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
         : paint.green('yes, every group has its majority')
-  const rows = alignColumns(groups.map(([name, margin]) => ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]))
+  const rows = alignColumns(
+    groups.map(([name, margin]) => ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]),
+  )
   return ['', `Is the cluster safe? ${verdict}`, ...rows, '']
 }

@@ -8,7 +8,13 @@ import { type Paces, estimateStepDuration } from '../plan/pace.ts'
 import type { FactSource } from '../plan/saved.ts'
 import { showOp } from '../plan/show.ts'
 import type { Digest, Op, Plan, Step, StepId } from '../plan/step.ts'
-import { groupEquivalentSteps, formatHostRanges, formatStepNumbers, maskStepHost, replaceHostInTitle } from './alike.ts'
+import {
+  groupEquivalentSteps,
+  formatHostRanges,
+  formatStepNumbers,
+  maskStepHost,
+  replaceHostInTitle,
+} from './groupSteps.ts'
 import { summarizePath } from './criticalPath.ts'
 import { listFileChanges, type CurrentFiles } from './fileChange.ts'
 import {
@@ -27,11 +33,11 @@ import {
 } from './overview.ts'
 import { renderLegend } from './legend.ts'
 import { describeDeferredWork } from './owed.ts'
-import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './marginWords.ts'
-import { getStepPosition } from './places.ts'
-import { escapeReportForDisplay } from './seen.ts'
+import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './quorumText.ts'
+import { getStepPosition } from './stepLookup.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
 import { renderRiskTable } from './risks.ts'
-import { type LaterBatches, findLaterBatches } from './turns.ts'
+import { type LaterBatches, findLaterBatches } from './rollingBatches.ts'
 import { renderRuntimeValues } from './unknowns.ts'
 import {
   formatApproxDuration,
@@ -86,7 +92,10 @@ export function renderPlanText(rawReport: PlanReport, paint: Paint = noPaint): s
     renderHeaderSections(report, paint),
     ...renderSections(report, paint),
     ...renderLegend(report.outlooks, paint.columns),
-    ...describeDeferredWork(report).flatMap(line => ['', ...wrapText(line, paint.columns, '  ').map(paint.yellow)]),
+    ...describeDeferredWork(report).flatMap(line => [
+      '',
+      ...wrapText(line, paint.columns, '  ').map(paint.yellow),
+    ]),
   ]
     .join('\n')
     .concat('\n')
@@ -141,9 +150,11 @@ function renderSummaryLines(report: PlanReport, paint: Paint): readonly string[]
   ]
   if (run + depend === 0)
     return [
-      ...wrapText(`${plan.name}: ${describeIdlePlan(report)}, ${describeSatisfiedSteps(report)}`, paint.columns, '  ').map(
-        paint.bold,
-      ),
+      ...wrapText(
+        `${plan.name}: ${describeIdlePlan(report)}, ${describeSatisfiedSteps(report)}`,
+        paint.columns,
+        '  ',
+      ).map(paint.bold),
       ...identity,
     ]
   const pending = listPendingSteps(report)
@@ -168,7 +179,11 @@ function renderSummaryLines(report: PlanReport, paint: Paint): readonly string[]
   const lines = wrapText(`${plan.name}: ${whole}`, paint.columns, '  ').map(line =>
     line.replaceAll(NO_BREAK_SPACE, ' '),
   )
-  return [...lines.map(line => paint.bold(line)), ...renderCriticalPath(report, p50Seconds, paint), ...identity]
+  return [
+    ...lines.map(line => paint.bold(line)),
+    ...renderCriticalPath(report, p50Seconds, paint),
+    ...identity,
+  ]
 }
 
 function renderCriticalPath(report: PlanReport, p50Seconds: number, paint: Paint): readonly string[] {
@@ -183,7 +198,9 @@ function renderRehearsal({ rehearsed }: PlanReport, paint: Paint): readonly stri
   if (rehearsed === undefined) return []
   const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   return [
-    ...wrapText(summarizeRehearsal(rehearsed), paint.columns, '  ').map(isRehearsalClean(rehearsed) ? paint.green : paint.red),
+    ...wrapText(summarizeRehearsal(rehearsed), paint.columns, '  ').map(
+      isRehearsalClean(rehearsed) ? paint.green : paint.red,
+    ),
     ...problems.flatMap(line => wrapText(`  ${line}`, paint.columns, '    ')),
   ]
 }
@@ -210,7 +227,9 @@ function renderFindings(findings: readonly PlacedFinding[], paint: Paint): reado
         '  ',
       )
       const help =
-        finding.help === undefined ? [] : wrapText(`  = help: ${finding.help}`, paint.columns - 2, '          ')
+        finding.help === undefined
+          ? []
+          : wrapText(`  = help: ${finding.help}`, paint.columns - 2, '          ')
       const head = `${finding.severity}[${finding.code}]`
       return [
         `  ${first.replace(head, colour[finding.severity](head))}`,
@@ -232,14 +251,21 @@ function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly string
     return [
       '',
       paint.bold('Quorums'),
-      ...alignColumns(existing.map(([name, margin]) => [`  ${name}`, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)])),
+      ...alignColumns(
+        existing.map(([name, margin]) => [
+          `  ${name}`,
+          `${formatMembersUp(margin)} up`,
+          describeSpareMembers(margin),
+        ]),
+      ),
     ]
   }
   const labelWidth = Math.min(34, Math.max(10, ...rows.map(row => row.label.length)))
   const tables: string[][] = []
   let room = 0
   for (const name of names) {
-    const wide = 2 + Math.max(name.length, ...rows.map(row => formatQuorumCell(row.low[name], row.after[name]).length))
+    const wide =
+      2 + Math.max(name.length, ...rows.map(row => formatQuorumCell(row.low[name], row.after[name]).length))
     if (tables.length === 0 || wide > room) {
       tables.push([])
       room = paint.columns - 2 - labelWidth
@@ -290,14 +316,20 @@ function renderSections(report: PlanReport, paint: Paint): readonly string[] {
       paint.bold(section),
       ...groupEquivalentSteps(report, first).flatMap(group => [
         ...renderStepGroup(report, group, will, firstPrintedAt, paint),
-        ...turns.filter(({ after }) => group.includes(after)).flatMap(turn => renderLaterBatches(report, turn, paint)),
+        ...turns
+          .filter(({ after }) => group.includes(after))
+          .flatMap(turn => renderLaterBatches(report, turn, paint)),
       ]),
     ]
   })
 }
 
 /** Renders a line such as '6-250 then the same on w2 to w50, one at a time'. */
-function renderLaterBatches(report: PlanReport, { steps: later, words }: LaterBatches, paint: Paint): readonly string[] {
+function renderLaterBatches(
+  report: PlanReport,
+  { steps: later, words }: LaterBatches,
+  paint: Paint,
+): readonly string[] {
   const margin = ' '.repeat(String(report.plan.steps.length).length + 3)
   return wrapText(`${formatStepNumbers(report, later)} ${words}`, paint.columns - 2, margin).map(line =>
     paint.bold(`  ${line}`),

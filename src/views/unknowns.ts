@@ -1,6 +1,6 @@
 import { type RuntimeValue, findRuntimeValues } from '../plan/unknowns.ts'
 import { type Paint, alignColumns, wrapText } from './layout.ts'
-import { getStepPosition } from './places.ts'
+import { getStepPosition } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 
 /** Lists the values that are only known at run time, each with the step that produces it. */
@@ -21,7 +21,11 @@ export function formatRuntimeValueName({ fact, host, pick }: RuntimeValue): stri
 export function renderRuntimeValues(report: PlanReport, paint: Paint): readonly string[] {
   const values = listRuntimeValues(report)
   if (values.length === 0) return []
-  const rows = values.map(unknown => [`  ${formatRuntimeValueName(unknown)}`, describeWhenKnown(report, unknown), unknown.step])
+  const rows = values.map(unknown => [
+    `  ${formatRuntimeValueName(unknown)}`,
+    describeWhenKnown(report, unknown),
+    unknown.step,
+  ])
   const lines = alignColumns(rows)
   const shown = lines.every(line => line.length <= paint.columns)
     ? lines

@@ -1,10 +1,15 @@
 import { basename } from 'node:path'
 import { productsForBackup } from '../catalog/backup/creating.ts'
 import type { RestoreSource } from '../catalog/backup/plays/restore.ts'
-import { archiveFileName, clusterIdentityOf, expectedArchiveContents, expectedSetFields } from '../catalog/backup/set.ts'
+import {
+  archiveFileName,
+  clusterIdentityOf,
+  expectedArchiveContents,
+  expectedSetFields,
+} from '../catalog/backup/set.ts'
 import { products } from '../catalog/index.ts'
 import type { Product } from '../catalog/product.ts'
-import { getClusterSpec } from '../catalog/swarm/swarmIn.ts'
+import { getClusterSpec } from '../catalog/swarm/clusterSpec.ts'
 import { quote } from '../plan/quote.ts'
 import { showStore } from '../plan/show.ts'
 import type { BackupSpec } from '../playbook/topology.ts'
@@ -16,7 +21,13 @@ import { connectWorld } from './reach/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from './reach/load.ts'
 import { fetchSecrets, listSecretReferences } from './reach/secrets.ts'
 import { openStore } from './reach/store/open.ts'
-import { filterCompleteSets, type SetSummary, readSetSummary, listSetSummaries, parseChecksumFile } from './reach/store/sets.ts'
+import {
+  filterCompleteSets,
+  type SetSummary,
+  readSetSummary,
+  listSetSummaries,
+  parseChecksumFile,
+} from './reach/store/sets.ts'
 import { Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
@@ -195,7 +206,9 @@ export async function requireSetInStore(set: string, playbook: ValidPlaybook, io
     return { untold: error.message }
   })
   if ('untold' in missing) {
-    io.err(sanitizeOutput(`whether backup ${set} is still there cannot be told here: ${missing.untold}`) + '\n')
+    io.err(
+      sanitizeOutput(`whether backup ${set} is still there cannot be told here: ${missing.untold}`) + '\n',
+    )
     return
   }
   if (missing.length === 0) return

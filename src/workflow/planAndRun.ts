@@ -6,8 +6,8 @@ import type { Finding } from '../plan/finding.ts'
 import { quote } from '../plan/quote.ts'
 import { serializeSavedPlan, type SavedPlan } from '../plan/saved.ts'
 import { type PlanReport, renderPlanSummary, renderPlanText } from '../views/text.ts'
-import { formatOnlyFlag } from './reach/choose.ts'
-import { excludeUnneededUnreachable } from './reach/leaveOut.ts'
+import { formatOnlyFlag } from './reach/onlyFlag.ts'
+import { excludeUnneededUnreachable } from './reach/excludeHosts.ts'
 import type { ValidPlaybook } from './reach/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from './reach/mayFail.ts'
 import { type HostsRead, readHosts, requireNoErrorFindings, requireReachable } from './reach/readHosts.ts'
@@ -22,7 +22,15 @@ import { createFreezePass, requireUnlocked, requireUnlockedInSnapshot } from './
 import { requireNoRunningCommands } from './runs/mayResume.ts'
 import { createFailureAdvisor, listPinnedBranches } from './runs/outdated.ts'
 import { rollBackIfRequested } from './runs/rollback.ts'
-import { type StoredRun, loadRun, type PlanCommand, createRunFolder, suggestCommandAfterRun, type RunOrigin, formatRunArgument } from './runs/runFolder.ts'
+import {
+  type StoredRun,
+  loadRun,
+  type PlanCommand,
+  createRunFolder,
+  suggestCommandAfterRun,
+  type RunOrigin,
+  formatRunArgument,
+} from './runs/runFolder.ts'
 import { lockAndRun, listHostsToLock } from './runs/runLocked.ts'
 import { countPendingSteps } from './terminal/consent.ts'
 import { exits, Quit } from './terminal/exit.ts'
@@ -129,8 +137,13 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
     // Check the backup store first: like `apply`, a recovery that starts members on empty storage would hide a data
     // loss.
     const surveyed =
-      request.by?.verb === 'recover' ? await checkForRestorableData(playbook, hosts.seen, hosts, io) : hosts.seen
-    const reachable = request.withoutIdle === true ? excludeUnneededUnreachable(surveyed) : excludeTolerableUnreachable(surveyed)
+      request.by?.verb === 'recover'
+        ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
+        : hosts.seen
+    const reachable =
+      request.withoutIdle === true
+        ? excludeUnneededUnreachable(surveyed)
+        : excludeTolerableUnreachable(surveyed)
     const seen = {
       ...reachable,
       findings: reachable.findings.map(finding => request.worded?.(finding) ?? finding),
@@ -162,7 +175,10 @@ async function makePlan(
 
 function showPlan({ brief }: PlanRequest, report: PlanReport, args: RunArgs, io: Io): void {
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
-  choosePlanStream(args, io)(brief === true ? `${renderPlanSummary(report, paint)}\n` : renderPlanText(report, paint))
+  choosePlanStream(
+    args,
+    io,
+  )(brief === true ? `${renderPlanSummary(report, paint)}\n` : renderPlanText(report, paint))
 }
 
 /** Returns stderr if stdout is reserved for JSON events, and stdout otherwise. */
@@ -171,7 +187,11 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
 }
 
 /** Throws Quit if a safety rule rejects the plan. Reports a lock instead if there is one: an active run can trip any rule. */
-async function enforceSafetyRules({ by }: PlanRequest, { seen, sessions }: HostsRead, args: RunArgs): Promise<void> {
+async function enforceSafetyRules(
+  { by }: PlanRequest,
+  { seen, sessions }: HostsRead,
+  args: RunArgs,
+): Promise<void> {
   try {
     requireNoErrorFindings(seen)
   } catch (error) {
@@ -215,7 +235,8 @@ async function requireReadyToRun(
   const mayPass = createFreezePass({ ...args, backup: by?.verb === 'backup' })
   if (io.interactive && countPendingSteps(report) > 0 && seen.before !== undefined && !hasLockTimeout(args))
     requireUnlockedInSnapshot(listHostsToLock(seen.plan), seen.before, args.continues, mayPass)
-  if (playbook.topology.bundle) await (await import('./bundle/whole.ts')).verifyBundleFiles(playbook, report, io)
+  if (playbook.topology.bundle)
+    await (await import('./bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
   const set = findReliedOnBackup(playbook.topology, seen)
   if (set !== undefined) await (await import('./backups.ts')).requireSetInStore(set, playbook, io)
 }
@@ -243,7 +264,11 @@ function createRun(
     by?.verb === 'migrate'
       ? undefined
       : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
-  return { at: createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs), plan, origin }
+  return {
+    at: createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs),
+    plan,
+    origin,
+  }
 }
 
 /** Creates the run, executes it under the lock, and rolls back after a failure if requested. Returns the exit code. */
@@ -300,7 +325,9 @@ function reportSkippedHosts(
   const skipped = withoutIdle === true ? [] : listSkippedUnreachable(seen)
   if (code !== exits.ok || skipped.length === 0) return code
   const onlyHint =
-    by === undefined ? `, or for them alone with --only ${quote(formatOnlyFlag(skipped, playbook.topology))}` : ''
+    by === undefined
+      ? `, or for them alone with --only ${quote(formatOnlyFlag(skipped, playbook.topology))}`
+      : ''
   io.err(
     `${skipped.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
   )

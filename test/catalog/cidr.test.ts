@@ -1,6 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Cidr, rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../../src/catalog/cidr.ts'
+import {
+  type Cidr,
+  rangeContains,
+  rangesOverlap,
+  parseCidr,
+  parseIpv4,
+  formatCidr,
+} from '../../src/catalog/cidr.ts'
 
 const range = (text: string): Cidr => {
   const made = parseCidr(text)

@@ -61,7 +61,9 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
         await loadValidPlaybook('after.yml', io),
         estate,
       )
-      const idle = new Set(forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
+      const idle = new Set(
+        forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [step] : [])),
+      )
       const kinds = plan.steps.filter(({ id }) => !idle.has(id)).map(({ kind }) => kind)
       return [...kinds, ...findings.map(({ code }) => code)]
     } catch (error) {

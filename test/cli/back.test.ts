@@ -17,7 +17,7 @@ import { apply, type ApplyArgs } from '../../src/cli/verbs/apply.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../src/cli/verbs/resume.ts'
 import { rollback } from '../../src/cli/verbs/rollback.ts'
-import { normalizeEstate } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { heard } from './heard.ts'
 

@@ -24,7 +24,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import { restore, type RestoreArgs } from '../../src/cli/verbs/restore.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
-import { normalizeEstate } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { type Standing, standing } from './standing.ts'
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { init, type InitArgs } from '../../src/cli/verbs/init.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { status } from '../../src/cli/verbs/status.ts'
-import { normalizeEstate } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH: what init writes is a playbook that plan, status and editors take. */

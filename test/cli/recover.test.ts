@@ -6,7 +6,7 @@ import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
 import { recover, type RecoverArgs } from '../../src/cli/verbs/recover.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normalizeEstate } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: whole, a replica lost, looked at, refused, saved, brought back. */

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { TwinSwarm } from '../../src/catalog/docker/estate.ts'
 import { loadRun } from '../../src/workflow/runs/runFolder.ts'
 import { reset, type ResetArgs } from '../../src/cli/verbs/reset.ts'
-import { normalizeEstate } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: refused until the name is said, then all goes, and a second one does nothing. */

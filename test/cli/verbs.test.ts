@@ -15,7 +15,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { show } from '../../src/cli/verbs/show.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normalizeEstate } from '../../src/twin/ends.ts'
+import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import { heard } from './heard.ts'
 
 /** One story on one pretend cluster, over real SSH: each test goes on where the one before ended. */

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../src/catalog/compile.ts'
 import { startSwarm } from '../../src/catalog/docker/estate.ts'
 import { FATAL_LINE } from '../../src/catalog/docker/api.ts'
-import { importLaunchpad } from '../../src/catalog/import/launchpad.ts'
+import { importLaunchpad } from '../../src/import/launchpad.ts'
 import { products as allProducts } from '../../src/catalog/index.ts'
 import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
@@ -79,7 +79,11 @@ describe('defects of another installer', () => {
   it('8: a file of v1.5 is translated, as are those of every other version that says which it is', () => {
     for (const version of ['v1.1', 'v1.2', 'v1.3', 'v1.4', 'v1.5', 'v1.6']) {
       const text = `apiVersion: launchpad.mirantis.com/mke/${version}\nkind: mke\nmetadata:\n  name: my\nspec:\n  hosts:\n    - role: manager\n      ssh: {address: 10.0.0.1}\n  mke:\n    version: 3.3.4\n`
-      const made = importLaunchpad(text, { env: () => undefined, publicRepository: getPublicRepository, head: [] })
+      const made = importLaunchpad(text, {
+        env: () => undefined,
+        publicRepository: getPublicRepository,
+        head: [],
+      })
       expect('message' in made ? made.message : Object.keys(made.draft.playbook.hosts), version).toEqual([
         'm1',
       ])
@@ -133,9 +137,9 @@ describe('defects of another installer', () => {
     const foreign = startSwarm(estate, 'w2', '10.9.9.9')
     expect(foreign).not.toBe('')
     const facts = await look(platform(), stageOf(platform(), estate))
-    expect(collectFindings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`)).toContain(
-      'RB0840 w2',
-    )
+    expect(
+      collectFindings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`),
+    ).toContain('RB0840 w2')
   })
 
   it('15: nodes join through a manager that is healthy, not through the first', async () => {
@@ -175,7 +179,9 @@ describe('defects of another installer', () => {
 
   it('19: an address of UCP that the person gives by flag is refused; ours is made from checked hosts', () => {
     const { dtr } = platform()
-    const found = checkPlaybookRules(platform(dtr && { dtr: { ...dtr, extraFlags: ['--ucp-url=::not a url'] } }))
+    const found = checkPlaybookRules(
+      platform(dtr && { dtr: { ...dtr, extraFlags: ['--ucp-url=::not a url'] } }),
+    )
     expect(found.find(({ code }) => code === 'RB0341')).toMatchObject({ severity: 'error' })
   })
 
@@ -196,7 +202,9 @@ describe('defects of another installer', () => {
     const stage = stageOf(topology, estate)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const facts = await look(platform(), stageOf(platform(), done.estate))
-    expect(collectFindings(platform(), products, facts).filter(({ severity }) => severity === 'error')).toEqual([])
+    expect(
+      collectFindings(platform(), products, facts).filter(({ severity }) => severity === 'error'),
+    ).toEqual([])
     expect(done.argv).toContain('docker swarm leave')
   })
 

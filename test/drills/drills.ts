@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DrillReport } from '../../src/drills/report/report.ts'
-import { formatObjectiveStatus, formatSeconds } from '../../src/drills/report/words.ts'
+import { formatObjectiveStatus, formatSeconds } from '../../src/drills/report/content.ts'
 import { alignColumns } from '../../src/views/layout.ts'
 import { labDown, labUp } from '../lab/harness.ts'
 import { cannotExitCode, whyNoLab } from '../lab/machine.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { createProcessIo } from '../../src/cli/processIo.ts'
 import { readAnswers } from '../../src/drills/answers.ts'
-import { type DrillSegment, runDrillSegment } from '../../src/drills/carry.ts'
+import { type DrillSegment, runDrillSegment } from '../../src/drills/runSegment.ts'
 import { loadValidDrill, type ValidDrill } from '../../src/drills/load.ts'
 import type { Drill } from '../../src/plan/drill.ts'
 import type { Event } from '../../src/run/event.ts'

@@ -9,7 +9,7 @@ import { drillPlan } from '../../src/cli/verbs/drillPlan.ts'
 import { drillRun } from '../../src/cli/verbs/drill.ts'
 import type { Phase } from '../../src/plan/drill.ts'
 import type { Event } from '../../src/run/event.ts'
-import { computeDrillMetrics, evaluateObjectives } from '../../src/drills/engine/figures.ts'
+import { computeDrillMetrics, evaluateObjectives } from '../../src/drills/engine/metrics.ts'
 import { renderChaosToolkitJournal } from '../../src/drills/report/chaosToolkit.ts'
 import { renderDrillCsv, renderDrillJunit } from '../../src/drills/report/formats.ts'
 import { renderDrillHtml } from '../../src/drills/report/html.ts'
@@ -219,7 +219,10 @@ describe('the report of a drill', () => {
     // Transcribed from its reference of journals and experiments; a journal that its own tutorial prints fits it.
     const journal = new Ajv2020({ strict: false }).compile(
       JSON.parse(
-        readFileSync(join(findPackageRoot(), 'test', 'fixtures', 'chaostoolkit', 'journal.schema.json'), 'utf8'),
+        readFileSync(
+          join(findPackageRoot(), 'test', 'fixtures', 'chaostoolkit', 'journal.schema.json'),
+          'utf8',
+        ),
       ) as object,
     )
     const { of, events } = await rehearse('storage-loss.yml')

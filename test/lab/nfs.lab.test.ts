@@ -1,6 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { markersFact } from '../../src/catalog/storage/facts.ts'
-import { listMarkersCommand, type DirectStorage, writeMarkerCommand } from '../../src/catalog/storage/target.ts'
+import {
+  listMarkersCommand,
+  type DirectStorage,
+  writeMarkerCommand,
+} from '../../src/catalog/storage/target.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Command } from '../../src/plan/step.ts'
 import type { Lab } from './harness.ts'

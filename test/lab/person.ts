@@ -35,7 +35,13 @@ export async function byHand(
   ssh: string,
 ): Promise<ByHand> {
   const env = { ...process.env, [passwordVariable]: adminPassword, RUNBOOK_SSH: ssh, TERM: 'dumb' }
-  const io: Io = { ...createProcessIo(false), out: () => undefined, err: () => undefined, env, cwd: directory }
+  const io: Io = {
+    ...createProcessIo(false),
+    out: () => undefined,
+    err: () => undefined,
+    env,
+    cwd: directory,
+  }
   const { topology, folder } = await loadValidPlaybook(playbook, io)
   const { hosts, ssh: way } = topology
   const secret = (): string => adminPassword

@@ -188,7 +188,11 @@ export async function watched(
     return undefined
   }
   const stage = stageOf(estate)
-  const performance = await simulateRun(plan, { ...stage, models: [spy, ...stage.models] }, { guardProbes: true })
+  const performance = await simulateRun(
+    plan,
+    { ...stage, models: [spy, ...stage.models] },
+    { guardProbes: true },
+  )
   return { performance, lowest }
 }
 

@@ -193,7 +193,11 @@ export const starts: readonly Start[] = [
     name: 'three, volumes of an unknown id',
     from: 'three',
     change: e => {
-      ensureEngineState(e, 'w1').volumes['dtr-rethink-ffffffffffff'] = { driver: 'local', options: {}, files: {} }
+      ensureEngineState(e, 'w1').volumes['dtr-rethink-ffffffffffff'] = {
+        driver: 'local',
+        options: {},
+        files: {},
+      }
     },
   },
   {
@@ -216,7 +220,11 @@ export const starts: readonly Start[] = [
     from: 'three',
     before: 'dtr.install',
     change: e => {
-      ensureEngineState(e, 'd1').volumes['dtr-rethink-ffffffffffff'] = { driver: 'local', options: {}, files: {} }
+      ensureEngineState(e, 'd1').volumes['dtr-rethink-ffffffffffff'] = {
+        driver: 'local',
+        options: {},
+        files: {},
+      }
     },
   },
   {
@@ -513,7 +521,12 @@ export const starts: readonly Start[] = [
     change: e => {
       const ucp = getSimulatedUcp(e)
       if (ucp)
-        ucp.toml = withTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling', 'false')
+        ucp.toml = withTomlSetting(
+          ucp.toml,
+          'scheduling_configuration',
+          'enable_admin_ucp_scheduling',
+          'false',
+        )
     },
   },
   {

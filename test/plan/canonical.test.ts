@@ -44,7 +44,8 @@ describe('canonical', () => {
         json,
         json,
         (a, b) =>
-          (canonicalJson(a) === canonicalJson(b)) === (JSON.stringify(sorted(a)) === JSON.stringify(sorted(b))),
+          (canonicalJson(a) === canonicalJson(b)) ===
+          (JSON.stringify(sorted(a)) === JSON.stringify(sorted(b))),
       ),
     )
   })

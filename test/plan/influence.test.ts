@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { loadStepTools } from '../../src/catalog/steps/tools.ts'
+import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import { computeEffects } from '../../src/plan/effects.ts'
 import { predictInfluence } from '../../src/plan/influence.ts'
 import type { Step } from '../../src/plan/step.ts'
 import type { ActionSpec } from '../../src/playbook/steps.ts'
-import { made } from '../catalog/steps/toy.ts'
+import { made } from '../steps/toy.ts'
 
 beforeAll(loadStepTools)
 

@@ -31,9 +31,9 @@ describe('a step that takes a member down', () => {
 
   it('beside another that does is one too many', () => {
     const all = seen({ a: true, b: true, c: true })
-    expect(findBrokenQuorums({ during: [up('a', false)] }, [up('b', false)], [group('a', 'b', 'c')], all)).toHaveLength(
-      1,
-    )
+    expect(
+      findBrokenQuorums({ during: [up('a', false)] }, [up('b', false)], [group('a', 'b', 'c')], all),
+    ).toHaveLength(1)
     expect(findBrokenQuorums({ during: [] }, [up('b', false)], [group('a', 'b', 'c')], all)).toEqual([])
   })
 })

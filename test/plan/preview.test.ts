@@ -9,7 +9,8 @@ const up = { joined: true, version: '1', up: true }
 const facts = (seen: { readonly [host: string]: Json }): Map<string, Json> =>
   new Map(Object.entries(seen).map(([host, value]) => [`web.member@${host}`, value]))
 const only = (...steps: readonly Step[]): Plan => ({ ...toyPlan(three), steps })
-const wills = (plan: Plan, seen: Map<string, Json>): string[] => forecastPlan(plan, seen).map(({ will }) => will)
+const wills = (plan: Plan, seen: Map<string, Json>): string[] =>
+  forecastPlan(plan, seen).map(({ will }) => will)
 const goal = (...goals: readonly Check[]): Step => ({ ...join('a', []), goal: goals })
 const check = (fact: string, is: Json): Check => ({ fact, host: 'a', is })
 

@@ -41,8 +41,16 @@ describe('tally', () => {
   it('a guess that does not mention membership leaves it unknown; one that denies it does not', () => {
     const guessed = new Set(['m@c'])
     expect(countQuorum(quorum(3), facts(up, up, { up: false }))).toMatchObject({ members: 2 })
-    expect(countQuorum(quorum(3), facts(up, up, { up: false }), guessed)).toEqual({ up: 2, members: 3, spare: 0 })
-    expect(countQuorum(quorum(3), facts(up, up, { up: true }), guessed)).toEqual({ up: 3, members: 3, spare: 1 })
+    expect(countQuorum(quorum(3), facts(up, up, { up: false }), guessed)).toEqual({
+      up: 2,
+      members: 3,
+      spare: 0,
+    })
+    expect(countQuorum(quorum(3), facts(up, up, { up: true }), guessed)).toEqual({
+      up: 3,
+      members: 3,
+      spare: 1,
+    })
     expect(countQuorum(quorum(3), facts(up, up, null), guessed)).toEqual({ up: 2, members: 2, spare: 0 })
     expect(countQuorum(quorum(3), facts(up, up, up), guessed)).toEqual({ up: 3, members: 3, spare: 1 })
   })

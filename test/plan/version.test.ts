@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { isVersionAtLeast, compareVersions, parseVersionNumbers, coversVersion } from '../../src/plan/version.ts'
+import {
+  isVersionAtLeast,
+  compareVersions,
+  parseVersionNumbers,
+  coversVersion,
+} from '../../src/plan/version.ts'
 
 describe('versions', () => {
   it('have whole components', () => {

@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { escapeForDisplay, escapeStringsDeep, escapeInvisibleInJson, escapeToOneLine } from '../../src/plan/visible.ts'
+import {
+  escapeForDisplay,
+  escapeStringsDeep,
+  escapeInvisibleInJson,
+  escapeToOneLine,
+} from '../../src/plan/visible.ts'
 
 describe('visible', () => {
   it.each([

@@ -60,7 +60,10 @@ describe('a plan without a host', () => {
     for (const host of ['a', 'b'])
       for (const seen of [new Map<string, Json>(), new Map([['web.member@c', joined]])])
         for (const out of [['b'], ['a', 'b'], ['a', 'b', 'c']]) {
-          const [plain, made] = [planWithoutHosts(whole, out, seen).plan, planWithoutHosts(between(host), out, seen).plan]
+          const [plain, made] = [
+            planWithoutHosts(whole, out, seen).plan,
+            planWithoutHosts(between(host), out, seen).plan,
+          ]
           expect(left(made)).toEqual(left(plain))
           expect(ids(made)).toEqual(ids(plain))
           expect(() => sortByDependencies(made.steps)).not.toThrow()

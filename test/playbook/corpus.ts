@@ -1,7 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
-import { type LoadedPlaybook, loadPlaybook, createLocalReader, readPlaybook } from '../../src/playbook/read.ts'
+import {
+  type LoadedPlaybook,
+  loadPlaybook,
+  createLocalReader,
+  readPlaybook,
+} from '../../src/playbook/read.ts'
 
 /** What a broken playbook says of itself: which code at which line, and words of the message or its help. */
 export interface Expected {
@@ -30,7 +35,13 @@ export function corpus(): readonly Case[] {
     .map(name => {
       const text = readFileSync(folder + name, 'utf8')
       const loaded = text.startsWith('# with base\n')
-        ? readPlaybook(withBase(text), folder + name, createLocalReader(folder), checkPlaybookRules, given(text))
+        ? readPlaybook(
+            withBase(text),
+            folder + name,
+            createLocalReader(folder),
+            checkPlaybookRules,
+            given(text),
+          )
         : loadPlaybook(folder + name, checkPlaybookRules, given(text))
       return { name, expected: marks(text), loaded }
     })

@@ -5,7 +5,8 @@ import { createLocalReader, readPlaybook } from '../../src/playbook/read.ts'
 
 const folder = new URL('../../playbooks/', import.meta.url).pathname
 const source = readFileSync(`${folder}registry-ha.yml`, 'utf8')
-const check = (text: string) => readPlaybook(text, 'site.yml', createLocalReader(folder), checkPlaybookRules).diagnostics
+const check = (text: string) =>
+  readPlaybook(text, 'site.yml', createLocalReader(folder), checkPlaybookRules).diagnostics
 
 it.each([
   ['registry:\n', 'registry:\n  externalUrl: registry.example.com\n', 'RB0125'],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
-import { loadStepTools } from '../../src/catalog/steps/tools.ts'
+import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import { surveyOffline } from '../../src/workflow/reach/survey.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
-import { renderDiagnostics } from '../../src/playbook/frame.ts'
+import { renderDiagnostics } from '../../src/playbook/renderDiagnostics.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 import { parseForeignYaml, parseYaml } from '../../src/playbook/yaml.ts'
 

@@ -46,7 +46,11 @@ async function here(): Promise<number> {
   }
   for (const file of readdirSync(join(findPackageRoot(), 'playbooks')).filter(one => one.endsWith('.yml'))) {
     const playbook = await loadValidPlaybook(join('playbooks', file), { ...io, cwd: process.cwd() })
-    const saved = buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
+    const saved = buildSavedPlan(
+      playbook,
+      surveyOffline(playbook.topology, playbook.digest, products),
+      'offline',
+    )
     await compare(saved, 'plans', file.replace(/\.yml$/, ''))
   }
   for (const change of changes) await compare(await planOf(change), 'changes', change.name)

@@ -22,7 +22,8 @@ const doubt: Event[] = [
   { at, kind: 'op-started', step, op: 0, host: 'a', shown: 'x' },
   { ...started, resumed: true },
 ]
-const after = (...events: Event[]) => events.reduce(applyEvent, createRunState('R', plan, digest(plan))).steps.get(step)
+const after = (...events: Event[]) =>
+  events.reduce(applyEvent, createRunState('R', plan, digest(plan))).steps.get(step)
 
 describe('what a person says about a step in doubt', () => {
   it('done: it is done, and the report says on whose word', () => {

@@ -39,8 +39,8 @@ describe('durations', () => {
     expect(measureStepDurations(plan, [run(false), began(1), began(9, 2), done(16)])).toEqual([])
     expect(measureStepDurations(plan, [run(false), began(1), run(true), done(16)])).toEqual([])
     expect(measureStepDurations(plan, [run(false), done(16)])).toEqual([])
-    expect(measureStepDurations(plan, [run(false), began(1, 1, 'nobody@x'), done(16, 'changed', 'nobody@x')])).toEqual(
-      [],
-    )
+    expect(
+      measureStepDurations(plan, [run(false), began(1, 1, 'nobody@x'), done(16, 'changed', 'nobody@x')]),
+    ).toEqual([])
   })
 })

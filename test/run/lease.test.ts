@@ -16,7 +16,9 @@ function hosts(clock: Clock): {
   readonly custody: ReadonlyMap<HostName, HostLeaseState>
   readonly from: (delaysMs: readonly number[]) => Sessions
 } {
-  const custody = new Map<HostName, HostLeaseState>(all.map(name => [name, { leases: [], audit: [], kept: {} }]))
+  const custody = new Map<HostName, HostLeaseState>(
+    all.map(name => [name, { leases: [], audit: [], kept: {} }]),
+  )
   return {
     custody,
     from(delaysMs) {

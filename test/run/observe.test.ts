@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { pingFact } from '../../src/catalog/dtr/facts.ts'
-import { commandFact } from '../../src/catalog/steps/command.ts'
+import { commandFact } from '../../src/steps/kinds/command.ts'
 import { markersFact } from '../../src/catalog/storage/facts.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { FactRef } from '../../src/plan/step.ts'
@@ -13,7 +13,10 @@ import { bad, type Script, scripted, setting } from './scripted.ts'
 const ref = (host: string, fact = 'web.member'): FactRef => ({ fact, host })
 const look = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts = toyFacts) => {
   const { world } = setting(hosts, { facts })
-  return readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect)).then(seen => ({ ...seen, world }))
+  return readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect)).then(seen => ({
+    ...seen,
+    world,
+  }))
 }
 
 describe('observe', () => {

@@ -16,11 +16,11 @@ describe('a host has one step at a time', () => {
 
   it('but for those that a step names, whichever of them came first', () => {
     expect([areHostsAndLaneFree(enter, [fetch]), areHostsAndLaneFree(fetch, [enter])]).toEqual([true, true])
-    expect([areHostsAndLaneFree(other, [fetch]), areHostsAndLaneFree(fetch, [other]), areHostsAndLaneFree(enter, [fetch, other])]).toEqual([
-      false,
-      false,
-      false,
-    ])
+    expect([
+      areHostsAndLaneFree(other, [fetch]),
+      areHostsAndLaneFree(fetch, [other]),
+      areHostsAndLaneFree(enter, [fetch, other]),
+    ]).toEqual([false, false, false])
   })
 
   it('also where one may still be at work since an earlier run', () => {
@@ -41,7 +41,8 @@ describe('where fewer steps may run than could', () => {
     takes: { p50Seconds, p90Seconds: p50Seconds },
     ...more,
   })
-  const orderOf = (...steps: readonly Step[]): readonly StepId[] => sortByCriticalPath(steps).map(({ id }) => id)
+  const orderOf = (...steps: readonly Step[]): readonly StepId[] =>
+    sortByCriticalPath(steps).map(({ id }) => id)
 
   it('those begin first that the longest work waits for', () => {
     const [fetchA, fetchB] = [taking('fetch a', 'a', 40), taking('fetch b', 'b', 40)]

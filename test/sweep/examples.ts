@@ -18,7 +18,7 @@ import { connectTwin } from '../../src/twin/connect.ts'
 import type { Estate } from '../../src/twin/estate.ts'
 import { simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
 import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
-import { excludeHosts } from '../../src/workflow/reach/leaveOut.ts'
+import { excludeHosts } from '../../src/workflow/reach/excludeHosts.ts'
 import { checkPlaybook } from '../../src/workflow/reach/load.ts'
 import { surveyHosts } from '../../src/workflow/reach/survey.ts'
 import { simulateCustomCommands } from '../../src/workflow/review/ownCommands.ts'
@@ -168,7 +168,10 @@ async function moved(name: string): Promise<Example> {
   const young = { ...alone, hosts: members, registry: given.registry }
   const stage = stageOf({ ...createBareEstate(young), clockMs: NOW_MS }, old.stage.file)
   const made = await planned(name, young, digest, stage)
-  const [a, b] = await Promise.all([simulateRun(old.plan, old.stage, {}), simulateRun(made.plan, made.stage, {})])
+  const [a, b] = await Promise.all([
+    simulateRun(old.plan, old.stage, {}),
+    simulateRun(made.plan, made.stage, {}),
+  ])
   const shared = Object.fromEntries(
     [...new Set([...Object.keys(a.estate.shared), ...Object.keys(b.estate.shared)])].map(key => [
       key,
@@ -179,7 +182,13 @@ async function moved(name: string): Promise<Example> {
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   const both = { ...topology, hosts }
   const going = (way: 'cutover' | 'back'): readonly Product[] =>
-    productsForMigration({ way, young: { ...young, hosts }, spec: given.registry as RegistrySpec, also: [], except: [] })
+    productsForMigration({
+      way,
+      young: { ...young, hosts },
+      spec: given.registry as RegistrySpec,
+      also: [],
+      except: [],
+    })
   const there = await planned(name, both, digest, { ...old.stage, estate }, going('cutover'))
   if (name.startsWith('cutover')) return { name, ...there }
   const gone = await simulateRun(there.plan, there.stage, {})

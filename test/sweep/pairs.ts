@@ -35,9 +35,10 @@ async function work(share: string): Promise<void> {
     try {
       const { plan, stage } = await example(name)
       const found = await playFaultCases(plan, stage, calls =>
-        [...buildTimeoutCases(calls), ...drawFaultPairs(calls, Number(values.pairs), random(Number(values.seed)))].filter(
-          (_, i) => i % of === mine,
-        ),
+        [
+          ...buildTimeoutCases(calls),
+          ...drawFaultPairs(calls, Number(values.pairs), random(Number(values.seed))),
+        ].filter((_, i) => i % of === mine),
       )
       process.send?.({ name, found } satisfies Told)
     } catch (error) {
@@ -69,7 +70,8 @@ async function main(): Promise<boolean> {
   for (const name of names) {
     const mine = told.filter(one => one.name === name)
     const found = mine.flatMap(one => ('found' in one ? [one.found] : []))
-    const sum = (count: (one: CaseSummary) => number): number => found.reduce((all, one) => all + count(one), 0)
+    const sum = (count: (one: CaseSummary) => number): number =>
+      found.reduce((all, one) => all + count(one), 0)
     const bad = [
       ...mine.flatMap(one => ('error' in one ? [one.error] : [])),
       ...(mine.length === jobs ? [] : ['a process told nothing']),

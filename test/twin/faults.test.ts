@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import type { CommandLine, Session } from '../../src/hosts/session.ts'
 import { Unreachable } from '../../src/hosts/session.ts'
-import { type CallCounter, faultKinds, ControllerKilled, canonicalFault, injectFault } from '../../src/twin/faults.ts'
+import {
+  type CallCounter,
+  faultKinds,
+  ControllerKilled,
+  canonicalFault,
+  injectFault,
+} from '../../src/twin/faults.ts'
 import { toyHost } from '../toy.ts'
 
 const line: CommandLine = { argv: ['x'], env: {} }

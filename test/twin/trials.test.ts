@@ -5,7 +5,7 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { classifyOutcome, normalizeEstate } from '../../src/twin/ends.ts'
+import { classifyOutcome, normalizeEstate } from '../../src/twin/outcomes.ts'
 import { type Estate, type CommandModel, SETTLED_MS } from '../../src/twin/estate.ts'
 import { type Fault, faultKinds, canonicalFault } from '../../src/twin/faults.ts'
 import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../src/twin/play.ts'
@@ -17,7 +17,11 @@ import { join, short, toyModel, toyPlan, toyStage } from '../toy.ts'
 const two = ['a', 'b']
 
 /** Every one of these faults the short way, then from beginning to end: cases that have not the same end, and how many have each end. */
-async function compared(plan: Plan, stage: SimulationSetup, isWanted: (fault: Fault) => boolean = () => true) {
+async function compared(
+  plan: Plan,
+  stage: SimulationSetup,
+  isWanted: (fault: Fault) => boolean = () => true,
+) {
   const trials = await createTrials(plan, stage, {})
   const final = normalizeEstate(trials.whole.estate)
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)

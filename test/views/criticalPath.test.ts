@@ -71,7 +71,9 @@ describe('where the time of a run went', () => {
     const spent = measureCriticalPath(whole, run, 200)
     expect(ids(spent?.path ?? [])).toEqual(['b', 'c'])
     expect(spent?.betweenSeconds).toBe(30)
-    expect(describeTimeSpent(whole, run, 200)).toBe('most of the time: Do b 1m 40s, Do c 1m 10s, between steps 30s')
+    expect(describeTimeSpent(whole, run, 200)).toBe(
+      'most of the time: Do b 1m 40s, Do c 1m 10s, between steps 30s',
+    )
   })
 
   it('ends where steps of no length began at the same moment', () => {

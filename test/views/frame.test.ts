@@ -1,6 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { asciiGlyphs, renderProgressFrame, type FrameOptions, type ProgressRow, unicodeGlyphs } from '../../src/views/frame.ts'
+import {
+  asciiGlyphs,
+  renderProgressFrame,
+  type FrameOptions,
+  type ProgressRow,
+  unicodeGlyphs,
+} from '../../src/views/frame.ts'
 import { noPaint } from '../../src/views/layout.ts'
 
 const options: FrameOptions = {

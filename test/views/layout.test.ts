@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { pluralize, truncate, formatDuration, formatMinutes, alignColumns, wrapText, wrapCommand } from '../../src/views/layout.ts'
+import {
+  pluralize,
+  truncate,
+  formatDuration,
+  formatMinutes,
+  alignColumns,
+  wrapText,
+  wrapCommand,
+} from '../../src/views/layout.ts'
 
 describe('layout', () => {
   it.each([
@@ -48,7 +56,11 @@ describe('layout', () => {
   })
 
   it('cuts with a mark', () =>
-    expect([truncate('abcdef', 6), truncate('abcdefg', 6), truncate('abc', 2)]).toEqual(['abcdef', 'abc...', 'ab']))
+    expect([truncate('abcdef', 6), truncate('abcdefg', 6), truncate('abc', 2)]).toEqual([
+      'abcdef',
+      'abc...',
+      'ab',
+    ]))
 
   it('lines columns up', () =>
     expect(

@@ -8,7 +8,7 @@ import { renderPlanJunit } from '../../src/views/junit.ts'
 import { renderLegend } from '../../src/views/legend.ts'
 import { renderPlanMarkdown } from '../../src/views/markdown.ts'
 import { describeRunCondition, describePendingCounts } from '../../src/views/overview.ts'
-import { renderPrintableRunbook } from '../../src/views/paper.ts'
+import { renderPrintableRunbook } from '../../src/views/printableRunbook.ts'
 import { renderPlanText } from '../../src/views/text.ts'
 import * as sample from './sample.ts'
 
@@ -58,6 +58,8 @@ describe('a step that is needed only if something does not come true by itself',
     expect(renderLegend([{ ...may, changedBy: ['b'] }], 80).join(' ')).toMatch(
       /^ \? = only if it no longer holds: /,
     )
-    expect(plan.steps.map(step => describeRunCondition(report, step)).filter(one => one !== '')).toEqual([said])
+    expect(plan.steps.map(step => describeRunCondition(report, step)).filter(one => one !== '')).toEqual([
+      said,
+    ])
   })
 })

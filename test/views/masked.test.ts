@@ -68,7 +68,8 @@ describe('masked', () => {
 })
 
 describe('maskedBefore', () => {
-  const changed = (before: string, after: string): number => countHiddenChanges(maskOldText(before, after)).values
+  const changed = (before: string, after: string): number =>
+    countHiddenChanges(maskOldText(before, after)).values
 
   it.each([
     ['another value', 'password = one\n', 'password = two\n', 1],

@@ -10,7 +10,7 @@ import { renderPlanGitlab } from '../../src/views/gitlab.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { renderPlanJunit } from '../../src/views/junit.ts'
 import { abridgeLevels, renderMarkdownWithinBudget, renderPlanMarkdown } from '../../src/views/markdown.ts'
-import { renderPrintableRunbook, type FactDefinitions } from '../../src/views/paper.ts'
+import { renderPrintableRunbook, type FactDefinitions } from '../../src/views/printableRunbook.ts'
 import { renderPlanSarif } from '../../src/views/sarif.ts'
 import { bare, built, half, plan, report } from './sample.ts'
 
@@ -45,7 +45,10 @@ describe('planMarkdown', () => {
   })
 
   it('lets no name of a playbook mention anybody, open a tag or break a table', () => {
-    const text = renderPlanMarkdown(report(half, { findings: [finding] }), { degree: 0, playbook: 'site.yml' })
+    const text = renderPlanMarkdown(report(half, { findings: [finding] }), {
+      degree: 0,
+      playbook: 'site.yml',
+    })
     expect(text).toContain('a &lt;b&gt; \\| @&#8203;all \\`x\\`')
   })
 
@@ -106,7 +109,10 @@ describe('fileChanges', () => {
         },
       ],
     }
-    const [change] = listFileChanges(step, new Map([['gate:/etc/x', 'password = hunter2\nhttp://u:pw9@h/\n']]))
+    const [change] = listFileChanges(
+      step,
+      new Map([['gate:/etc/x', 'password = hunter2\nhttp://u:pw9@h/\n']]),
+    )
     expect(change?.diff).not.toMatch(/hunter|pw9/)
     expect(change?.diff).toContain('secret://env:K')
   })
@@ -178,7 +184,10 @@ describe('the difference of two plans', () => {
   it('is said as text, Markdown and JSON', () => {
     expect(renderPlanDiffText(between)).toContain('+ package.present@node-1')
     expect(renderPlanDiffMarkdown(between)).toContain('- added `package.present@node-1`')
-    expect(JSON.parse(renderPlanDiffJson(between))).toMatchObject({ format: 'runbook.plan-diff/1', same: false })
+    expect(JSON.parse(renderPlanDiffJson(between))).toMatchObject({
+      format: 'runbook.plan-diff/1',
+      same: false,
+    })
     expect(renderPlanDiffText(comparePlans(plan, plan))).toMatch(/^the same plan/)
   })
 })

@@ -32,7 +32,11 @@ describe('SARIF is what the schema of SARIF 2.1.0 allows', () => {
     'for the playbook %s',
     async name => {
       const playbook = await loadValidPlaybook(`playbooks/${name}.yml`, io)
-      const saved = buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
+      const saved = buildSavedPlan(
+        playbook,
+        surveyOffline(playbook.topology, playbook.digest, products),
+        'offline',
+      )
       const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
       expect(faults(renderPlanSarif(getPlanReport(saved), origin))).toEqual([])
     },

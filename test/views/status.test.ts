@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import type { ProductHealth } from '../../src/catalog/product.ts'
-import { getOverallState, renderStatusJson, renderStatusLine, type StatusReport, renderStatusText } from '../../src/views/status.ts'
+import {
+  getOverallState,
+  renderStatusJson,
+  renderStatusLine,
+  type StatusReport,
+  renderStatusText,
+} from '../../src/views/status.ts'
 
 const well: StatusReport = {
   name: 'site',

@@ -65,7 +65,12 @@ describe('summaryText', () => {
       outcome: 'stopped' as const,
       held,
     }
-    const text = renderRunSummary({ plan, run: runOf([...events.slice(0, 1), ended]), tookSeconds: 1, next: '' })
+    const text = renderRunSummary({
+      plan,
+      run: runOf([...events.slice(0, 1), ended]),
+      tookSeconds: 1,
+      next: '',
+    })
     expect(text).toContain('held back: group.upgrade@node-2 would take group (2 of 3 up) below its majority')
   })
 

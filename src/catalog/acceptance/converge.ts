@@ -1,5 +1,5 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { parseFactKey } from '../../plan/moved.ts'
+import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Check, FactRef, HostName, Step, StepId, Value } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { curlLoginConfig } from '../dtr/facts.ts'
@@ -23,7 +23,11 @@ export const planAcceptanceTest: Play = context => {
   if (context.topology.loadBalancer?.dtr?.servedBy) return []
   const donor = chooseDonorReplica(wanted, context.facts)
   const client = pickClientHost(context.topology, donor)
-  const trusted = markAsProvidedByUcp(trustRegistryStep(wanted, donor, client, context.after), wanted, context.facts)
+  const trusted = markAsProvidedByUcp(
+    trustRegistryStep(wanted, donor, client, context.after),
+    wanted,
+    context.facts,
+  )
   // If the storage may already hold the image, new replicas only pull it, after the other replicas.
   const { replicas } = wanted.dtr
   // A replica that is down or is moving to another port counts as new too.
@@ -35,7 +39,8 @@ export const planAcceptanceTest: Play = context => {
   const mayHaveImage = replicas.some(
     replica =>
       !newcomers.includes(replica) &&
-      (isReplicaDown(wanted, replica, context.facts) || checkHolds(imageIntactCheck(wanted, replica), context.facts)),
+      (isReplicaDown(wanted, replica, context.facts) ||
+        checkHolds(imageIntactCheck(wanted, replica), context.facts)),
   )
   const pullOnly = mayHaveImage ? newcomers : []
   const pushed = pushTestImageStep(wanted, donor, client, [trusted.id], pullOnly)
@@ -81,7 +86,10 @@ function pullTestImageStep(wanted: DtrTopology, replica: ReplicaSpec, needs: rea
 /** True if the playbook or the cluster has a licence. Without a licence, DTR rejects every push with HTTP 402. */
 export function canPush({ topology, facts }: Pick<Context, 'topology' | 'facts'>): boolean {
   const { ucp } = topology
-  return ucp?.license !== undefined || (ucp?.managers ?? []).some(host => checkHolds(licenseStoredCheck(host), facts))
+  return (
+    ucp?.license !== undefined ||
+    (ucp?.managers ?? []).some(host => checkHolds(licenseStoredCheck(host), facts))
+  )
 }
 
 /** Picks the host that pushes the test image: a worker without a replica, or else the given replica's host. */
@@ -112,7 +120,10 @@ export function testImageArgs({ dtr, ucp }: DtrTopology, { httpsPort }: ReplicaS
 
 /** Returns the check that the tag has the same digest on both replicas. */
 function sameDigestCheck(wanted: DtrTopology, donor: ReplicaSpec, replica: ReplicaSpec): Check {
-  const digest = { fact: { fact: testTagFact.name, host: donor.host, args: testImageArgs(wanted, donor) }, pick: 'digest' }
+  const digest = {
+    fact: { fact: testTagFact.name, host: donor.host, args: testImageArgs(wanted, donor) },
+    pick: 'digest',
+  }
   return {
     fact: testTagFact.name,
     host: replica.host,
@@ -122,7 +133,12 @@ function sameDigestCheck(wanted: DtrTopology, donor: ReplicaSpec, replica: Repli
 }
 
 /** Installs DTR's CA certificate in the client's /etc/docker/certs.d, in case UCP has not distributed it. */
-function trustRegistryStep(wanted: DtrTopology, donor: ReplicaSpec, client: HostName, needs: readonly StepId[]): Step {
+function trustRegistryStep(
+  wanted: DtrTopology,
+  donor: ReplicaSpec,
+  client: HostName,
+  needs: readonly StepId[],
+): Step {
   const folder = `/etc/docker/certs.d/${registryName(wanted.dtr.externalUrl)}`
   const { certificates } = wanted.dtr
   return {
@@ -194,7 +210,9 @@ function pushTestImageStep(
       {
         await: [
           ...goal,
-          ...replicas.filter(replica => replica !== donor).map(replica => sameDigestCheck(wanted, donor, replica)),
+          ...replicas
+            .filter(replica => replica !== donor)
+            .map(replica => sameDigestCheck(wanted, donor, replica)),
         ],
         withinSeconds: 90,
       },

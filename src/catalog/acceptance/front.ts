@@ -58,7 +58,9 @@ export function queryClientPull(topology: Topology, facts: Facts) {
     lookUpAnswer(askEngine(topology, host), facts),
   )
   const port = Number(new URL(wanted.dtr.externalUrl).port || 443)
-  return client === undefined ? undefined : factQuery(clientPullFact, client, { ...testImageArgs(wanted, donor), port })
+  return client === undefined
+    ? undefined
+    : factQuery(clientPullFact, client, { ...testImageArgs(wanted, donor), port })
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */

@@ -22,7 +22,10 @@ export const acceptance: Product = {
   healthy: healthChecks,
   status: (topology, hostFacts) =>
     canPush({ topology, facts: hostFacts })
-      ? [...testImageChecks(topology).map(check => testImageStatusRow(check, hostFacts)), ...clientStatusRows(topology, hostFacts)]
+      ? [
+          ...testImageChecks(topology).map(check => testImageStatusRow(check, hostFacts)),
+          ...clientStatusRows(topology, hostFacts),
+        ]
       : [],
   reports: (topology, hostFacts) => [queryClientPull(topology, hostFacts) ?? []].flat(),
   rules: () => [],
@@ -65,7 +68,9 @@ function testImageStatusRow(check: Check, hostFacts: Facts): StatusRow {
 /** Returns the checks that every replica serves the test image intact. */
 function testImageChecks(topology: Topology): readonly Check[] {
   const wanted = asDtrTopology(topology)
-  return wanted?.dtr.replicas.map(replica => ({ ...queryTestImage(wanted, replica), is: { whole: true } })) ?? []
+  return (
+    wanted?.dtr.replicas.map(replica => ({ ...queryTestImage(wanted, replica), is: { whole: true } })) ?? []
+  )
 }
 
 /** Returns no health checks if the playbook has no licence, because nothing can be pushed then. */

@@ -17,7 +17,8 @@ export const acceptanceModel: CommandModel = (line, host, estate) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
   if (program !== 'sh' || flag !== '-c') return undefined
   const stdin = line.stdin ?? ''
-  if (scriptName === 'runbook-acceptance-repository') return simulateCreateRepository(estate, host, args, stdin)
+  if (scriptName === 'runbook-acceptance-repository')
+    return simulateCreateRepository(estate, host, args, stdin)
   if (scriptName === 'runbook-acceptance-push')
     return { tookMs: 4_000, finish: now => simulatePush(now, host, args, stdin) }
   if (scriptName === 'runbook-acceptance-pull') return simulatePull(estate, host, args, stdin)
@@ -53,7 +54,11 @@ function findServingReplica(estate: Estate, dtr: TwinDtr): string | undefined {
   }
   for (const lb of balancers) {
     const found = getSimulatedBalancer(estate, lb)
-    if (!found || estate.hosts[lb]?.up !== true || getOsState(estate, lb).services[found.kind]?.active !== true)
+    if (
+      !found ||
+      estate.hosts[lb]?.up !== true ||
+      getOsState(estate, lb).services[found.kind]?.active !== true
+    )
       continue
     const up =
       found.kind === 'haproxy'

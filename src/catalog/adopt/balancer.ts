@@ -12,14 +12,19 @@ type BalancerSection = NonNullable<Playbook['loadBalancer']>
 
 const queryHaproxyConfig = (host: HostName) => factQuery(fileTextFact, host, { path: haproxyPaths.config })
 
-const queryKeepalivedConfig = (host: HostName) => factQuery(fileTextFact, host, { path: keepalivedPaths.config })
+const queryKeepalivedConfig = (host: HostName) =>
+  factQuery(fileTextFact, host, { path: keepalivedPaths.config })
 
 export function balancerQuestions(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [queryHaproxyConfig(host), queryKeepalivedConfig(host)])
 }
 
 /** Builds the `loadBalancer` section from HAProxy configurations written by runbook. Otherwise adds a to-do. */
-export function draftBalancerSection(hosts: readonly HostName[], facts: Facts, todo: AddRemark): BalancerSection | undefined {
+export function draftBalancerSection(
+  hosts: readonly HostName[],
+  facts: Facts,
+  todo: AddRemark,
+): BalancerSection | undefined {
   const texts = hosts.map(host => lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? '')
   const foreign = hosts.filter((_, i) => !texts[i]?.startsWith('# Written by runbook for '))
   if (foreign.length > 0) {
@@ -38,7 +43,9 @@ export function draftBalancerSection(hosts: readonly HostName[], facts: Facts, t
   if (first === undefined) return undefined
   if (fronts.some(front => JSON.stringify(front) !== JSON.stringify(first)))
     todo(['loadBalancer'], 'the balancers are not configured alike; the first one is written here')
-  const address = parseVirtualAddress(hosts.map(host => lookUpAnswer(queryKeepalivedConfig(host), facts)?.text ?? ''))
+  const address = parseVirtualAddress(
+    hosts.map(host => lookUpAnswer(queryKeepalivedConfig(host), facts)?.text ?? ''),
+  )
   return {
     kind: 'haproxy',
     hosts: [...hosts],

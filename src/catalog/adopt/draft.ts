@@ -3,10 +3,17 @@ import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Draft, Remark } from '../../playbook/draft.ts'
 import type { DtrSection, Playbook, SshDefaults, UcpSection } from '../../playbook/schema.gen.ts'
-import { DEFAULT_POD_CIDR } from '../ucp/atOdds.ts'
+import { DEFAULT_POD_CIDR } from '../ucp/drift.ts'
 import { draftBalancerSection } from './balancer.ts'
 import { draftSwarmSection } from './plainSwarm.ts'
-import { type Admin, findControllerPort, type FoundReplica, queryPodRange, listReplicas, queryDtrSettings } from './questions.ts'
+import {
+  type Admin,
+  findControllerPort,
+  type FoundReplica,
+  queryPodRange,
+  listReplicas,
+  queryDtrSettings,
+} from './questions.ts'
 import { draftStorageSection } from './storage.ts'
 import { askUcpNode, certificateNamesFact } from '../ucp/facts.ts'
 import { askStoredLicense } from '../ucp/cluster.ts'

@@ -15,7 +15,11 @@ function findManagerWithQuorum(hosts: readonly HostName[], facts: Facts): HostNa
 export function plainSwarmQueries(hosts: readonly HostName[], facts: Facts): readonly FactRef[] {
   const manager = findManagerWithQuorum(hosts, facts)
   if (manager === undefined || hosts.some(host => lookUpAnswer(askUcpNode(host), facts))) return []
-  return [askSwarmSettings(manager), askNodes(manager), ...hosts.map(name => factQuery(nodeLabelsFact, manager, { name }))]
+  return [
+    askSwarmSettings(manager),
+    askNodes(manager),
+    ...hosts.map(name => factQuery(nodeLabelsFact, manager, { name })),
+  ]
 }
 
 /** Builds the `swarm` section from the nodes and from the settings that differ from the defaults. */
@@ -27,7 +31,9 @@ export function draftSwarmSection(
   const manager = findManagerWithQuorum(managers, facts) ?? ''
   const settings = lookUpAnswer(askSwarmSettings(manager), facts)
   const nodes = [...managers, ...workers].flatMap((host): readonly (readonly [HostName, SwarmNode])[] => {
-    const labels = Object.entries(lookUpAnswer(factQuery(nodeLabelsFact, manager, { name: host }), facts)?.labels ?? {})
+    const labels = Object.entries(
+      lookUpAnswer(factQuery(nodeLabelsFact, manager, { name: host }), facts)?.labels ?? {},
+    )
     const { availability } =
       (lookUpAnswer(askNodes(manager), facts) ?? []).find(node => node.hostname === host) ?? {}
     const found: SwarmNode = {
@@ -46,7 +52,9 @@ export function draftSwarmSection(
       settings.dataPathPort !== SWARM_DEFAULTS.dataPathPort && { dataPathPort: settings.dataPathPort }),
     ...(settings && !isDefaultPool && { defaultAddrPool: [...settings.pools] }),
     ...(settings &&
-      settings.subnetSize !== SWARM_DEFAULTS.subnetSize && { defaultAddrPoolMaskLength: settings.subnetSize }),
+      settings.subnetSize !== SWARM_DEFAULTS.subnetSize && {
+        defaultAddrPoolMaskLength: settings.subnetSize,
+      }),
     ...(settings?.autolock === true && { autolock: true }),
     ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
   }

@@ -26,7 +26,13 @@ export function listSwarmNodes(host: HostName, facts: Facts): readonly MemberNod
 
 export function nodeQuestions(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
-    ...[askMachine(host), factQuery(engineFact, host), askSwarm(host), askUcpNode(host), factQuery(controllerPortFact, host)],
+    ...[
+      askMachine(host),
+      factQuery(engineFact, host),
+      askSwarm(host),
+      askUcpNode(host),
+      factQuery(controllerPortFact, host),
+    ],
     ...[factQuery(replicaFact, host), factQuery(portsFact, host), askStoredLicense(host)],
   ])
 }
@@ -53,7 +59,10 @@ export function listReplicas(hosts: readonly HostName[], facts: Facts): readonly
 
 /** Returns the UCP controller's port from the first host that reports it. */
 export function findControllerPort(hosts: readonly HostName[], facts: Facts): number | undefined {
-  return hosts.map(host => lookUpAnswer(factQuery(controllerPortFact, host), facts)?.port).find(port => port) ?? undefined
+  return (
+    hosts.map(host => lookUpAnswer(factQuery(controllerPortFact, host), facts)?.port).find(port => port) ??
+    undefined
+  )
 }
 
 /** Returns the queries for UCP's certificate names and, with a login, the pod range and DTR's settings. */
@@ -79,7 +88,12 @@ export function productQuestions(
 
 /** Queries a section of UCP's configuration; the answer includes the pod address range. */
 export function queryPodRange(host: HostName, port: number, { username, password }: Admin) {
-  return factQuery(ucpConfigFact, host, { port, username, password: { ...password }, section: 'cluster_config' })
+  return factQuery(ucpConfigFact, host, {
+    port,
+    username,
+    password: { ...password },
+    section: 'cluster_config',
+  })
 }
 
 export function queryDtrSettings(host: HostName, port: number, { username, password }: Admin) {

@@ -6,7 +6,7 @@ import { askMachine } from '../os/facts.ts'
 import { getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { askSettings, type RegistrySettings } from '../registry/settings.ts'
-import { mountFact } from '../steps/mount.ts'
+import { mountFact } from '../../steps/kinds/mount.ts'
 import { draftBalancerSection, readPoolServers } from './balancer.ts'
 import { draftStorageSection } from './storage.ts'
 
@@ -114,7 +114,9 @@ function draftRegistrySection(
     ...adoptExternalUrl(settings, todo),
     ...(settings.redirect !== undefined && { redirect: settings.redirect }),
     ...(users !== null &&
-      users.length > 0 && { users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])) }),
+      users.length > 0 && {
+        users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])),
+      }),
     ...(tls && {
       certificates: {
         ca: 'files/registry-ca.pem',

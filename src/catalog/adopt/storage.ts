@@ -60,7 +60,12 @@ export function draftStorageSection(
         ...(text('rootdirectory') !== '' && { rootDirectory: text('rootdirectory') }),
       }
     case 'swift':
-      todo(['storage'], text('username') === '' ? `${MISSING_KEYS_REMARK}; the user name is not told either` : MISSING_KEYS_REMARK)
+      todo(
+        ['storage'],
+        text('username') === ''
+          ? `${MISSING_KEYS_REMARK}; the user name is not told either`
+          : MISSING_KEYS_REMARK,
+      )
       return {
         kind: 'swift',
         authUrl: text('authurl'),

@@ -10,7 +10,7 @@ import { checkRegistryBackup, planRegistryBackup } from './openRegistry.ts'
 import { restorePages } from './pages.ts'
 import { createBackupContext } from './plan.ts'
 import { type CreateBackupArgs, buildBackupSteps } from './plays/create.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
 /** Products whose quorums lose a member while a manager is stopped for the backup. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
@@ -26,17 +26,29 @@ export function productsForBackup(set: string, args: CreateBackupArgs): readonly
     const { name } = product
     const wanted = (topology: Topology): boolean => product.wanted(topology)
     if (quorumProducts.includes(name))
-      return { ...disableProduct(product), wanted, quorums: (topology, facts) => product.quorums(topology, facts) }
+      return {
+        ...disableProduct(product),
+        wanted,
+        quorums: (topology, facts) => product.quorums(topology, facts),
+      }
     // The backup steps need the load balancer's current state.
-    if (name === 'loadBalancer') return { ...disableProduct(product), wanted, asks: topology => product.asks(topology) }
+    if (name === 'loadBalancer')
+      return { ...disableProduct(product), wanted, asks: topology => product.asks(topology) }
     if (name !== 'backup') return disableProduct(product)
     return {
       ...product,
       asks: topology =>
         products
-          .filter(other => [...quorumProducts, ...registryProductNames(topology)].includes(other.name) && other.wanted(topology))
+          .filter(
+            other =>
+              [...quorumProducts, ...registryProductNames(topology)].includes(other.name) &&
+              other.wanted(topology),
+          )
           .flatMap(other => other.asks(topology)),
-      findings: (topology, facts) => [...checkRegistryBackup(topology, facts), ...checkSwarmExists(topology, facts)],
+      findings: (topology, facts) => [
+        ...checkRegistryBackup(topology, facts),
+        ...checkSwarmExists(topology, facts),
+      ],
       plays: {
         converge: ({ topology, facts, after }) => {
           const backup = createBackupContext(topology, facts, set)

@@ -28,7 +28,9 @@ export const backupSetFact: Fact = {
   about:
     'A backup set as this host remembers it, args {set}: null, or {set, complete, verified, parts, versions}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', SET, 'runbook-backup-set', BACKUP_RECORDS_DIR, textArg(args, 'set')] }),
+  probe: args => ({
+    argv: ['sh', '-c', SET, 'runbook-backup-set', BACKUP_RECORDS_DIR, textArg(args, 'set')],
+  }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end=1') return undefined
@@ -97,7 +99,14 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
     "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', textArg(args, 'at'), textArg(args, 'set')],
+    argv: [
+      'sh',
+      '-c',
+      PRINT_STORAGE_STATE,
+      'runbook-backup-stored',
+      textArg(args, 'at'),
+      textArg(args, 'set'),
+    ],
   }),
   parse({ code, stdout }, args) {
     const found = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
@@ -107,7 +116,13 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
   },
 }
 
-export const backupFacts: readonly Fact[] = [backupPartFact, backupSetFact, backupSetsFact, backupNamesFact, storedImagesFact]
+export const backupFacts: readonly Fact[] = [
+  backupPartFact,
+  backupSetFact,
+  backupSetsFact,
+  backupNamesFact,
+  storedImagesFact,
+]
 
 export function archiveUploadedCheck(host: HostName, folder: string, file: string): Check {
   return { ...factQuery(backupPartFact, host, { folder, file }), is: { kept: true, staged: false } }

@@ -4,7 +4,7 @@ import { askEngine, getSwarmField } from '../docker/preflight.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { type BackupRecord, backupSetsFact } from './facts.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 
 /** The state of the newest backup set that could be restored. */
@@ -26,7 +26,9 @@ const DEFAULT_MAX_AGE_SECONDS = 24 * 3600
 
 /** Queries every manager or registry member for its backup records, since any host may have missed a backup. */
 export function backupRecordQueries(topology: Topology) {
-  return (getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? []).map(host => factQuery(backupSetsFact, host))
+  return (getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? []).map(host =>
+    factQuery(backupSetsFact, host),
+  )
 }
 
 /** Returns the backup records of all managers, newest first; undefined if no manager answered. */
@@ -42,7 +44,9 @@ const includesDtr = ({ parts }: BackupRecord): boolean => parts?.includes('dtr')
 
 /** Returns the name of the newest complete set that contains the DTR of the running swarm. */
 export function findDtrBackup(topology: Topology, facts: Facts): string | undefined {
-  const swarms = (getClusterSpec(topology)?.managers ?? []).map(host => getSwarmField(facts, host, 'clusterId'))
+  const swarms = (getClusterSpec(topology)?.managers ?? []).map(host =>
+    getSwarmField(facts, host, 'clusterId'),
+  )
   return listBackupRecords(topology, facts)?.find(
     record =>
       record.complete && includesDtr(record) && record.swarm !== undefined && swarms.includes(record.swarm),
@@ -50,7 +54,11 @@ export function findDtrBackup(topology: Topology, facts: Facts): string | undefi
 }
 
 /** Returns a version in the set that no longer runs, such as 'UCP 3.2.6'. A restore needs identical versions. */
-function findOutdatedVersion(topology: Topology, facts: Facts, { versions }: BackupRecord): string | undefined {
+function findOutdatedVersion(
+  topology: Topology,
+  facts: Facts,
+  { versions }: BackupRecord,
+): string | undefined {
   const managers = getClusterSpec(topology)?.managers ?? []
   const wanted = asDtrTopology(topology)
   const running: readonly (readonly [name: string, key: string, now: readonly (string | undefined)[]])[] = [

@@ -11,7 +11,7 @@ import type { RecipeName } from '../recover/recipe.ts'
 import { askMember, seesTestImageCheck } from '../registry/facts.ts'
 import { askMarkers } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 import { queryStoredImages } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
@@ -54,7 +54,9 @@ export function lossQuestions(topology: Topology, surveyed: PlanWithFacts): read
 }
 
 function wouldRun({ plan, facts }: PlanWithFacts, kind: RegExp): boolean {
-  return forecastPlan(plan, facts).some(({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''))
+  return forecastPlan(plan, facts).some(
+    ({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''),
+  )
 }
 
 function findSwarmLoss(
@@ -76,7 +78,9 @@ function findSwarmLoss(
 }
 
 function swarmIdsOf(topology: Topology, facts: Facts): readonly string[] {
-  return (getClusterSpec(topology)?.managers ?? []).flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
+  return (getClusterSpec(topology)?.managers ?? []).flatMap(
+    host => getSwarmField(facts, host, 'clusterId') ?? [],
+  )
 }
 
 /** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
@@ -100,7 +104,9 @@ function findDtrLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefi
   const swarmIds = swarmIdsOf(topology, facts)
   if (!wanted || swarmIds.length === 0) return undefined
   const { database, carried } = observeMembership(wanted, facts)
-  const allAnswered = wanted.dtr.replicas.every(replica => lookUpAnswer(askReplica(replica), facts) !== undefined)
+  const allAnswered = wanted.dtr.replicas.every(
+    replica => lookUpAnswer(askReplica(replica), facts) !== undefined,
+  )
   if (!allAnswered || database !== 'silent' || carried.length > 0) return undefined
   if (!wouldRun(surveyed, /^dtr\.install$/)) return undefined
   return {
@@ -117,7 +123,11 @@ function findDtrLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefi
 function findSuspectRegistry(topology: Topology, surveyed: PlanWithFacts): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
-  if (registry.hosts.some(host => checkHolds(seesTestImageCheck(topology, registry, host, host), surveyed.facts)))
+  if (
+    registry.hosts.some(host =>
+      checkHolds(seesTestImageCheck(topology, registry, host, host), surveyed.facts),
+    )
+  )
     return undefined
   return wouldRun(surveyed, /^registry\./) ? registry : undefined
 }
@@ -164,7 +174,9 @@ function classifyStorage(
   }
 
   const target = findDirectStorage(topology.storage)
-  const views = target ? registry.hosts.map(host => lookUpAnswer(askMarkers(topology, target, host), facts)) : []
+  const views = target
+    ? registry.hosts.map(host => lookUpAnswer(askMarkers(topology, target, host), facts))
+    : []
   const markerCounts = views.flatMap(view =>
     view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOrEmpty(view.marks)).length] : [],
   )

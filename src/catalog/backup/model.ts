@@ -1,6 +1,12 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate, EstateHost, CommandModel, PendingCommand } from '../../twin/estate.ts'
-import { isEngineUp, ensureEngineState, simulateEngineStop, peekEngine, findSwarmOfHost } from '../docker/estate.ts'
+import {
+  isEngineUp,
+  ensureEngineState,
+  simulateEngineStop,
+  peekEngine,
+  findSwarmOfHost,
+} from '../docker/estate.ts'
 import { commandNotFound } from '../docker/model.ts'
 import { hostUnixTime, twinDtr } from '../dtr/state.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -109,8 +115,9 @@ function markImagesRestored(
   host: string,
 ): Exit {
   const [name = '', volume] =
-    Object.entries(ensureEngineState(estate, host).volumes).find(([volumeName]) => volumeName.endsWith(`-${id}`)) ??
-    []
+    Object.entries(ensureEngineState(estate, host).volumes).find(([volumeName]) =>
+      volumeName.endsWith(`-${id}`),
+    ) ?? []
   if (volume) volume.files[folder] = 'restored'
   return writePrivateFile(files, `${folder}/images.restored.kept`, name)
 }
@@ -175,7 +182,12 @@ function simulateSwarmBackup(folder: string, host: string, estate: Estate): Exit
   }
 }
 
-function simulateUcpApiBackup(args: readonly string[], stdin: string, host: string, estate: Estate): Exit | PendingCommand {
+function simulateUcpApiBackup(
+  args: readonly string[],
+  stdin: string,
+  host: string,
+  estate: Estate,
+): Exit | PendingCommand {
   const [port = '', folder = ''] = args
   const found = findControllerOnHost(estate, host)
   if (!found || String(found.ucp.controllerPort) !== port)

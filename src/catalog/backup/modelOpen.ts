@@ -52,7 +52,10 @@ export function simulateRegistryBackupScript(
   if (scriptName === 'runbook-backup-stored') {
     const { files: stored } = getStore(estate, resolveFolderStore(estate, host, folder))
     const isRestored = stored[`.runbook-restore-${at}`] !== undefined
-    return exit(0, isRestored ? 'restored\n' : Object.keys(filterImageFiles(stored)).length > 0 ? 'some\n' : 'none\n')
+    return exit(
+      0,
+      isRestored ? 'restored\n' : Object.keys(filterImageFiles(stored)).length > 0 ? 'some\n' : 'none\n',
+    )
   }
   if (scriptName === 'runbook-restore-open-images') {
     const state = unpackTextTar(files[`${folder}/images.tar`]?.content ?? '')?.['state']

@@ -17,10 +17,16 @@ function readArchivedState(estate: Estate, host: string, path: string, entry: Re
 }
 
 /** Simulates `runbook-restore-swarm`: the host becomes the only manager of the archived swarm. */
-export function simulateSwarmRestore(folder: string, address: string, host: string, estate: Estate): Exit | PendingCommand {
+export function simulateSwarmRestore(
+  folder: string,
+  address: string,
+  host: string,
+  estate: Estate,
+): Exit | PendingCommand {
   const files = estate.hosts[host]?.files ?? {}
   const mark = `${folder}/.restoring`
-  if (findSwarmOfHost(estate, host) && !files[mark]) return exit(3, '', 'runbook: this host is in a swarm (active)\n')
+  if (findSwarmOfHost(estate, host) && !files[mark])
+    return exit(3, '', 'runbook: this host is in a swarm (active)\n')
   const state = readArchivedState(estate, host, `${folder}/swarm.tar`, /raft\/snap/) as SwarmState | undefined
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
   if (state.address !== address || getOsState(estate, host).address !== address)
@@ -106,7 +112,9 @@ export function simulateUcpRestore(
       if (!swarm) return fatal('the swarm is gone')
       const restored: TwinUcp = { ...structuredClone(state), swarm: swarm.id, version, repository }
       now.shared['ucp'] = restored as unknown as MutableJson
-      swarm.swarm.agents.push(...listUcpAgents(repository.replace(/\/ucp$/, ''), version, now.clockMs - 60_000))
+      swarm.swarm.agents.push(
+        ...listUcpAgents(repository.replace(/\/ucp$/, ''), version, now.clockMs - 60_000),
+      )
       swarm.swarm.configs['com.docker.ucp.config-1'] = restored.toml
       Reflect.deleteProperty(now.hosts[host]?.files ?? {}, file)
       return exit(

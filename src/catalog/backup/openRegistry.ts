@@ -5,7 +5,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { storageFolder } from '../registry/config.ts'
 import { askMember } from '../registry/facts.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pages, restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
 
@@ -49,14 +49,19 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
 
 /** Returns the reachable members, each of which records the backup sets. */
 export function listReachableMembers({ spec }: RegistryBackup, facts: Facts): readonly HostName[] {
-  return spec.hosts.filter(host => facts.size === 0 || lookUpAnswer(askMember(spec, host), facts) !== undefined)
+  return spec.hosts.filter(
+    host => facts.size === 0 || lookUpAnswer(askMember(spec, host), facts) !== undefined,
+  )
 }
 
 /** Checks that the registry exists, and that the playbook says how to back up images in object storage. */
 export function checkRegistryBackup(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry, storage, backup } = topology
   if (!registry || registry.mirrorOf) return []
-  if (!getClusterSpec(topology) && registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null))
+  if (
+    !getClusterSpec(topology) &&
+    registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
+  )
     return [
       createFinding(
         'RB0537',
@@ -78,6 +83,13 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
       ),
     ]
   return kind === undefined && !getClusterSpec(topology)
-    ? [createFinding('RB0520', ['backup'], `nothing says what becomes of the images in ${storage.kind}`, help)]
+    ? [
+        createFinding(
+          'RB0520',
+          ['backup'],
+          `nothing says what becomes of the images in ${storage.kind}`,
+          help,
+        ),
+      ]
     : []
 }

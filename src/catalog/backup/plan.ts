@@ -4,7 +4,7 @@ import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/
 import { askEngine, getSwarmField } from '../docker/preflight.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
-import { type ClusterSpec, getClusterSpec } from '../swarm/swarmIn.ts'
+import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableMembers } from './openRegistry.ts'
 import type { BackupSet, PartName } from './set.ts'
@@ -32,7 +32,11 @@ export interface BackupContext {
 }
 
 /** Returns undefined if the playbook has no `backup` section, or neither a swarm nor an open registry. */
-export function createBackupContext(topology: Topology, facts: Facts, name: string): BackupContext | undefined {
+export function createBackupContext(
+  topology: Topology,
+  facts: Facts,
+  name: string,
+): BackupContext | undefined {
   const { ucp, backup: spec } = topology
   const nodes = getClusterSpec(topology)
   if (!spec) return undefined

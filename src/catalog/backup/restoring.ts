@@ -9,7 +9,7 @@ import { asDtrTopology } from '../dtr/questions.ts'
 import { diagnoseRegistry } from '../dtr/verdict.ts'
 import { products } from '../index.ts'
 import type { Context, Play, Product } from '../product.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { imageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
 import { restoreFindings } from './restoreFindings.ts'
 import {
@@ -29,7 +29,10 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'ucp' || product.name === 'swarm')
       return {
         ...product,
-        plays: { ...product.plays, converge: replaceSteps(source, product.plays.converge, replaceClusterInstall) },
+        plays: {
+          ...product.plays,
+          converge: replaceSteps(source, product.plays.converge, replaceClusterInstall),
+        },
         findings: (topology, facts) =>
           product.findings(putBackupHostsFirst(topology, source), facts).filter(
             finding =>
@@ -45,7 +48,10 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'dtr')
       return {
         ...product,
-        plays: { ...product.plays, converge: replaceSteps(source, product.plays.converge, replaceDtrInstall) },
+        plays: {
+          ...product.plays,
+          converge: replaceSteps(source, product.plays.converge, replaceDtrInstall),
+        },
         // Until UCP is restored, a surviving DTR refuses logins or appears to have lost its majority.
         findings: (topology, facts) =>
           product
@@ -60,7 +66,10 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'registry' && source.set.registry)
       return { ...product, plays: { converge: withImageRestore(source, product.plays.converge) } }
     if (product.name === 'acceptance')
-      return { ...product, plays: { ...product.plays, converge: markGoalsAsRestorable(source, product.plays.converge) } }
+      return {
+        ...product,
+        plays: { ...product.plays, converge: markGoalsAsRestorable(source, product.plays.converge) },
+      }
     if (product.name !== 'backup') return product
     return {
       ...product,
@@ -89,9 +98,16 @@ function includesSwarm({ set }: RestoreSource): boolean {
 function mustKeepCurrentImages(topology: Topology, facts: Facts, source: RestoreSource): boolean {
   const wanted = asDtrTopology(topology)
   const { dtr, images } = source.set
-  if (!wanted || !dtr || images?.kind !== 'snapshot' || checkHolds(snapshotPendingCheck(dtr.host, source), facts))
+  if (
+    !wanted ||
+    !dtr ||
+    images?.kind !== 'snapshot' ||
+    checkHolds(snapshotPendingCheck(dtr.host, source), facts)
+  )
     return false
-  return ['healthy', 'degraded', 'unwell', 'ghost'].includes(diagnoseRegistry(observeMembership(wanted, facts)).verdict)
+  return ['healthy', 'degraded', 'unwell', 'ghost'].includes(
+    diagnoseRegistry(observeMembership(wanted, facts)).verdict,
+  )
 }
 
 function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
@@ -160,7 +176,9 @@ function replaceSteps(source: RestoreSource, play: Play, replace: StepReplacer):
 const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
   const { ucp } = topology
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !includesSwarm(source)) return undefined
-  const outlived = (getClusterSpec(topology)?.workers ?? []).filter(host => isWaitingForOldManager(host, source, facts))
+  const outlived = (getClusterSpec(topology)?.workers ?? []).filter(host =>
+    isWaitingForOldManager(host, source, facts),
+  )
   const swarm = restoreSwarmStep(topology, source, step.needs, outlived)
   return [swarm, ...(ucp ? [restoreUcpStep(topology, ucp, source, [swarm.id], outlived)] : [])]
 }

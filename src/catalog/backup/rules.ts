@@ -2,7 +2,7 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pages } from './pages.ts'
 
 export { pages } from './pages.ts'
@@ -71,7 +71,12 @@ export function rules(topology: Topology): readonly Finding[] {
     )
   if (replicaHost !== undefined && dtr?.replicas.some(replica => replica.host === replicaHost) !== true)
     findings.push(
-      createFinding('RB0525', ['backup', 'replica'], `'${replicaHost}' has no replica`, 'name a host of dtr.replicas'),
+      createFinding(
+        'RB0525',
+        ['backup', 'replica'],
+        `'${replicaHost}' has no replica`,
+        'name a host of dtr.replicas',
+      ),
     )
   return findings
 }

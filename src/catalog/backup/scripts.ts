@@ -125,7 +125,8 @@ tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
 /** Archives the playbook, both CAs, the licence and the swarm's unlock key. Arguments: FOLDER PORT. */
-export const PAPERS = buildConfigArchiveScript(`curl -sSk --fail --max-time 20 "https://127.0.0.1:$2/ca" >ucp-ca.pem || exit
+export const PAPERS =
+  buildConfigArchiveScript(`curl -sSk --fail --max-time 20 "https://127.0.0.1:$2/ca" >ucp-ca.pem || exit
 names=$(docker config ls --format '{{.Name}}') || exit
 name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
 if [ -n "$name" ]; then

@@ -3,7 +3,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
 import { askMember } from '../registry/facts.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { describeNewestBackup } from './wanted.ts'
 
 /** Returns a status row for the newest backup set; none if the cluster is not installed yet. */

@@ -4,7 +4,7 @@ import type { DockerSpec, Topology } from '../../playbook/topology.ts'
 import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../os/steps.ts'
 import type { Play } from '../product.ts'
 import { findOutdatedEngineHosts, upgradeEngineStep } from './upgrade.ts'
-import { askStoppedEngine } from './asleep.ts'
+import { askStoppedEngine } from './stoppedEngine.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
 import { askEngine, getSwarmOutage } from './preflight.ts'
@@ -21,7 +21,9 @@ const UNIT = 'docker'
  */
 export const convergeEngines: Play = initial => {
   const climb = planInterleavedUpgrade(initial.topology, initial.facts)
-  const combinedUpgradeSteps = climb ? buildInterleavedUpgradeSteps(initial.topology, climb, initial.facts, initial.after) : []
+  const combinedUpgradeSteps = climb
+    ? buildInterleavedUpgradeSteps(initial.topology, climb, initial.facts, initial.after)
+    : []
   const context = climb
     ? { ...initial, facts: climb.facts, after: combinedUpgradeSteps.slice(-1).map(step => step.id) }
     : initial
@@ -57,7 +59,13 @@ export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
     const isMissing = engineState === null || facts.size === 0
     return docker.install && isMissing
       ? installEngineStep(host, topology, docker.install, after)
-      : startEngineStep(host, docker, after, createUnlockWrapper(topology, facts, host), engineState?.running === false)
+      : startEngineStep(
+          host,
+          docker,
+          after,
+          createUnlockWrapper(topology, facts, host),
+          engineState?.running === false,
+        )
   })
 }
 

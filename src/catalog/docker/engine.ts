@@ -8,7 +8,11 @@ export function engineRunningCheck(docker: DockerSpec, host: HostName): Check {
 }
 
 /** Returns the operations that add the signing key and package repository, if the playbook names them. */
-export function addPackageRepositoryOps({ manager, source, key }: NonNullable<DockerSpec['install']>): readonly Op[] {
+export function addPackageRepositoryOps({
+  manager,
+  source,
+  key,
+}: NonNullable<DockerSpec['install']>): readonly Op[] {
   const ops: Op[] = []
   if (manager === 'apt') {
     // apt reads ASCII-armoured keys only from .asc files and binary keys only from .gpg files.

@@ -238,7 +238,10 @@ export function addNode(
 }
 
 /** Returns all containers on a host, including those started by global swarm services. */
-export function listContainersOnHost(estate: Estate, host: string): { readonly [name: string]: TwinContainer } {
+export function listContainersOnHost(
+  estate: Estate,
+  host: string,
+): { readonly [name: string]: TwinContainer } {
   const directContainers = peekEngine(estate, host).containers
   const member = findNodeOfHost(estate, host)
   const swarm = findSwarmOfHost(estate, host)?.swarm

@@ -36,7 +36,8 @@ export const engineFact: Fact<Engine> = {
       asWanted: typeof wanted === 'string' ? coversVersion(wanted, version.replace(/[+~].*$/, '')) : true,
     })
     if (exit.code === 0 && typeof server === 'string' && server !== '') return toEngine(server, true)
-    if (isDaemonUnreachable(exit) && typeof client === 'string' && client !== '') return toEngine(client, false)
+    if (isDaemonUnreachable(exit) && typeof client === 'string' && client !== '')
+      return toEngine(client, false)
     return undefined
   },
 }
@@ -159,7 +160,10 @@ export const volumeFact: Fact<{
     const driver = getProperty(inspected, 'Driver')
     const mountpoint = getProperty(inspected, 'Mountpoint')
     if (exit.code !== 0 || typeof driver !== 'string' || typeof mountpoint !== 'string') return undefined
-    const [options, labels] = [objectOrEmpty(getProperty(inspected, 'Options')), objectOrEmpty(getProperty(inspected, 'Labels'))]
+    const [options, labels] = [
+      objectOrEmpty(getProperty(inspected, 'Options')),
+      objectOrEmpty(getProperty(inspected, 'Labels')),
+    ]
     return { driver, mountpoint, options, labels }
   },
 }

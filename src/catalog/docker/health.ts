@@ -2,15 +2,24 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ProductHealth } from '../product.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { classifyNodeState } from './nodeState.ts'
-import { askEngine, getSwarmOutage, findManagersWithQuorum, getSwarmField, describeSwarmRecovery } from './preflight.ts'
+import {
+  askEngine,
+  getSwarmOutage,
+  findManagersWithQuorum,
+  getSwarmField,
+  describeSwarmRecovery,
+} from './preflight.ts'
 import { askNodes } from './swarmFacts.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
 
 /** Returns the installed engine versions and the version that the playbook specifies. */
-export function collectEngineVersions(topology: Topology, facts: Facts): Pick<ProductHealth, 'versions' | 'wanted'> {
+export function collectEngineVersions(
+  topology: Topology,
+  facts: Facts,
+): Pick<ProductHealth, 'versions' | 'wanted'> {
   const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
   const versions = [...new Set(engines.flatMap(engine => engine?.version ?? []))]
   return { versions: versions.sort(compareVersions), wanted: topology.docker.version }

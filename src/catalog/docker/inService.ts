@@ -3,20 +3,28 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askPing } from '../dtr/questions.ts'
-import { enableHostOps, inServiceChecks, putBackIntoBalancers } from '../loadBalancer/bracket.ts'
+import { enableHostOps, inServiceChecks, putBackIntoBalancers } from '../loadBalancer/drain.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { ucpHealthyCheck } from '../ucp/cluster.ts'
 
 type BalancedProduct = 'ucp' | 'dtr'
 
 /** Returns the load-balanced products (UCP, DTR) whose health check passes on the host. */
-export function findServedProducts(topology: Topology, facts: Facts, host: HostName): readonly BalancedProduct[] {
+export function findServedProducts(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): readonly BalancedProduct[] {
   const { ucp, dtr } = topology
   const replica = dtr?.replicas.find(replica => replica.host === host)
   const isPooled = (front: BalancedProduct): boolean =>
-    listPools(topology).some(pool => pool.product === front && pool.servers.some(server => server.host === host))
+    listPools(topology).some(
+      pool => pool.product === front && pool.servers.some(server => server.host === host),
+    )
   const fronts: readonly BalancedProduct[] = [
-    ...(ucp?.managers.includes(host) && checkHolds(ucpHealthyCheck(ucp, host), facts) ? (['ucp'] as const) : []),
+    ...(ucp?.managers.includes(host) && checkHolds(ucpHealthyCheck(ucp, host), facts)
+      ? (['ucp'] as const)
+      : []),
     ...(replica && lookUpAnswer(askPing(replica), facts)?.code === 200 ? (['dtr'] as const) : []),
   ]
   return fronts.filter(isPooled)

@@ -11,9 +11,15 @@ import {
   peekEngine,
   type TwinContainer,
 } from './estate.ts'
-import { simulateStopScript, simulateRecoveryScript } from './refoundModel.ts'
+import { simulateStopScript, simulateRecoveryScript } from './forceNewClusterModel.ts'
 import { INSTALL_SCRIPT_NAME } from './packages.ts'
-import { simulateCancelJoin, simulateMemberListing, simulateSwarmCommand, simulateSwarmInfo, simulateSwarmUnlock } from './swarmModel.ts'
+import {
+  simulateCancelJoin,
+  simulateMemberListing,
+  simulateSwarmCommand,
+  simulateSwarmInfo,
+  simulateSwarmUnlock,
+} from './swarmModel.ts'
 
 export function commandNotFound(program: string): Exit {
   return exit(127, '', `sh: 1: ${program}: not found\n`)
@@ -30,7 +36,8 @@ export const dockerModel: CommandModel = (line, host, estate, within) => {
     return result && unlockAfterCommand(result, line.stdin ?? '', host, estate)
   }
   if (program === 'sh' && args[2] === 'runbook-docker-asleep') return simulateDataFolderListing(estate, host)
-  if (program === 'sh' && args[2] === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args.slice(3), host, estate, within)
+  if (program === 'sh' && args[2] === INSTALL_SCRIPT_NAME)
+    return simulatePackageInstall(args.slice(3), host, estate, within)
   if (program === 'curl' && args.includes('--unix-socket')) {
     if (!getOsState(estate, host).curl) return commandNotFound('curl')
     if (!isEngineUp(estate, host))
@@ -105,7 +112,12 @@ function simulatePackageInstall(
 }
 
 /** Unlocks the swarm once the wrapped command has finished, if the command left the swarm locked. */
-function unlockAfterCommand(result: Exit | PendingCommand, key: string, host: string, estate: Estate): Exit | PendingCommand {
+function unlockAfterCommand(
+  result: Exit | PendingCommand,
+  key: string,
+  host: string,
+  estate: Estate,
+): Exit | PendingCommand {
   const unlockIfLocked = (now: Estate, exit: Exit): Exit => {
     const isLocked = isEngineUp(now, host) && peekEngine(now, host).halted?.state === 'locked'
     const opened = isLocked && key.trim() !== '' ? simulateSwarmUnlock(key, host, now) : exit
@@ -165,7 +177,9 @@ function simulateDockerPs(estate: Estate, host: string, args: readonly string[])
   const format = args[args.indexOf('--format') + 1] ?? '{{.Names}}'
   const lines = Object.entries(listContainersOnHost(estate, host))
     .filter(([, container]) => all || container.exitCode === null)
-    .filter(([name, container]) => filters.every(filter => matchesPsFilter(filter, name, container, estate.clockMs)))
+    .filter(([name, container]) =>
+      filters.every(filter => matchesPsFilter(filter, name, container, estate.clockMs)),
+    )
     .map(([name, container]) =>
       format
         .replaceAll('{{.Names}}', name)

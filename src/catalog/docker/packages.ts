@@ -59,7 +59,15 @@ export function buildEnginePackageOps(
       {
         exec: {
           argv: [
-            ...['sh', '-c', INSTALL_SCRIPT, INSTALL_SCRIPT_NAME, install.manager, folder, replaces ? 'no' : 'yes'],
+            ...[
+              'sh',
+              '-c',
+              INSTALL_SCRIPT,
+              INSTALL_SCRIPT_NAME,
+              install.manager,
+              folder,
+              replaces ? 'no' : 'yes',
+            ],
             ...bundled.map(({ file, sha256 }) => `${sha256}  ${baseName(file)}`),
           ],
         },

@@ -33,7 +33,8 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
       continue
     }
     const [other] = [...versions].find(([installed]) => installed !== version) ?? []
-    if (other !== undefined) collected.push(mixedVersionsFinding(host, version, other, versions.get(other) ?? ''))
+    if (other !== undefined)
+      collected.push(mixedVersionsFinding(host, version, other, versions.get(other) ?? ''))
     if (!versions.has(version)) versions.set(version, host)
   }
   return applyAcceptances(topology, dockerPreflightPages, [
@@ -44,7 +45,10 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
 }
 
 /** Warns if new hosts would get another patch version than existing hosts, although both match `docker.version`. */
-function checkPackageVersion({ docker }: Topology, versions: ReadonlyMap<string, HostName>): readonly Finding[] {
+function checkPackageVersion(
+  { docker }: Topology,
+  versions: ReadonlyMap<string, HostName>,
+): readonly Finding[] {
   const enginePattern = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
   const packageVersion = docker.install?.packages.flatMap(
     packageName => enginePattern.exec(packageName)?.[1] ?? [],
@@ -112,7 +116,8 @@ export function getSwarmOutage(facts: Facts, host: HostName): 'locked' | 'error'
 
 /** True if the host's join timed out and the engine is still retrying. The engine refuses new joins meanwhile. */
 export function hasStuckJoin(facts: Facts, host: HostName): boolean {
-  if (getSwarmField(facts, host, 'state') !== 'pending' || getSwarmField(facts, host, 'nodeId') !== null) return false
+  if (getSwarmField(facts, host, 'state') !== 'pending' || getSwarmField(facts, host, 'nodeId') !== null)
+    return false
   const nodeLists = collectNodeLists(facts)
   return nodeLists.length > 0 && !nodeLists.some(nodes => isHostInNodeList(nodes, facts, host))
 }
@@ -126,7 +131,8 @@ function isHostInNodeList(nodes: readonly Node[], facts: Facts, host: HostName):
 function collectNodeLists(facts: Facts): readonly (readonly Node[])[] {
   return [...facts.keys()].flatMap(key => {
     const [, host] = /^docker\.swarm@(\S+)$/.exec(key) ?? []
-    const nodes = host !== undefined && getSwarmField(facts, host, 'quorum') && lookUpAnswer(askNodes(host), facts)
+    const nodes =
+      host !== undefined && getSwarmField(facts, host, 'quorum') && lookUpAnswer(askNodes(host), facts)
     return nodes ? [nodes] : []
   })
 }

@@ -1,7 +1,7 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Quorum } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { findUnlistedVoters } from '../ucp/leavers.ts'
 import { getSwarmOutage } from './preflight.ts'
 

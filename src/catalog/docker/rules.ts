@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { parseIpv4 } from '../cidr.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
 export const pages: readonly RulePage[] = [
   {
@@ -130,7 +130,12 @@ function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
     sameShortName.push(name)
     shorts.set(short, sameShortName)
     return conflicts.map(other =>
-      createFinding('RB0332', ['hosts', name], `'${name}' and '${other}' are the same name`, 'rename one of them'),
+      createFinding(
+        'RB0332',
+        ['hosts', name],
+        `'${name}' and '${other}' are the same name`,
+        'rename one of them',
+      ),
     )
   })
   const full = docker.hosts.filter(name => name.includes('.'))

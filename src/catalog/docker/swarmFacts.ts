@@ -1,6 +1,15 @@
 import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
-import { isProgramMissing, isNotSwarmManager, getProperty, objectOrEmpty, parseJson, formatJsonValue, textArg, stringOrEmpty } from '../os/text.ts'
+import {
+  isProgramMissing,
+  isNotSwarmManager,
+  getProperty,
+  objectOrEmpty,
+  parseJson,
+  formatJsonValue,
+  textArg,
+  stringOrEmpty,
+} from '../os/text.ts'
 import { type Node, classifyNodeState } from './nodeState.ts'
 
 /** Swarm state from `docker info`. A locked or failed member reports neither its id nor its role. */
@@ -57,7 +66,9 @@ export const swarmStateFact: Fact<Swarm> = {
     const manager = getProperty(info, 'ControlAvailable') === true
     const remote = isJoinStuck(info) ? [] : getProperty(info, 'RemoteManagers')
     const managers = Array.isArray(remote)
-      ? (remote as readonly Json[]).map(entry => stringOrEmpty(getProperty(entry, 'Addr'))).filter(addr => addr !== '')
+      ? (remote as readonly Json[])
+          .map(entry => stringOrEmpty(getProperty(entry, 'Addr')))
+          .filter(addr => addr !== '')
       : []
     return {
       state,
@@ -69,7 +80,9 @@ export const swarmStateFact: Fact<Swarm> = {
       quorum: manager && nonEmptyStringOrNull(getProperty(info, 'Error')) === null,
       managers: managers.sort((a, b) => (a < b ? -1 : 1)),
       ...(isAutolocked(info) ? { autolock: true } : {}),
-      ...(state === 'locked' || state === 'error' ? { error: stripCurrentTime(getProperty(info, 'Error')) } : {}),
+      ...(state === 'locked' || state === 'error'
+        ? { error: stripCurrentTime(getProperty(info, 'Error')) }
+        : {}),
     }
   },
 }
@@ -79,8 +92,15 @@ export const swarmStateFact: Fact<Swarm> = {
  * both are reported as pending so that a saved plan does not go stale.
  */
 function isJoinStuck(info: Json | undefined): boolean {
-  if (nonEmptyStringOrNull(getProperty(info, 'NodeID')) !== null || getProperty(info, 'ControlAvailable') === true) return false
-  const [state, error] = [getProperty(info, 'LocalNodeState'), nonEmptyStringOrNull(getProperty(info, 'Error')) ?? '']
+  if (
+    nonEmptyStringOrNull(getProperty(info, 'NodeID')) !== null ||
+    getProperty(info, 'ControlAvailable') === true
+  )
+    return false
+  const [state, error] = [
+    getProperty(info, 'LocalNodeState'),
+    nonEmptyStringOrNull(getProperty(info, 'Error')) ?? '',
+  ]
   return state === 'pending' || (state === 'error' && /code = (DeadlineExceeded|Unavailable)/.test(error))
 }
 

@@ -104,7 +104,8 @@ export function simulateSwarmCommand(
 ): Exit | PendingCommand | undefined {
   const [noun, verb] = args
   if (noun === 'api' && verb === '/swarm/init') return simulateSwarmInitApi(stdin ?? '', host, estate)
-  if (noun === 'api') return verb === '/swarm/join' ? simulateSwarmJoinApi(stdin ?? '', host, estate) : undefined
+  if (noun === 'api')
+    return verb === '/swarm/join' ? simulateSwarmJoinApi(stdin ?? '', host, estate) : undefined
   if (noun === 'swarm' && verb === 'leave') return simulateSwarmLeave(args, host, estate)
   if (noun === 'swarm' && verb === 'init') return simulateSwarmInit(args, host, estate)
   if (noun === 'swarm' && verb === 'unlock') return simulateSwarmUnlock(stdin ?? '', host, estate)
@@ -222,7 +223,10 @@ function simulateSwarmInit(args: readonly string[], host: string, estate: Estate
   // --advertise-addr may be an interface name instead of an address.
   const [address = getOsState(estate, host).address] = /^\d+(\.\d+){3}/.exec(advertised) ?? []
   startSwarm(estate, host, address)
-  return exit(0, `Swarm initialized: current node (${findNodeOfHost(estate, host)?.id ?? ''}) is now a manager.\n`)
+  return exit(
+    0,
+    `Swarm initialized: current node (${findNodeOfHost(estate, host)?.id ?? ''}) is now a manager.\n`,
+  )
 }
 
 /** Simulates `POST /swarm/init`, which returns the node id as JSON. */
@@ -247,7 +251,11 @@ function simulateSwarmInitApi(body: string, host: string, estate: Estate): Exit 
   return exit(0, `${JSON.stringify(findNodeOfHost(estate, host)?.id ?? '')}\n`)
 }
 
-function setNodeAvailability(availability: TwinNode['availability'] | undefined, host: string, estate: Estate): void {
+function setNodeAvailability(
+  availability: TwinNode['availability'] | undefined,
+  host: string,
+  estate: Estate,
+): void {
   const ownNode = findNodeOfHost(estate, host)?.node
   if (ownNode && availability !== undefined) ownNode.availability = availability
 }

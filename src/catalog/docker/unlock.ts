@@ -2,7 +2,7 @@ import type { Fact, Facts } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isNotSwarmManager } from '../os/text.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { findManagersWithQuorum, getSwarmField } from './preflight.ts'
 
 export const unlockKeyFact: Fact<{ readonly key: string }> = {

@@ -1,7 +1,7 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
 import type { IntermediateEngine, Topology } from '../../playbook/topology.ts'
-import { putBackIntoBalancers, takeOutOfBalancers } from '../loadBalancer/bracket.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../loadBalancer/drain.ts'
 import { stepDefaults, serviceRunningCheck } from '../os/steps.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
@@ -13,7 +13,7 @@ import { classifyVersionChange } from './versions.ts'
 import { startStoppedReplicaOps, peerHealthChecks, hostHealthChecks } from './voters.ts'
 import { askSwarm } from './swarmFacts.ts'
 import { askPing } from '../dtr/questions.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { databasesDownCheck } from '../ucp/cluster.ts'
 
 /** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
@@ -144,7 +144,11 @@ function listContainerizedProducts({ registry }: Topology): readonly ('ucp' | 'd
 }
 
 /** Describes the outage during an engine restart: the host drops out of the swarm, UCP and DTR quorums. */
-export function engineRestartOutageChecks({ dtr, ucp }: Topology, host: HostName, isManager: boolean): readonly Check[] {
+export function engineRestartOutageChecks(
+  { dtr, ucp }: Topology,
+  host: HostName,
+  isManager: boolean,
+): readonly Check[] {
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
   return [
     ...(isManager ? [{ ...askSwarm(host), is: { quorum: false } }] : []),

@@ -22,7 +22,9 @@ export function peerHealthChecks(
     ? dtr.replicas.filter(replica => replica.host !== host)
     : []
   return [
-    ...managers.flatMap(manager => (ucp ? [ucpHealthyCheck(ucp, manager), databasesRunningCheck(manager)] : [])),
+    ...managers.flatMap(manager =>
+      ucp ? [ucpHealthyCheck(ucp, manager), databasesRunningCheck(manager)] : [],
+    ),
     ...peerReplicas.flatMap(replica => replicaHealthChecks(topology, facts, replica)),
   ].filter(check => checkHolds(check, facts))
 }
@@ -43,7 +45,10 @@ export function hostHealthChecks(topology: Topology, facts: Facts, host: HostNam
  */
 export function startStoppedReplicaOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
-  if (!localReplica || !replicaHealthChecks(topology, facts, localReplica).some(check => checkHolds(check, facts)))
+  if (
+    !localReplica ||
+    !replicaHealthChecks(topology, facts, localReplica).some(check => checkHolds(check, facts))
+  )
     return []
   return [
     { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', localReplica.id] }, timeoutSeconds: 300 },

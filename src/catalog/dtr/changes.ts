@@ -3,9 +3,14 @@ import { contradicts, matchesSubset } from '../../plan/check.ts'
 import { type DtrMembership, observeMembership, type ObservedMember, type StrayReplica } from './members.ts'
 import { diagnoseRegistry, type Diagnosis } from './verdict.ts'
 import type { UpgradePath } from '../hops.ts'
-import { dtrUpgradePath } from './hops.ts'
+import { dtrUpgradePath } from './upgradePath.ts'
 import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
-import { isLoginManagerLeaving, type CaRotationRefusal, type CaRotationOrder, planCaRotation } from './renewal.ts'
+import {
+  isLoginManagerLeaving,
+  type CaRotationRefusal,
+  type CaRotationOrder,
+  planCaRotation,
+} from './caRotation.ts'
 import { mountOptionsCheck } from './mount.ts'
 import { storageLocationSettings } from './plays/objectStorage.ts'
 import { normalizeHostName, type DtrSettings, type StorageSettings } from './settings.ts'
@@ -94,7 +99,8 @@ export function computeDtrChanges(wanted: DtrTopology, facts: Facts): DtrChanges
       membership.version === undefined
         ? undefined
         : dtrUpgradePath(membership.version, dtr.version, membership.newest),
-    changesHostName: areSettingsUnreadable || isKnownAndDifferent(settings?.host, externalHostName(dtr.externalUrl)),
+    changesHostName:
+      areSettingsUnreadable || isKnownAndDifferent(settings?.host, externalHostName(dtr.externalUrl)),
     changesCertificate:
       dtr.certificates !== undefined &&
       (areSettingsUnreadable || isKnownAndDifferent(settings?.certificate, dtr.certificates.cert.sha256)),

@@ -7,7 +7,11 @@ import { dtrFinding } from './find.ts'
 import type { DtrTopology } from './questions.ts'
 
 /** Reports hosts with clock skew. Skew makes health reports look stale, so healthy members would look lost. */
-export function checkClockSkew({ dtr }: DtrTopology, { carried }: DtrMembership, facts: Facts): readonly Finding[] {
+export function checkClockSkew(
+  { dtr }: DtrTopology,
+  { carried }: DtrMembership,
+  facts: Facts,
+): readonly Finding[] {
   if (carried.length === 0) return []
   const hosts = dtr.replicas.map(({ host }) => host)
   return findSkewedClocks(hosts, facts, FRESH_SECONDS / 2).map(({ host, seconds }) =>

@@ -112,7 +112,10 @@ function summarizeCluster(
   // DTR's guide shows `current_issues` at the top level and its API schema among the tables, so read both.
   const issues = [
     ...new Set(
-      [...asArray(getProperty(document, 'current_issues')), ...asArray(getProperty(tables, 'current_issues'))].map(describeIssue),
+      [
+        ...asArray(getProperty(document, 'current_issues')),
+        ...asArray(getProperty(tables, 'current_issues')),
+      ].map(describeIssue),
     ),
   ]
   const isCopied = Object.values(members).every(entry => entry.copies)

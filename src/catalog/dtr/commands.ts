@@ -212,7 +212,12 @@ export function reconfigureCommand(
 export function repairCommand(run: BootstrapperContext, survivor: ReplicaSpec): Command {
   // A repair may recreate the overlay network, so it needs the configured subnet.
   const subnet = pickExtraFlags(run.dtr, ['--overlay-subnet'])
-  return bootstrapperCommand(run, 'emergency-repair', ['--existing-replica-id', survivor.id, '--yes', ...subnet])
+  return bootstrapperCommand(run, 'emergency-repair', [
+    '--existing-replica-id',
+    survivor.id,
+    '--yes',
+    ...subnet,
+  ])
 }
 
 /** Wraps `install` or `join` in a script that first cleans up after an interrupted run. */
@@ -277,7 +282,10 @@ export function certificateFlags({ certificates }: DtrSpec): readonly Value[] {
 }
 
 /** Returns the flags that move a running registry to an NFS export and keep its tags. */
-export function nfsMigrationFlags({ url, options }: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
+export function nfsMigrationFlags({
+  url,
+  options,
+}: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
   return [
     '--nfs-storage-url',
     url,

@@ -55,7 +55,13 @@ export function parseHostContainers(stdout: string): HostContainers | undefined 
   if (volumesIndex < 0 || lines.at(-1) !== 'end') return undefined
   const tallies = new Map<string, ReplicaTally>()
   const tallyFor = (id: string) => {
-    const tally: ReplicaTally = tallies.get(id) ?? { version: '', names: [], up: 0, volumes: 0, httpsPort: null }
+    const tally: ReplicaTally = tallies.get(id) ?? {
+      version: '',
+      names: [],
+      up: 0,
+      volumes: 0,
+      httpsPort: null,
+    }
     tallies.set(id, tally)
     return tally
   }
@@ -88,7 +94,8 @@ export function parseHostContainers(stdout: string): HostContainers | undefined 
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([id, tally]) => {
         const isHalf =
-          tally.names.length > 0 && !requiredComponents(tally.version).every(name => tally.names.includes(name))
+          tally.names.length > 0 &&
+          !requiredComponents(tally.version).every(name => tally.names.includes(name))
         const running = tally.names.length > 0 && tally.up === tally.names.length && !isHalf
         const summary: ReplicaContainers = {
           version: tally.version,

@@ -25,7 +25,13 @@ import {
   type HealthReports,
 } from './clusterStatus.ts'
 import { type ReplicaContainers, findPublishedPort, parseHostContainers } from './containers.ts'
-import { clusterStatusScript, readMarkerScript, portsScript, listReplicasScript, settingsScript } from './scripts.ts'
+import {
+  clusterStatusScript,
+  readMarkerScript,
+  portsScript,
+  listReplicasScript,
+  settingsScript,
+} from './scripts.ts'
 import { parseDtrSettings, type DtrSettings } from './settings.ts'
 
 const listReplicasCommand = { argv: ['sh', '-c', listReplicasScript, 'runbook-dtr-replica'] } as const
@@ -216,7 +222,10 @@ export const versionReachedFact: Fact<{ readonly reached: boolean }> = {
     if (parsed === undefined) return undefined
     const containers = parsed?.[textArg(args, 'id')]
     return containers
-      ? { reached: containers.version !== '' && isVersionAtLeast(containers.version, textArg(args, 'atLeast')) }
+      ? {
+          reached:
+            containers.version !== '' && isVersionAtLeast(containers.version, textArg(args, 'atLeast')),
+        }
       : null
   },
 }
@@ -299,7 +308,12 @@ export const portsFact: Fact<{
       // DTR's nginx listens on ports 80 and 443 inside its container.
       return id === undefined
         ? []
-        : [[id, { httpPort: findPublishedPort(text, 80), httpsPort: findPublishedPort(text, 443), repository }] as const]
+        : [
+            [
+              id,
+              { httpPort: findPublishedPort(text, 80), httpsPort: findPublishedPort(text, 443), repository },
+            ] as const,
+          ]
     })
     return parsed.length === 0 ? null : Object.fromEntries(parsed)
   },

@@ -3,7 +3,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askStoppedEngine, findFormerHosts } from '../docker/asleep.ts'
+import { askStoppedEngine, findFormerHosts } from '../docker/stoppedEngine.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
 import { compareVersions } from '../../plan/version.ts'
@@ -12,19 +12,19 @@ import { findDtrBackup } from '../backup/fresh.ts'
 import { isEngineStopped, observeMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, STORAGE_DIFFERS } from './changes.ts'
-import { askCopyComparison } from './copied.ts'
+import { askCopyComparison } from './copyComparison.ts'
 import { mountOptionsCheck } from './mount.ts'
-import { findForbiddenSteps } from './outlook.ts'
+import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { adviseOnHelperContainer } from './facts.ts'
 import { dtrFinding } from './find.ts'
-import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './otherPlaces.ts'
+import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
 import { dtrFindingPages } from './pages.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { askStoreKey } from './storeKey.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
 import { convergeDtr } from './plays/converge.ts'
 import { pickPrimaryManager, getRenewedLicenseExpiry } from '../ucp/cluster.ts'
-import { hostsWithStoppedEngine } from './returning.ts'
+import { hostsWithStoppedEngine } from './selfRecovery.ts'
 import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
 import {
   askLoginManager,
@@ -51,7 +51,10 @@ export function dtrQueries(topology: Topology): readonly FactRef[] {
     .flatMap(host => [askReplica({ host }), askHelper({ host })])
   // A host with a stopped Docker Engine may still hold a replica.
   const engines = topology.docker.hosts.map(host => askEngine(topology, host))
-  const former = findFormerHosts(topology).flatMap(host => [askEngine(topology, host), askStoppedEngine(host)])
+  const former = findFormerHosts(topology).flatMap(host => [
+    askEngine(topology, host),
+    askStoppedEngine(host),
+  ])
   const replicaQueries = replicas.flatMap(replica => [
     askReplica(replica),
     askInterruptedRun(replica),
@@ -60,7 +63,9 @@ export function dtrQueries(topology: Topology): readonly FactRef[] {
     askSettings(wanted, replica),
   ])
   const asked =
-    wanted.ucp.certificates || removesMembers(topology) ? replicas.map(replica => askLoginManager(wanted, replica)) : []
+    wanted.ucp.certificates || removesMembers(topology)
+      ? replicas.map(replica => askLoginManager(wanted, replica))
+      : []
   const isCopyConfirmed = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
   const copies = replicas.flatMap(replica =>
     isCopyConfirmed ? (askCopyComparison(topology.storage, replica) ?? []) : [],
@@ -117,7 +122,11 @@ export function dtrFindings(topology: Topology, facts: Facts): readonly Finding[
 }
 
 /** Refuses to install an empty registry if a backup of a lost one exists: a restore never overwrites a registry. */
-function checkLostRegistryBackup({ topology, dtr }: DtrTopology, { census }: DtrChanges, facts: Facts): readonly Finding[] {
+function checkLostRegistryBackup(
+  { topology, dtr }: DtrTopology,
+  { census }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
   const isGone = dtr.replicas.every(replica => lookUpAnswer(askReplica(replica), facts) !== undefined)
   if (!isGone || census.database !== 'silent' || census.carried.length > 0) return []
   const set = topology.backup && findDtrBackup(topology, facts)
@@ -189,7 +198,12 @@ function checkUcpCaChange({ ucp }: DtrTopology, { renewal }: DtrChanges): readon
   ]
 }
 
-function checkReplicaHost(changes: DtrChanges, replica: ReplicaSpec, index: number, facts: Facts): readonly Finding[] {
+function checkReplicaHost(
+  changes: DtrChanges,
+  replica: ReplicaSpec,
+  index: number,
+  facts: Facts,
+): readonly Finding[] {
   const { host, id } = replica
   const path = ['dtr', 'replicas', index]
   const answer = lookUpAnswer(askReplica(replica), facts)
@@ -273,7 +287,8 @@ function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts: Facts)
   const path = ['dtr', 'replicas']
   const results: Finding[] = []
   const stopped = replicas.filter(
-    replica => replicaRunState(replica, facts) === 'stopped' || isEngineStopped(wanted.topology, facts, replica.host),
+    replica =>
+      replicaRunState(replica, facts) === 'stopped' || isEngineStopped(wanted.topology, facts, replica.host),
   )
   if (diagnosis.verdict === 'lost') {
     const canStart = stopped.length > 0

@@ -7,7 +7,13 @@ import type { ProductHealth } from '../product.ts'
 import { observeMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { askHealthReports, askWebCertificate, chooseDonorReplica, asDtrTopology } from './questions.ts'
-import { ALLOWED_OPERATIONS, diagnoseRegistry, type Diagnosis, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
+import {
+  ALLOWED_OPERATIONS,
+  diagnoseRegistry,
+  type Diagnosis,
+  ADVICE_BY_VERDICT,
+  type Verdict,
+} from './verdict.ts'
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
 
 /** Label that `runbook status` prints for each registry state. */
@@ -36,7 +42,8 @@ export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
     versions.length > 0 ? versions : membership.version === undefined ? [] : [membership.version]
   const common = { product: 'DTR', versions: knownVersions.sort(compareVersions), wanted: wanted.dtr.version }
   const [clockSkew] = checkClockSkew(wanted, membership, facts)
-  if (clockSkew) return { ...common, state: 'unknown', verdict: [VERDICT_LABELS.unknown], recipe: clockSkew.message }
+  if (clockSkew)
+    return { ...common, state: 'unknown', verdict: [VERDICT_LABELS.unknown], recipe: clockSkew.message }
   if (verdict === 'none' && membership.untold.length > 0)
     return {
       ...common,
@@ -77,7 +84,15 @@ function toHealthState({ verdict, even, strays }: Diagnosis): ProductHealth['sta
   return verdict === 'healthy' && !even && strays.length === 0 ? 'healthy' : 'degraded'
 }
 
-function adviseOnDiagnosis({ verdict, even, strays, ghosts, failed, stopped, half }: Diagnosis): string | undefined {
+function adviseOnDiagnosis({
+  verdict,
+  even,
+  strays,
+  ghosts,
+  failed,
+  stopped,
+  half,
+}: Diagnosis): string | undefined {
   const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
   if (half.length > 0 && verdict === 'degraded')
     return `an interrupted join left an incomplete replica: \`runbook apply\` removes it and joins it again${formatIds(half)}`
@@ -95,5 +110,8 @@ function adviseOnDiagnosis({ verdict, even, strays, ghosts, failed, stopped, hal
 export function dtrStatusQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const wanted = asDtrTopology(topology)
   if (!wanted) return []
-  return [askHealthReports(wanted, chooseDonorReplica(wanted, facts)), ...wanted.dtr.replicas.map(askWebCertificate)]
+  return [
+    askHealthReports(wanted, chooseDonorReplica(wanted, facts)),
+    ...wanted.dtr.replicas.map(askWebCertificate),
+  ]
 }

@@ -4,7 +4,7 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import { dtrFacts } from './facts.ts'
 import { blobLinksFact } from './blobLinks.ts'
-import { copyComparisonFact } from './copied.ts'
+import { copyComparisonFact } from './copyComparison.ts'
 import { imageIntegrityFact } from './images.ts'
 import { lastWriteFact, majorityFact, databaseWorksFact } from './lossFacts.ts'
 import { mountFact } from './mount.ts'
@@ -27,14 +27,25 @@ import {
 import { pages as rulePages, rules } from './rules.ts'
 import { dtrStatus } from './status.ts'
 import { storeKeyFact } from './storeKey.ts'
-import { serviceImagesFact } from './used.ts'
+import { serviceImagesFact } from './serviceImages.ts'
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
 
 /** Product definition of Docker Trusted Registry, later renamed Mirantis Secure Registry 2.x. */
 export const dtr: Product = {
   name: 'dtr',
   wanted: topology => asDtrTopology(topology) !== undefined,
-  facts: [...dtrFacts, databaseWorksFact, majorityFact, lastWriteFact, copyComparisonFact, imageIntegrityFact, blobLinksFact, mountFact, storeKeyFact, serviceImagesFact],
+  facts: [
+    ...dtrFacts,
+    databaseWorksFact,
+    majorityFact,
+    lastWriteFact,
+    copyComparisonFact,
+    imageIntegrityFact,
+    blobLinksFact,
+    mountFact,
+    storeKeyFact,
+    serviceImagesFact,
+  ],
   asks: dtrQueries,
   plays: { converge: convergeDtr },
   quorums: dtrQuorums,

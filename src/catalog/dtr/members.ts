@@ -8,7 +8,14 @@ import { askEngine } from '../docker/preflight.ts'
 import { ucpHealthyCheck } from '../ucp/cluster.ts'
 import { isMemberHealthy } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
-import { askCluster, askInterruptedRun, askPing, askReplica, askSettings, type DtrTopology } from './questions.ts'
+import {
+  askCluster,
+  askInterruptedRun,
+  askPing,
+  askReplica,
+  askSettings,
+  type DtrTopology,
+} from './questions.ts'
 
 /**
  * State of one registry member.
@@ -129,9 +136,15 @@ export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembers
   const codes = responses.flatMap(({ status }) => status.code ?? [])
   const isKept = ({ id, host, containers }: (typeof carried)[number]): boolean => {
     const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
-    return planned !== undefined && containers === 0 && lookUpAnswer(askInterruptedRun(planned), facts)?.ours !== true
+    return (
+      planned !== undefined &&
+      containers === 0 &&
+      lookUpAnswer(askInterruptedRun(planned), facts)?.ours !== true
+    )
   }
-  const failingManagers = wanted.ucp.managers.filter(host => !checkHolds(ucpHealthyCheck(wanted.ucp, host), facts))
+  const failingManagers = wanted.ucp.managers.filter(
+    host => !checkHolds(ucpHealthyCheck(wanted.ucp, host), facts),
+  )
   const databaseState = (): DtrMembership['database'] => {
     if (witness) return 'told'
     if (codes.some(code => code < 500)) return 'refused'

@@ -115,7 +115,8 @@ function simulateScript(
       return known.code === 3 ? simulateBootstrapper({ ...line, argv: args.slice(2) }, estate) : known
     }
     case 'runbook-dtr-login':
-      return simulateApiRequest(estate, host, Number(args[0]), stdin, 'GET', '/api/v0/meta/cluster_status')?.code === 200
+      return simulateApiRequest(estate, host, Number(args[0]), stdin, 'GET', '/api/v0/meta/cluster_status')
+        ?.code === 200
         ? exit(0)
         : simulateBootstrapper({ ...line, argv: args.slice(1) }, estate)
     case 'runbook-dtr-try': {
@@ -168,7 +169,9 @@ function simulateSweep(host: string, estate: Estate): Exit {
 
 function simulatePortListing(host: string, estate: Estate): Exit {
   const lines = Object.entries(listContainersOnHost(estate, host)).flatMap(([name, container]) =>
-    name.startsWith('dtr-nginx-') ? [`${name}|${container.image}|${formatPublishedPorts(name, container, estate)}\n`] : [],
+    name.startsWith('dtr-nginx-')
+      ? [`${name}|${container.image}|${formatPublishedPorts(name, container, estate)}\n`]
+      : [],
   )
   return exit(0, `${lines.join('')}end\n`)
 }
@@ -209,7 +212,13 @@ function simulateStart(id: string, host: string, estate: Estate): Exit | Pending
   }
 }
 
-function simulateApiScript(scriptName: string, args: readonly string[], stdin: string, host: string, estate: Estate): Exit {
+function simulateApiScript(
+  scriptName: string,
+  args: readonly string[],
+  stdin: string,
+  host: string,
+  estate: Estate,
+): Exit {
   if (scriptName === 'runbook-dtr-api') {
     const [method = '', port = '', path = '', codes = ''] = args
     const answer = simulateApiRequest(estate, host, Number(port), stdin, method, path)
@@ -222,7 +231,14 @@ function simulateApiScript(scriptName: string, args: readonly string[], stdin: s
   const port = Number(args[0])
   if (scriptName === 'runbook-dtr-storekey') {
     const [wanted = '', ...login] = stdin.split('\n')
-    const answer = simulateApiRequest(estate, host, port, login.join('\n'), 'GET', '/api/v0/admin/settings/registry')
+    const answer = simulateApiRequest(
+      estate,
+      host,
+      port,
+      login.join('\n'),
+      'GET',
+      '/api/v0/admin/settings/registry',
+    )
     if (!answer) return connectionRefusedExit(port)
     if (answer.code !== 200)
       return exit(22, '', `curl: (22) The requested URL returned error: ${answer.code}\n`)
@@ -260,7 +276,12 @@ function simulateApiScript(scriptName: string, args: readonly string[], stdin: s
   )
 }
 
-function simulateCurl(args: readonly string[], stdin: string, host: string, estate: Estate): Exit | undefined {
+function simulateCurl(
+  args: readonly string[],
+  stdin: string,
+  host: string,
+  estate: Estate,
+): Exit | undefined {
   const address = args.at(-1) ?? ''
   const features = /^https:\/\/127\.0\.0\.1:(\d+)(\/api\/v0\/meta\/features)$/.exec(address)
   if (features) {

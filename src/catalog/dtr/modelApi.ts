@@ -81,7 +81,8 @@ export function simulateApiRequest(
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry')
     return setStorage(dtr, parseCurlData(config), true)
   if (method === 'POST' && path === '/api/v0/meta/settings') {
-    dtr.readOnly = (JSON.parse(parseCurlData(config)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
+    dtr.readOnly =
+      (JSON.parse(parseCurlData(config)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
     return { code: 202, body: '{}' }
   }
   return { code: 404, body: '{"errors":[{"code":"NOT_FOUND"}]}' }
@@ -101,7 +102,8 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
   const health = (id: string): string => {
     const last = lastReportMs(estate, dtr, id)
     if (last === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`
-    if (estate.clockMs - last > 240_000) return `Replica reported health too long ago: ${formatSimulatedTime(last)}`
+    if (estate.clockMs - last > 240_000)
+      return `Replica reported health too long ago: ${formatSimulatedTime(last)}`
     // DTR caches health reports, so a dead replica stays "OK" until its report expires.
     return up.includes(id) ? (replicaHealthError(estate, dtr, id) ?? 'OK') : 'OK'
   }
@@ -166,7 +168,9 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
     replica_timestamp: Object.fromEntries(
       Object.entries(dtr.members).map(([id, { host }]) => [
         id,
-        formatSimulatedTime((lastReportMs(estate, dtr, id) ?? 0) + (estate.hosts[host] ? getOsState(estate, host).skewMs : 0)),
+        formatSimulatedTime(
+          (lastReportMs(estate, dtr, id) ?? 0) + (estate.hosts[host] ? getOsState(estate, host).skewMs : 0),
+        ),
       ]),
     ),
     replica_readonly: Object.fromEntries(ids.map(id => [id, false])),

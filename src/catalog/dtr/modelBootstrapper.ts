@@ -2,7 +2,13 @@ import type { Exit } from '../../plan/fact.ts'
 import type { CommandLine } from '../../hosts/session.ts'
 import type { Estate, MutableJson, PendingCommand } from '../../twin/estate.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
-import { listContainersOnHost, ensureEngineState, isNodeUp, peekEngine, findSwarmOfHost } from '../docker/estate.ts'
+import {
+  listContainersOnHost,
+  ensureEngineState,
+  isNodeUp,
+  peekEngine,
+  findSwarmOfHost,
+} from '../docker/estate.ts'
 import { exit } from '../os/model.ts'
 import { unpackTextTar } from '../backup/pretendTar.ts'
 import { getStoredLicense, readTomlSetting, getSimulatedUcp } from '../ucp/estate.ts'
@@ -18,7 +24,15 @@ import {
 import { parseFlags, findUnknownFlag } from './modelFlags.ts'
 import { ucpEndpointFromFlags, ucpCaAtUrl } from './modelTrust.ts'
 import { simulateEmergencyRepair } from './modelRepair.ts'
-import { readMountOptions, createNfsVolume, formatLog, fatalExit, createReplicaContainers, COMMAND_DURATION_MS, validateExistingReplica } from './modelReplica.ts'
+import {
+  readMountOptions,
+  createNfsVolume,
+  formatLog,
+  fatalExit,
+  createReplicaContainers,
+  COMMAND_DURATION_MS,
+  validateExistingReplica,
+} from './modelReplica.ts'
 import { simulateReconfigure, simulateRemoval, simulateUpgrade } from './modelChanges.ts'
 import { hostOfNode, isReplicaRunning, stringOrEmpty, type TwinDtr, twinDtr } from './state.ts'
 
@@ -63,7 +77,11 @@ export function simulateRunScript(line: CommandLine, host: string, estate: Estat
 }
 
 /** Simulates a command of DTR's installer image, such as `docker run … IMAGE install`. */
-export function simulateBootstrapper(line: CommandLine, estate: Estate, host?: string): Exit | PendingCommand {
+export function simulateBootstrapper(
+  line: CommandLine,
+  estate: Estate,
+  host?: string,
+): Exit | PendingCommand {
   const at = line.argv.findIndex(word => /(^|\/)dtr:\d/.test(word))
   const image = line.argv[at] ?? ''
   const verb = line.argv[at + 1] ?? ''
@@ -139,7 +157,8 @@ function simulateNewReplica(
     if (dtr.members[id]) return fatalExit(`Replica ${id} already exists`)
     const donor = flag('--existing-replica-id')
     const unfit = validateExistingReplica(estate, dtr, donor, image)
-    if (unfit !== undefined && isReplicaRunning(estate, donor, dtr.members[donor]?.host ?? '')) return fatalExit(unfit)
+    if (unfit !== undefined && isReplicaRunning(estate, donor, dtr.members[donor]?.host ?? ''))
+      return fatalExit(unfit)
     const unhealthy = Object.entries(dtr.members).filter(
       ([entry, { host }]) => !isReplicaRunning(estate, entry, host),
     )
@@ -157,7 +176,10 @@ function simulateNewReplica(
   const given = verb === 'install' ? flag('--nfs-options') : readMountOptions(estate, dtr, donor)
   if (nfs !== '') engine.volumes[`dtr-registry-nfs-${id}`] = createNfsVolume(nfs, given)
   return {
-    tookMs: consumeInjectedFault(estate, target, entry => entry === 'hangs') === undefined ? COMMAND_DURATION_MS[verb] : HANGS_MS,
+    tookMs:
+      consumeInjectedFault(estate, target, entry => entry === 'hangs') === undefined
+        ? COMMAND_DURATION_MS[verb]
+        : HANGS_MS,
     goesOn: true,
     finish: current => {
       const targetEngine = ensureEngineState(current, target)
@@ -178,11 +200,19 @@ function simulateNewReplica(
       if (joined && joined.networks?.includes('dtr-ol') !== true)
         joined.networks = [...(joined.networks ?? []), 'dtr-ol']
       const licensed = getStoredLicense(findSwarmOfHost(current, target)?.swarm) !== undefined
-      const nodes = Object.values(findSwarmOfHost(current, target)?.swarm.nodes ?? {}).map(entry => entry.hostname)
+      const nodes = Object.values(findSwarmOfHost(current, target)?.swarm.nodes ?? {}).map(
+        entry => entry.hostname,
+      )
       const before = Object.keys(twinDtr(current)?.members ?? {})
       const member = { host: target, ...ports, joinedMs: current.clockMs }
       if (verb === 'install')
-        current.shared['dtr'] = createRegistryState(image, version, flag, id, member) as unknown as MutableJson
+        current.shared['dtr'] = createRegistryState(
+          image,
+          version,
+          flag,
+          id,
+          member,
+        ) as unknown as MutableJson
       else {
         const joined = twinDtr(current)
         if (joined) joined.members[id] = member

@@ -4,7 +4,7 @@ import type { Estate, PendingCommand } from '../../twin/estate.ts'
 import { ensureEngineState } from '../docker/estate.ts'
 import { exit } from '../os/model.ts'
 import { readTomlSetting, getSimulatedUcp } from '../ucp/estate.ts'
-import { dtrUpgradePath } from './hops.ts'
+import { dtrUpgradePath } from './upgradePath.ts'
 import { unhealthyReplicasError } from './messages.ts'
 import { ucpEndpointFromFlags } from './modelTrust.ts'
 import {
@@ -74,11 +74,17 @@ export function simulateRemoval(
 const BLOB_RELINK_MS = 900_000
 
 /** Simulates `upgrade`, which moves all replicas to the image's version. */
-export function simulateUpgrade(image: string, flag: (name: string) => string, estate: Estate): Exit | PendingCommand {
+export function simulateUpgrade(
+  image: string,
+  flag: (name: string) => string,
+  estate: Estate,
+): Exit | PendingCommand {
   const dtr = twinDtr(estate)
   const entry = dtr?.members[flag('--existing-replica-id')]
   if (!dtr || !entry) return fatalExit(`Replica ${flag('--existing-replica-id')} was not found`)
-  const unhealthy = Object.entries(dtr.members).filter(([id, { host }]) => !isReplicaRunning(estate, id, host))
+  const unhealthy = Object.entries(dtr.members).filter(
+    ([id, { host }]) => !isReplicaRunning(estate, id, host),
+  )
   if (unhealthy.length > 0) return fatalExit(unhealthyReplicasError(unhealthy.map(([id]) => id)))
   const ucp = getSimulatedUcp(estate)
   if (ucp && readTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
@@ -87,7 +93,9 @@ export function simulateUpgrade(image: string, flag: (name: string) => string, e
   for (const [id, { host }] of Object.entries(dtr.members)) {
     const path = dtrUpgradePath(replicaVersionLabel(estate, id, host), targetVersion)
     if (path.kind !== 'hops' || path.versions.length > 1)
-      return fatalExit(`Upgrading from ${replicaVersionLabel(estate, id, host)} to ${targetVersion} is not supported`)
+      return fatalExit(
+        `Upgrading from ${replicaVersionLabel(estate, id, host)} to ${targetVersion} is not supported`,
+      )
   }
   return {
     tookMs: COMMAND_DURATION_MS.upgrade,
@@ -103,7 +111,11 @@ export function simulateUpgrade(image: string, flag: (name: string) => string, e
       for (const [id, { host }] of members) createReplicaContainers(current, host, id, image, targetVersion)
       after.version = targetVersion
       after.image = image
-      return exit(0, '', formatLog([['info', `Beginning Docker Trusted Registry upgrade to ${targetVersion}`]]))
+      return exit(
+        0,
+        '',
+        formatLog([['info', `Beginning Docker Trusted Registry upgrade to ${targetVersion}`]]),
+      )
     },
   }
 }
@@ -156,7 +168,13 @@ export function simulateReconfigure(
       }
       for (const [memberId, { host }] of Object.entries(after.members))
         if (isReplicaRunning(current, memberId, host))
-          createReplicaContainers(current, host, memberId, image, replicaVersionLabel(current, memberId, host))
+          createReplicaContainers(
+            current,
+            host,
+            memberId,
+            image,
+            replicaVersionLabel(current, memberId, host),
+          )
       return exit(0, '', formatLog([['info', 'Starting phase1 reconfigure']]))
     },
   }

@@ -2,11 +2,21 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Estate, PendingCommand } from '../../twin/estate.ts'
 import { isEngineUp, ensureEngineState, peekEngine } from '../docker/estate.ts'
 import { exit } from '../os/model.ts'
-import { formatLog, fatalExit, createReplicaContainers, COMMAND_DURATION_MS, replicaVersionLabel } from './modelReplica.ts'
+import {
+  formatLog,
+  fatalExit,
+  createReplicaContainers,
+  COMMAND_DURATION_MS,
+  replicaVersionLabel,
+} from './modelReplica.ts'
 import { hostUnixTime, isReplicaRunning, twinDtr } from './state.ts'
 
 /** Simulates `emergency-repair`: keeps one replica and drops the others. Their volumes stay unless `--prune` is set. */
-export function simulateEmergencyRepair(image: string, flags: ReadonlyMap<string, string>, estate: Estate): Exit | PendingCommand {
+export function simulateEmergencyRepair(
+  image: string,
+  flags: ReadonlyMap<string, string>,
+  estate: Estate,
+): Exit | PendingCommand {
   const id = flags.get('--existing-replica-id') ?? ''
   const dtr = twinDtr(estate)
   const member = dtr?.members[id]
@@ -52,7 +62,9 @@ export function lastWriteMs(estate: Estate, id: string): number {
   if (!dtr || !member) return 0
   if (member.unwrittenFromMs !== undefined) return member.unwrittenFromMs
   const stops = Object.entries(dtr.members)
-    .flatMap(([other, { host, downFromMs }]) => (isReplicaRunning(estate, other, host) ? [] : [downFromMs ?? 0]))
+    .flatMap(([other, { host, downFromMs }]) =>
+      isReplicaRunning(estate, other, host) ? [] : [downFromMs ?? 0],
+    )
     .sort((a, b) => a - b)
   const count = Object.keys(dtr.members).length
   // Writes ended when the member that broke the quorum stopped.

@@ -41,7 +41,12 @@ export function createReplicaContainers(
 }
 
 /** Returns the installer's error if this replica cannot serve as --existing-replica-id, else undefined. */
-export function validateExistingReplica(estate: Estate, dtr: TwinDtr, id: string, image: string): string | undefined {
+export function validateExistingReplica(
+  estate: Estate,
+  dtr: TwinDtr,
+  id: string,
+  image: string,
+): string | undefined {
   const entry = dtr.members[id]
   if (!entry || !isReplicaRunning(estate, id, entry.host)) return `Replica ${id} was not found`
   if (!hasMajority(estate, dtr))

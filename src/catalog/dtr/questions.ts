@@ -42,7 +42,10 @@ export function askInterruptedRun({ host, id }: ReplicaSpec) {
 
 /** Returns a check that replica `id` is either a healthy member or not a member at all. */
 export function healthyOrAbsentCheck(wanted: DtrTopology, through: ReplicaSpec, id: string): Check {
-  return { ...factQuery(unhealthyMemberFact, through.host, { ...adminQueryArgs(wanted, through), id }), is: { unwell: false } }
+  return {
+    ...factQuery(unhealthyMemberFact, through.host, { ...adminQueryArgs(wanted, through), id }),
+    is: { unwell: false },
+  }
 }
 
 /** Returns the query for all DTR containers and volumes on a host. */
@@ -99,7 +102,11 @@ export function replicaUpChecks(wanted: DtrTopology, replica: ReplicaSpec): read
 }
 
 /** Returns the checks that a replica is healthy and runs `version` or later, so they still pass after an upgrade. */
-export function replicaMinVersionChecks(wanted: DtrTopology, replica: ReplicaSpec, version: string): readonly Check[] {
+export function replicaMinVersionChecks(
+  wanted: DtrTopology,
+  replica: ReplicaSpec,
+  version: string,
+): readonly Check[] {
   const { id, host } = replica
   return [
     { ...askReplica(replica), is: { [id]: { running: true } } },
@@ -110,12 +117,19 @@ export function replicaMinVersionChecks(wanted: DtrTopology, replica: ReplicaSpe
 }
 
 /** Returns a check that `replica` sees a healthy cluster, optionally with exactly the members `ids`. */
-export function clusterHealthyCheck(wanted: DtrTopology, replica: ReplicaSpec, ids?: readonly string[]): Check {
+export function clusterHealthyCheck(
+  wanted: DtrTopology,
+  replica: ReplicaSpec,
+  ids?: readonly string[],
+): Check {
   const is: Json = ids === undefined ? { whole: true } : { whole: true, ids: [...ids].sort() }
   return { ...askCluster(wanted, replica), is }
 }
 
-export function replicaRunState(replica: ReplicaSpec, facts: Facts): 'absent' | 'stopped' | 'running' | 'unknown' {
+export function replicaRunState(
+  replica: ReplicaSpec,
+  facts: Facts,
+): 'absent' | 'stopped' | 'running' | 'unknown' {
   const replicasOnHost = lookUpAnswer(askReplica(replica), facts)
   if (replicasOnHost === undefined) return 'unknown'
   const containers = replicasOnHost?.[replica.id]

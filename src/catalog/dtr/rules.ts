@@ -143,7 +143,12 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
   const findings: Finding[] = []
   if (count === 1)
     findings.push(
-      ruleFinding('RB0316', path, 'one replica: the registry does not survive its loss', 'three tolerate one lost'),
+      ruleFinding(
+        'RB0316',
+        path,
+        'one replica: the registry does not survive its loss',
+        'three tolerate one lost',
+      ),
     )
   else if (count === 2)
     findings.push(

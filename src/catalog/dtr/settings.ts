@@ -117,7 +117,10 @@ function parseStorageSettings(meta: Json, registry: Json): StorageSettings {
   }
   const nfsHost = stringOrEmpty(getProperty(meta, 'nfsHost'))
   if (nfsHost !== '')
-    return { kind: 'nfs', url: `nfs://${nfsHost}/${stringOrEmpty(getProperty(meta, 'nfsPath')).replace(/^\//, '')}` }
+    return {
+      kind: 'nfs',
+      url: `nfs://${nfsHost}/${stringOrEmpty(getProperty(meta, 'nfsPath')).replace(/^\//, '')}`,
+    }
   const volume = stringOrEmpty(getProperty(meta, 'storageVolume'))
   return volume.startsWith('/') ? { kind: 'path', path: volume } : { kind: 'local' }
 }

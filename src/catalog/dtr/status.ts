@@ -69,7 +69,8 @@ function describeRunningContainers({ version, containers, up, half }: ReplicaCon
 
 /** Formats the age of a replica's health report, such as ', reported itself 12 s ago'. */
 function describeReportAge(wanted: DtrTopology, id: string, facts: Facts): string {
-  const age = lookUpAnswer(askHealthReports(wanted, chooseDonorReplica(wanted, facts)), facts)?.[id]?.ageSeconds
+  const age = lookUpAnswer(askHealthReports(wanted, chooseDonorReplica(wanted, facts)), facts)?.[id]
+    ?.ageSeconds
   if (age === undefined || age === null) return ''
   return `, reported itself ${Math.max(0, age)} s ago${age > FRESH_SECONDS ? ', which is too long' : ''}`
 }

@@ -3,9 +3,15 @@ import type { Finding } from '../../plan/finding.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
 import { formatJsonValue } from '../os/text.ts'
-import { askCopyComparison, canVerifyCopy, type CopyComparison } from './copied.ts'
+import { askCopyComparison, canVerifyCopy, type CopyComparison } from './copyComparison.ts'
 import { dtrFinding } from './find.ts'
-import { type DtrChanges, needsStorageSwitch, minVersionKeepingTags, canMigrateStorage, STORAGE_DIFFERS } from './changes.ts'
+import {
+  type DtrChanges,
+  needsStorageSwitch,
+  minVersionKeepingTags,
+  canMigrateStorage,
+  STORAGE_DIFFERS,
+} from './changes.ts'
 import { storageLocationSettings } from './plays/objectStorage.ts'
 import { askStoreKey } from './storeKey.ts'
 import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
@@ -14,7 +20,11 @@ import type { SettingsAnswer } from './settings.ts'
 const path = ['storage']
 
 /** Reports differences between DTR's storage and the playbook. A switch needs the operator's confirmation. */
-export function checkStorageSettings(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
+export function checkStorageSettings(
+  wanted: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
   const donor = chooseDonorReplica(wanted, facts)
   const { storage: target, accepts } = wanted.topology
   const settings = lookUpAnswer(askSettings(wanted, donor), facts)
@@ -33,7 +43,8 @@ export function checkStorageSettings(wanted: DtrTopology, changes: DtrChanges, f
     donor.host,
   )
   if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [mismatch]
-  if (changes.migrationOrder !== undefined) return [mismatch, ...checkMigrationReadiness(wanted, settings, facts)]
+  if (changes.migrationOrder !== undefined)
+    return [mismatch, ...checkMigrationReadiness(wanted, settings, facts)]
   const version = changes.census.version ?? wanted.dtr.version
   const refused =
     target.kind === 'local'
@@ -55,7 +66,11 @@ export function checkStorageSettings(wanted: DtrTopology, changes: DtrChanges, f
 }
 
 /** Reports replicas with local storage whose removal would delete images. */
-export function checkLocalImageLoss(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
+export function checkLocalImageLoss(
+  wanted: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
   const { witness, carried } = changes.census
   const settings = witness && lookUpAnswer(askSettings(wanted, witness), facts)
   // Ignore lost hosts, because their images are gone already.
@@ -76,7 +91,11 @@ export function checkLocalImageLoss(wanted: DtrTopology, changes: DtrChanges, fa
 }
 
 /** Reports connection settings of the object store that differ from the playbook. */
-function checkStorageConnection(target: StorageSpec, settings: SettingsAnswer, host: string): readonly Finding[] {
+function checkStorageConnection(
+  target: StorageSpec,
+  settings: SettingsAnswer,
+  host: string,
+): readonly Finding[] {
   const current = settings?.storage
   const wanted: { readonly [key: string]: readonly [name: string, value: Json] } =
     target.kind === 's3'
@@ -140,7 +159,11 @@ function checkMountOptions(
 }
 
 /** Reports what blocks a storage switch: missing files, or a registry that still accepts pushes. */
-function checkMigrationReadiness(wanted: DtrTopology, settings: SettingsAnswer, facts: Facts): readonly Finding[] {
+function checkMigrationReadiness(
+  wanted: DtrTopology,
+  settings: SettingsAnswer,
+  facts: Facts,
+): readonly Finding[] {
   const donor = chooseDonorReplica(wanted, facts)
   const query = askCopyComparison(wanted.topology.storage, donor)
   const comparison = query && lookUpAnswer(query, facts)
@@ -195,5 +218,7 @@ function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Findin
 
 function describeStorage({ kind, ...rest }: { readonly [name: string]: Json }): string {
   const details = Object.values(rest).filter(value => typeof value === 'string' && value !== '')
-  return details.length === 0 ? formatJsonValue(kind) : `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
+  return details.length === 0
+    ? formatJsonValue(kind)
+    : `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
 }

@@ -39,5 +39,8 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
 export function askStoreKey(wanted: DtrTopology, replica: ReplicaSpec) {
   const { storage } = wanted.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined
-  return factQuery(storeKeyFact, replica.host, { ...adminQueryArgs(wanted, replica), key: { ...storage.accessKey } })
+  return factQuery(storeKeyFact, replica.host, {
+    ...adminQueryArgs(wanted, replica),
+    key: { ...storage.accessKey },
+  })
 }

@@ -20,7 +20,9 @@ export function checkDtrUpgrade(wanted: DtrTopology, changes: DtrChanges, facts:
       const description = census.mixed
         ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
         : `the registry is DTR ${from}`
-      return [dtrFinding('RB0880', path, `${description}, the playbook says ${to}`, `write ${newest}, or later`)]
+      return [
+        dtrFinding('RB0880', path, `${description}, the playbook says ${to}`, `write ${newest}, or later`),
+      ]
     }
     case 'no-station':
       return [

@@ -91,7 +91,12 @@ function classifyRegistry(membership: DtrMembership, healthy: number): Verdict {
 }
 
 /** Classifies the registry by its member counts. `writes` is true if the database accepts writes. */
-export function verdictFromCounts(members: number, healthy: number, ghosts: number, writes: boolean): Verdict {
+export function verdictFromCounts(
+  members: number,
+  healthy: number,
+  ghosts: number,
+  writes: boolean,
+): Verdict {
   if (members === 0) return 'none'
   if (healthy < Math.floor(members / 2) + 1) return writes ? 'unwell' : 'lost'
   if (ghosts > 0) return 'ghost'

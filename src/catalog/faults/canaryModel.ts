@@ -6,7 +6,7 @@ import { normalizeHostName } from '../dtr/settings.ts'
 import { simulatePing, blobStoreId, type TwinDtr, twinDtr } from '../dtr/state.ts'
 import { exit } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientWay.ts'
+import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
 
 /** With less free disk space than this, the simulated registry rejects pushes. */
 const FULL_BELOW_MB = 100
@@ -34,12 +34,17 @@ interface CanaryRequest {
   readonly config: string
 }
 
-const connectionRefused = (registry: string): Exit => exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
+const connectionRefused = (registry: string): Exit =>
+  exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
 
-function answerCanaryRequest(estate: Estate, { verb, registry, repository, what, digest, config }: CanaryRequest): Exit {
+function answerCanaryRequest(
+  estate: Estate,
+  { verb, registry, repository, what, digest, config }: CanaryRequest,
+): Exit {
   const dtr = twinDtr(estate)
   const replicaId = findServingReplica(estate)
-  if (!dtr || replicaId === undefined || normalizeHostName(dtr.externalHost) !== registry) return connectionRefused(registry)
+  if (!dtr || replicaId === undefined || normalizeHostName(dtr.externalHost) !== registry)
+    return connectionRefused(registry)
   if (!isAdminLogin(estate, config)) return exit(22, '', 'status 401\n')
   const namespace = repository.split('/')[0] ?? ''
   const fullName = verb === 'make' || verb === 'have' ? `${namespace}/${what}` : repository
@@ -64,7 +69,9 @@ function answerCanaryRequest(estate: Estate, { verb, registry, repository, what,
       const image = Object.entries(dtr.tags).find(
         ([tag, entry]) => tag.startsWith(`${repository}:`) && entry.digest === what,
       )?.[1]
-      return canReadBlobs(estate, dtr, replicaId, image) ? exit(0, `digest ${what}\n`) : exit(22, '', 'status 404\n')
+      return canReadBlobs(estate, dtr, replicaId, image)
+        ? exit(0, `digest ${what}\n`)
+        : exit(22, '', 'status 404\n')
     }
     case 'find': {
       const image = dtr.tags[`${repository}:${what}`]

@@ -76,7 +76,14 @@ export function buildFaultSteps(
           {
             exec: {
               argv: [
-                ...['sh', '-c', injectFaultScript, 'runbook-drill-strike', id, String(fault.undoAfterSeconds)],
+                ...[
+                  'sh',
+                  '-c',
+                  injectFaultScript,
+                  'runbook-drill-strike',
+                  id,
+                  String(fault.undoAfterSeconds),
+                ],
                 fault.do,
                 ...buildFaultArgs(fault, host, topology),
               ],
@@ -100,7 +107,11 @@ function buildUndo(host: HostName, id: string, by = 'drill'): Required<Pick<Step
     exec: { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', id, by] },
     timeoutSeconds: 300,
   }
-  return { goal: [{ ...faultsFactRef(host), is: { [id]: { state: 'undone' } } }], run: [op], withinSeconds: 10 }
+  return {
+    goal: [{ ...faultsFactRef(host), is: { [id]: { state: 'undone' } } }],
+    run: [op],
+    withinSeconds: 10,
+  }
 }
 
 export function buildUndoStep(host: HostName, id: string, by: string): Step {

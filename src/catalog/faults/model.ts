@@ -1,6 +1,13 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate, CommandModel, MutableJson, PendingCommand } from '../../twin/estate.ts'
-import { isEngineUp, ensureEngineState, simulateEngineStop, isNodeUp, findNodeOfHost, peekEngine } from '../docker/estate.ts'
+import {
+  isEngineUp,
+  ensureEngineState,
+  simulateEngineStop,
+  isNodeUp,
+  findNodeOfHost,
+  peekEngine,
+} from '../docker/estate.ts'
 import { twinDtr } from '../dtr/state.ts'
 import { updateAddressHeldSince } from '../loadBalancer/address/state.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -32,7 +39,8 @@ export const drillModel: CommandModel = (line, host, estate) => {
   fireExpiredTimers(estate)
   if (program !== 'sh' || flag !== '-c') return undefined
   if (scriptName === 'runbook-drill-canary') return simulateDtrCanary(estate, host, args, line.stdin ?? '')
-  if (scriptName === 'runbook-drill-client') return simulateRegistryCanary(estate, host, args, line.stdin ?? '')
+  if (scriptName === 'runbook-drill-client')
+    return simulateRegistryCanary(estate, host, args, line.stdin ?? '')
   if (scriptName === 'runbook-drill-look') return simulateListFaults(estate, host)
   if (scriptName === 'runbook-drill-strike') return simulateInjectScript(estate, host, args)
   if (scriptName === 'runbook-drill-undo') return simulateUndoScript(estate, host, args)
@@ -73,12 +81,17 @@ function simulateInjectScript(estate: Estate, host: string, args: readonly strin
     if (typeof kept === 'string') return exit(4, '', `runbook: ${kept}\n`)
     const fault: SimulatedFault = { kind, state: 'on', undoMs: now.clockMs + Number(seconds) * 1000, kept }
     const state = now.hosts[host]?.state
-    if (state) state['drill'] = { ...(getHostFaults(now, host) as object), [id]: fault } as unknown as MutableJson
+    if (state)
+      state['drill'] = { ...(getHostFaults(now, host) as object), [id]: fault } as unknown as MutableJson
     return exit(0)
   })
 }
 
-function simulateUndoScript(estate: Estate, host: string, [id = '', by = '']: readonly string[]): Exit | PendingCommand {
+function simulateUndoScript(
+  estate: Estate,
+  host: string,
+  [id = '', by = '']: readonly string[],
+): Exit | PendingCommand {
   const known = getHostFaults(estate, host)[id]
   if (known?.state !== 'on') return exit(0)
   return finishAfter(1_000, now => {
@@ -173,7 +186,9 @@ function wipeEngineData(estate: Estate, host: string): MutableJson {
   markHostSilent(estate, host)
   // UCP's data lives on the managers, so losing the last manager loses UCP.
   const { ucp } = estate.shared
-  const hasManager = Object.keys(estate.hosts).some(other => findNodeOfHost(estate, other)?.node.role === 'manager')
+  const hasManager = Object.keys(estate.hosts).some(
+    other => findNodeOfHost(estate, other)?.node.role === 'manager',
+  )
   if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
   Reflect.deleteProperty(estate.shared, 'ucp')
   return [before as unknown as MutableJson, ucp]

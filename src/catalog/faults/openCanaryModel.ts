@@ -5,7 +5,7 @@ import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { simulateHttpStatus, getLoadedFiles, resolveStoreName } from '../registry/state.ts'
 import { setStore, getStore } from '../storage/state.ts'
-import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientWay.ts'
+import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
 
 /** Simulates `openCanaryScript` (same arguments) against the open registry behind its load balancer. */
 export function simulateRegistryCanary(

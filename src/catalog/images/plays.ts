@@ -61,8 +61,11 @@ function barrierStep({ host }: Step, steps: readonly Step[]): Step {
 
 /** Returns the hosts that can fetch images before an engine upgrade; none if no upgrade is planned. */
 function listPrefetchHosts(topology: Topology, facts: Facts): readonly HostName[] {
-  if (!planInterleavedUpgrade(topology, facts) && findOutdatedEngineHosts(topology, facts).length === 0) return []
-  return topology.docker.hosts.filter(host => lookUpAnswer(askEngine(topology, host), facts)?.running === true)
+  if (!planInterleavedUpgrade(topology, facts) && findOutdatedEngineHosts(topology, facts).length === 0)
+    return []
+  return topology.docker.hosts.filter(
+    host => lookUpAnswer(askEngine(topology, host), facts)?.running === true,
+  )
 }
 
 /** Returns one step per release and host. Releases missing from the bundle get no step; a finding reports them. */

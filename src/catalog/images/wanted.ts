@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { withDtrVersion, dtrImageRepository, dtrUpgradePath } from '../dtr/hops.ts'
+import { withDtrVersion, dtrImageRepository, dtrUpgradePath } from '../dtr/upgradePath.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import type { UpgradePath } from '../hops.ts'
@@ -28,7 +28,11 @@ export function listNeededReleases(topology: Topology, facts: Facts): readonly N
 
 type ListUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefined) => readonly string[]
 
-function listNeededUcpReleases(topology: Topology, facts: Facts, hops: ListUpgradeVersions): readonly NeededRelease[] {
+function listNeededUcpReleases(
+  topology: Topology,
+  facts: Facts,
+  hops: ListUpgradeVersions,
+): readonly NeededRelease[] {
   const { ucp } = topology
   if (!ucp) return []
   const upcoming = hops('ucp', planUcpUpgradePath(ucp, facts))
@@ -42,12 +46,19 @@ function listNeededUcpReleases(topology: Topology, facts: Facts, hops: ListUpgra
   })
 }
 
-function listNeededDtrReleases(topology: Topology, facts: Facts, hops: ListUpgradeVersions): readonly NeededRelease[] {
+function listNeededDtrReleases(
+  topology: Topology,
+  facts: Facts,
+  hops: ListUpgradeVersions,
+): readonly NeededRelease[] {
   const wanted = asDtrTopology(topology)
   if (!wanted) return []
   const { dtr } = wanted
   const { version: running, newest } = observeMembership(wanted, facts)
-  const upcoming = hops('dtr', running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest))
+  const upcoming = hops(
+    'dtr',
+    running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest),
+  )
   return dtr.replicas.flatMap(({ host, id }) => {
     const parts = lookUpAnswer(askReplica({ host }), facts)
     if (parts === undefined) return []
@@ -65,12 +76,22 @@ function listNeededDtrReleases(topology: Topology, facts: Facts, hops: ListUpgra
 
 function ucpRelease({ ucp }: Topology, version: string): Release {
   const at = ucp && ucpSpecAtVersion(ucp, version)
-  return describeRelease('ucp', version, at?.repository ?? getUcpImageOrganization(version), getUcpImageOrganization(version))
+  return describeRelease(
+    'ucp',
+    version,
+    at?.repository ?? getUcpImageOrganization(version),
+    getUcpImageOrganization(version),
+  )
 }
 
 function dtrRelease({ dtr }: Topology, version: string): Release {
   const at = dtr && withDtrVersion(dtr, version)
-  return describeRelease('dtr', version, at?.repository ?? dtrImageRepository(version), dtrImageRepository(version))
+  return describeRelease(
+    'dtr',
+    version,
+    at?.repository ?? dtrImageRepository(version),
+    dtrImageRepository(version),
+  )
 }
 
 function describeRelease(

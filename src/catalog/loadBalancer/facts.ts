@@ -24,7 +24,10 @@ export const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   },
 }
 
-export const balancerFacts: readonly Fact[] = [...programNames.map(name => programs[name].fact), externalMembersFact]
+export const balancerFacts: readonly Fact[] = [
+  ...programNames.map(name => programs[name].fact),
+  externalMembersFact,
+]
 
 export function askHaproxy(host: HostName) {
   return factQuery(haproxyFact, host)

@@ -10,7 +10,7 @@ import { askBalancer, askHaproxy } from './facts.ts'
 import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
-import { renderBalancerConfig } from './rendered.ts'
+import { renderBalancerConfig } from './renderConfig.ts'
 import type { ServerStates } from './program.ts'
 import type { ProgramName } from './programs.ts'
 
@@ -41,7 +41,8 @@ function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Fa
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
     const loaded = lookUpAnswer(askBalancer(spec.kind, host), facts)
-    const isForeign = loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
+    const isForeign =
+      loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
     const isEdited = loaded?.description === description && fileState?.sha256 !== sha256
     if (!fileState || !(isForeign || isEdited)) return []
     return [
@@ -66,7 +67,9 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
     const installed = lookUpAnswer(factQuery(packageFact, host, { name: 'haproxy' }), facts)
     const machine = lookUpAnswer(askMachine(host), facts)
     const release =
-      installed === null ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release) : installed?.version
+      installed === null
+        ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release)
+        : installed?.version
     if (!release || findRejectedLine(text, release) === undefined) return []
     return [
       {
@@ -95,7 +98,9 @@ function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts):
   return spec.hosts.flatMap(host => {
     const servers = lookUpAnswer(askHaproxy(host), facts)?.servers
     if (!servers) return []
-    const migratedHosts = topology.loadBalancer?.dtr?.servedBy ? [] : Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
+    const migratedHosts = topology.loadBalancer?.dtr?.servedBy
+      ? []
+      : Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
     if (migratedHosts.length > 0)
       return applyAcceptances(topology, balancerFindingPages, [
         {

@@ -36,8 +36,11 @@ const PING: HealthCheck = { path: '/_ping', answers: [200], isPlain: false }
 
 /** Renders the comment in haproxy.cfg that explains the health checks. */
 function renderChecksComment(pools: readonly Pool[]): string {
-  const checks = pools.map(({ check = PING }) => `GET ${check.path} has to answer ${formatStatusCodes(check)}`)
-  const sentences = checks.length === 0 ? [`GET ${PING.path} has to answer ${formatStatusCodes(PING)}`] : checks
+  const checks = pools.map(
+    ({ check = PING }) => `GET ${check.path} has to answer ${formatStatusCodes(check)}`,
+  )
+  const sentences =
+    checks.length === 0 ? [`GET ${PING.path} has to answer ${formatStatusCodes(PING)}`] : checks
   return `# Checks: ${[...new Set(sentences)].join(', ')}. Sent by tcp-check, since releases of HAProxy disagree on "option httpchk" with a Host header.`
 }
 

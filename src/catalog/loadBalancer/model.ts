@@ -38,12 +38,15 @@ export const balancerModel: CommandModel = (line, host, estate) => {
     return result
   }
   if (scriptName === 'runbook-haproxy-state') return simulateShowStat(estate, host)
-  if (scriptName === 'runbook-haproxy-idle') return isServiceRunning(estate, host, 'haproxy') ? exit(0) : exit(1)
+  if (scriptName === 'runbook-haproxy-idle')
+    return isServiceRunning(estate, host, 'haproxy') ? exit(0) : exit(1)
   if (scriptName === 'runbook-haproxy-set') return simulateSetState(estate, host, args.slice(3))
   // Connections and steering are not simulated; only the final state of the servers is.
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
-  if (scriptName === 'runbook-haproxy-steer') return isServiceRunning(estate, host, 'haproxy') ? exit(0) : exit(1)
-  if (scriptName === 'runbook-haproxy-steer-end') return simulateSetState(estate, host, ['ready', ...args.slice(3)])
+  if (scriptName === 'runbook-haproxy-steer')
+    return isServiceRunning(estate, host, 'haproxy') ? exit(0) : exit(1)
+  if (scriptName === 'runbook-haproxy-steer-end')
+    return simulateSetState(estate, host, ['ready', ...args.slice(3)])
   if (scriptName.startsWith('runbook-balancer-'))
     return simulateExternalCommand(estate, scriptName, args[3] ?? '', args[4] ?? '')
   if (program === 'curl' && args.at(-1) === `http://127.0.0.1:${nginxPaths.statusPort}/`) {
@@ -147,7 +150,9 @@ interface ConfiguredServer {
 }
 
 /** Parses the `server` lines of haproxy.cfg, grouped by backend. */
-export function parseConfiguredServers(config: string): { readonly [pool: string]: readonly ConfiguredServer[] } {
+export function parseConfiguredServers(config: string): {
+  readonly [pool: string]: readonly ConfiguredServer[]
+} {
   const pools: Record<string, ConfiguredServer[]> = {}
   let pool = ''
   for (const line of config.split('\n')) {

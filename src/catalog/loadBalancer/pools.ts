@@ -1,7 +1,7 @@
 import type { HostName } from '../../plan/step.ts'
 import type { Frontend, LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { findFlagValue } from '../extraFlags.ts'
-import { registryPools } from '../registry/front.ts'
+import { registryPools } from '../registry/pool.ts'
 
 /** A balancer that runbook installs and configures. */
 export type ManagedSpec = Exclude<LoadBalancerSpec, { kind: 'external' }>
@@ -55,15 +55,20 @@ export function listPools(topology: Topology): readonly Pool[] {
   const result: Pool[] = []
   if (loadBalancer.ucp && ucp) {
     const { controllerPort } = ucp
-    const servers = (port: number) => ucp.managers.map(host => buildServer(topology, host, port, controllerPort))
-    result.push(buildPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)))
+    const servers = (port: number) =>
+      ucp.managers.map(host => buildServer(topology, host, port, controllerPort))
+    result.push(
+      buildPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)),
+    )
     const kubePort = Number(findFlagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
     result.push(buildPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
   }
   const front = loadBalancer.dtr
   if (front?.servedBy) result.push(buildMigratedPool(front, front.servedBy))
   else if (front && dtr) {
-    const https = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort))
+    const https = dtr.replicas.map(entry =>
+      buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort),
+    )
     const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
     result.push(buildPool('dtr_https', 'dtr', front, front.port, https))
     // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.

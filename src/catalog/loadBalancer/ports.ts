@@ -6,7 +6,7 @@ import { askListener, describeListener } from '../os/listener.ts'
 import { askBalancer, findReplacedProgram } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
-import { renderBalancerConfig } from './rendered.ts'
+import { renderBalancerConfig } from './renderConfig.ts'
 import { programs } from './programs.ts'
 
 export const takenPortPage: RulePage = {

@@ -1,11 +1,11 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { externalCommandOp, isBalancerCutOff, takeOutOfBalancers } from './bracket.ts'
+import { externalCommandOp, isBalancerCutOff, takeOutOfBalancers } from './drain.ts'
 import { askBalancer, askExternalMembers, memberListedCheck, serversInStateCheck } from './facts.ts'
 import { activateConfigOps } from './plays/managed.ts'
 import { type ExternalSpec, type ManagedSpec, type Pool, listPools } from './pools.ts'
-import { configLoadedChecks, renderBalancerConfig } from './rendered.ts'
+import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
 import type { RuntimeApi } from './program.ts'
 import { programs } from './programs.ts'
 

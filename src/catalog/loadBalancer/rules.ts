@@ -103,7 +103,9 @@ export function balancerRules(topology: Topology): readonly Finding[] {
       : [
           ...checkSharedPorts(balancer),
           ...checkUnusedFrontends(topology, balancer),
-          ...(balancer.kind === 'external' ? checkCommandPlaceholders(balancer) : checkBalancerHosts(topology, balancer)),
+          ...(balancer.kind === 'external'
+            ? checkCommandPlaceholders(balancer)
+            : checkBalancerHosts(topology, balancer)),
         ]),
   ])
 }
@@ -173,7 +175,10 @@ function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
   })
 }
 
-function checkUnusedFrontends({ ucp, dtr, registry }: Topology, balancer: LoadBalancerSpec): readonly Finding[] {
+function checkUnusedFrontends(
+  { ucp, dtr, registry }: Topology,
+  balancer: LoadBalancerSpec,
+): readonly Finding[] {
   const products = { ucp, dtr, registry }
   return (['ucp', 'dtr', 'registry'] as const)
     .filter(product => balancer[product] !== undefined && products[product] === undefined)

@@ -4,7 +4,7 @@ import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { askBalancer, askExternalMembers } from '../loadBalancer/facts.ts'
 import { MIGRATED_POOL } from '../loadBalancer/pools.ts'
 import { programs } from '../loadBalancer/programs.ts'
-import { renderBalancerConfig } from '../loadBalancer/rendered.ts'
+import { renderBalancerConfig } from '../loadBalancer/renderConfig.ts'
 import { memberEndpoints } from './registries.ts'
 
 /** Returns the topology with DTR's load balancer pool pointing at `members`, or at DTR itself by default. */

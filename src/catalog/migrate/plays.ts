@@ -3,15 +3,20 @@ import type { ImageCopy, ImageRegistry, Step, StepId } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { readOnlyModeStep } from '../dtr/plays/readOnly.ts'
 import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
-import { askServiceImages } from '../dtr/used.ts'
-import { planCutover } from '../loadBalancer/lead.ts'
+import { askServiceImages } from '../dtr/serviceImages.ts'
+import { planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context, Play } from '../product.ts'
 import { askMember } from '../registry/facts.ts'
 import { refusePushesStep, allowPushesSteps } from '../registry/plays/collect.ts'
-import { buildFileContentCheck } from '../steps/paths.ts'
+import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
 import { withDtrBackend } from './led.ts'
-import { TEST_IMAGE_REPOSITORY, describeDtrEndpoint, describeRegistryEndpoint, memberEndpoints } from './registries.ts'
+import {
+  TEST_IMAGE_REPOSITORY,
+  describeDtrEndpoint,
+  describeRegistryEndpoint,
+  memberEndpoints,
+} from './registries.ts'
 
 const [IMAGES, CLOSED, CUTOVER, AFTERWARDS] = ['Images', 'Read-only moment', 'Cutover', 'Afterwards'] as const
 /** Timeout of the first copy, during which clients can still push. */
@@ -39,11 +44,17 @@ export function createMigrationPlay(migration: Migration): Play {
   return context => {
     const wanted = asDtrTopology(context.topology)
     if (!wanted || migration.way === 'copy') return []
-    return migration.way === 'cutover' ? buildCutoverSteps(context, wanted, migration) : buildSwitchBackSteps(context, wanted, migration)
+    return migration.way === 'cutover'
+      ? buildCutoverSteps(context, wanted, migration)
+      : buildSwitchBackSteps(context, wanted, migration)
   }
 }
 
-function buildCutoverSteps(context: Context, wanted: DtrTopology, { young, spec, also, except }: Migration): readonly Step[] {
+function buildCutoverSteps(
+  context: Context,
+  wanted: DtrTopology,
+  { young, spec, also, except }: Migration,
+): readonly Step[] {
   const donor = chooseDonorReplica(wanted, context.facts)
   const transfer = {
     copy: describeDtrEndpoint(wanted, donor),
@@ -78,7 +89,11 @@ function buildCutoverSteps(context: Context, wanted: DtrTopology, { young, spec,
 }
 
 /** Installs the open registry's CA on all engines before that registry starts answering under DTR's name. */
-function trustRegistrySteps(context: Context, { topology, dtr }: DtrTopology, { certificates }: RegistrySpec): readonly Step[] {
+function trustRegistrySteps(
+  context: Context,
+  { topology, dtr }: DtrTopology,
+  { certificates }: RegistrySpec,
+): readonly Step[] {
   if (certificates === undefined || certificates.ca.sha256 === dtr.certificates?.ca.sha256) return []
   const name = new URL(dtr.externalUrl).host
   const folder = `/etc/docker/certs.d/${name}`
@@ -102,7 +117,11 @@ function trustRegistrySteps(context: Context, { topology, dtr }: DtrTopology, { 
   }))
 }
 
-function buildSwitchBackSteps(context: Context, wanted: DtrTopology, { young, spec, also, except }: Migration): readonly Step[] {
+function buildSwitchBackSteps(
+  context: Context,
+  wanted: DtrTopology,
+  { young, spec, also, except }: Migration,
+): readonly Step[] {
   const donor = chooseDonorReplica(wanted, context.facts)
   const registryContext = { ...context, topology: young }
   const transfer = {

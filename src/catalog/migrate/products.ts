@@ -3,7 +3,7 @@ import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { caFact } from '../dtr/facts.ts'
 import { askCluster, askPing, asDtrTopology } from '../dtr/questions.ts'
-import { askServiceImages } from '../dtr/used.ts'
+import { askServiceImages } from '../dtr/serviceImages.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import { askBalancer, askExternalMembers } from '../loadBalancer/facts.ts'
@@ -35,7 +35,11 @@ function replicaQueries(topology: Topology): readonly FactRef[] {
   const wanted = asDtrTopology(topology)
   return (wanted?.dtr.replicas ?? []).flatMap(replica =>
     wanted
-      ? [askPing(replica), askCluster(wanted, replica), factQuery(caFact, replica.host, { port: replica.httpsPort })]
+      ? [
+          askPing(replica),
+          askCluster(wanted, replica),
+          factQuery(caFact, replica.host, { port: replica.httpsPort }),
+        ]
       : [],
   )
 }
@@ -49,7 +53,9 @@ function balancerQueries(topology: Topology): readonly FactRef[] {
   const { loadBalancer: spec } = topology
   if (!spec) return []
   if (spec.kind === 'external')
-    return (['dtr', 'registry'] as const).flatMap(name => (spec[name] ? [askExternalMembers(spec, name)] : []))
+    return (['dtr', 'registry'] as const).flatMap(name =>
+      spec[name] ? [askExternalMembers(spec, name)] : [],
+    )
   const balancerProduct = products.find(({ name }) => name === 'loadBalancer')
   return [...spec.hosts.map(host => askBalancer(spec.kind, host)), ...(balancerProduct?.asks(topology) ?? [])]
 }

@@ -129,31 +129,33 @@ export const fileTextFact: Fact<{ readonly text: string }> = {
 const FIXED = ['static', 'indirect', 'generated', 'transient']
 
 /** The state of a systemd unit. A unit that is still 'activating' does not count as active. */
-export const serviceFact: Fact<{ readonly active: boolean; readonly enabled: boolean; readonly fixed?: string }> =
-  {
-    name: 'os.service',
-    subject: (args, host) => `${formatJsonValue(getProperty(args, 'name'))} on ${host}`,
-    about:
-      'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed: the state of a unit that is never enabled, such as static.',
-    scope: 'host',
-    probe: args => ({
-      argv: ['systemctl', 'show', '--property=LoadState,ActiveState,UnitFileState', textArg(args, 'name')],
-    }),
-    parse(exit) {
-      const fields = parseKeyValueLines(exit.stdout)
-      const load = fields.get('LoadState')
-      const isComplete =
-        fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
-      if (exit.code !== 0 || load === undefined || !isComplete) return undefined
-      if (load === 'not-found') return null
-      const state = fields.get('UnitFileState') ?? ''
-      return {
-        active: fields.get('ActiveState') === 'active',
-        enabled: state === 'enabled',
-        ...(FIXED.includes(state) && { fixed: state }),
-      }
-    },
-  }
+export const serviceFact: Fact<{
+  readonly active: boolean
+  readonly enabled: boolean
+  readonly fixed?: string
+}> = {
+  name: 'os.service',
+  subject: (args, host) => `${formatJsonValue(getProperty(args, 'name'))} on ${host}`,
+  about:
+    'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed: the state of a unit that is never enabled, such as static.',
+  scope: 'host',
+  probe: args => ({
+    argv: ['systemctl', 'show', '--property=LoadState,ActiveState,UnitFileState', textArg(args, 'name')],
+  }),
+  parse(exit) {
+    const fields = parseKeyValueLines(exit.stdout)
+    const load = fields.get('LoadState')
+    const isComplete = fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
+    if (exit.code !== 0 || load === undefined || !isComplete) return undefined
+    if (load === 'not-found') return null
+    const state = fields.get('UnitFileState') ?? ''
+    return {
+      active: fields.get('ActiveState') === 'active',
+      enabled: state === 'enabled',
+      ...(FIXED.includes(state) && { fixed: state }),
+    }
+  },
+}
 
 const PACKAGE = `if command -v dpkg-query >/dev/null; then dpkg-query -W -f='\${db:Status-Abbrev}|\${Version}\\n' "$1"
 else LC_ALL=C rpm -q --qf 'ii |%{VERSION}-%{RELEASE}\\n' "$1"; fi`
@@ -188,7 +190,16 @@ export const listeningFact: Fact<{ readonly listening: boolean }> = {
   },
 }
 
-export const osFacts: readonly Fact[] = [machineFact, clockFact, diskFact, fileFact, fileTextFact, serviceFact, packageFact, listeningFact]
+export const osFacts: readonly Fact[] = [
+  machineFact,
+  clockFact,
+  diskFact,
+  fileFact,
+  fileTextFact,
+  serviceFact,
+  packageFact,
+  listeningFact,
+]
 
 export function askMachine(host: HostName) {
   return factQuery(machineFact, host)

@@ -54,7 +54,8 @@ export const osModel: CommandModel = (line, host, estate) => {
   }
   if (program === 'systemctl') return simulateSystemctl(estate, host, args, onStop)
   if (program === 'yum') return simulatePackageManager(os, program, args, onStop)
-  if (program === 'sh' && args[2] === 'runbook-apt') return simulatePackageManager(os, 'apt-get', args.slice(3), onStop)
+  if (program === 'sh' && args[2] === 'runbook-apt')
+    return simulatePackageManager(os, 'apt-get', args.slice(3), onStop)
   if (program === 'rpm' && args[0] === '--import') {
     const path = args[1] ?? ''
     const exists = estate.hosts[host]?.files[path] !== undefined

@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { askCgroups, cgroupFindings, cgroupPage } from './cgroups.ts'
 import { askMachine, clockFact, diskFact } from './facts.ts'
@@ -34,7 +34,9 @@ export function osFindings(topology: Topology, facts: Facts): readonly Finding[]
     ...findNonRootLogins(topology, facts),
     ...cgroupFindings(topology, facts),
     // Hostnames and clocks matter only in a swarm.
-    ...(getClusterSpec(topology) === undefined ? [] : [...findHostnameProblems(hosts, topology, facts), ...clockSkewFindings(hosts, facts)]),
+    ...(getClusterSpec(topology) === undefined
+      ? []
+      : [...findHostnameProblems(hosts, topology, facts), ...clockSkewFindings(hosts, facts)]),
   ])
 }
 
@@ -64,7 +66,11 @@ function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[]
     }))
 }
 
-function findHostnameProblems(hosts: readonly HostName[], topology: Topology, facts: Facts): readonly Finding[] {
+function findHostnameProblems(
+  hosts: readonly HostName[],
+  topology: Topology,
+  facts: Facts,
+): readonly Finding[] {
   const problems: Finding[] = []
   const owners = new Map<string, HostName>()
   for (const host of hosts) {
@@ -118,7 +124,9 @@ export function findSkewedClocks(
   maxSeconds: number,
 ): readonly { readonly host: HostName; readonly seconds: number }[] {
   const midpoint = ({ least, most }: ClockOffset): number => (least + most) / 2
-  const offsets = hosts.flatMap(host => readClockOffset(host, facts)).sort((a, b) => midpoint(a) - midpoint(b))
+  const offsets = hosts
+    .flatMap(host => readClockOffset(host, facts))
+    .sort((a, b) => midpoint(a) - midpoint(b))
   const median = offsets[Math.floor(offsets.length / 2)]
   if (!median) return []
   return offsets

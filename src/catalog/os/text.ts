@@ -76,7 +76,9 @@ export function isProgramMissing(exit: Exit, program: string): boolean {
 
 /** True if a docker command failed because the host is not a swarm manager or has no Docker. */
 export function isNotSwarmManager(exit: Exit): boolean {
-  return isProgramMissing(exit, 'docker') || /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
+  return (
+    isProgramMissing(exit, 'docker') || /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
+  )
 }
 
 export function formatJsonValue(value: Json | undefined): string {

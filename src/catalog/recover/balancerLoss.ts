@@ -5,10 +5,10 @@ import { askHaproxy } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { balancerStatus } from '../loadBalancer/status.ts'
 import { isChangeUnfinished } from '../registry/rollout.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
+import { buildRecoveryProducts } from './products.ts'
 import { recipeMismatch } from './verdicts.ts'
 
 /** Recovers a lost load balancer while its back ends still work. */
@@ -24,7 +24,8 @@ export const balancerLoss: Recipe = {
   ],
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
-    if (!topology.loadBalancer) return [recipeMismatch('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
+    if (!topology.loadBalancer)
+      return [recipeMismatch('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
     const remainingTopology = withoutLostHosts(topology, lost)
     const rows = balancerStatus(remainingTopology, facts)
     // A back end that fails its health check is not a fault of the load balancer.

@@ -57,7 +57,8 @@ export function recipesForTopology({ swarm, ucp, registry }: Topology): readonly
 /** Returns the recipes that match the hosts' state, except those included in another matching recipe. */
 export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
-    managersHealthState(context) === 'absent' && (assessRegistry(context)?.diagnosis.verdict ?? 'none') === 'none'
+    managersHealthState(context) === 'absent' &&
+    (assessRegistry(context)?.diagnosis.verdict ?? 'none') === 'none'
   if (hasNoCluster && !isOpenRegistryInstalled(context)) return []
   const known = { ...context, topology: withoutNewMembers(withoutUnjoinedMembers(context), context.facts) }
   const matching = recipesForTopology(context.topology).filter(

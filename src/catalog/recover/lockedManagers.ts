@@ -4,11 +4,11 @@ import { findUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
 import { stepDefaults } from '../os/steps.ts'
 import { getProperty } from '../os/text.ts'
 import type { Play } from '../product.ts'
-import { type getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
+import { buildRecoveryProducts } from './products.ts'
 import { recipeMismatch, checkSwarmSection } from './verdicts.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
@@ -39,7 +39,13 @@ function planUnlockManagers(lost: readonly HostName[]): Play {
       needs: after,
       goal: [{ fact: 'docker.swarm', host, is: { state: 'active', manager: true } }],
       run: [
-        { exec: withSwarmUnlock({ argv: ['true'] }, findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT), timeoutSeconds: 150 },
+        {
+          exec: withSwarmUnlock(
+            { argv: ['true'] },
+            findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT,
+          ),
+          timeoutSeconds: 150,
+        },
       ],
       withinSeconds: 60,
       takes: { p50Seconds: 5, p90Seconds: 30 },

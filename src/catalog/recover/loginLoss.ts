@@ -3,11 +3,17 @@ import { createDtrContext } from '../dtr/plays/converge.ts'
 import { moveLoginsStep } from '../dtr/plays/login.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { registryRepairPart } from './majorityLoss.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { type RecipePart, buildRecoveryProducts } from './under.ts'
-import { isEngineDown, managersHealthState, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
+import { type RecipePart, buildRecoveryProducts } from './products.ts'
+import {
+  isEngineDown,
+  managersHealthState,
+  formatHostList,
+  recipeMismatch,
+  assessRegistry,
+} from './verdicts.ts'
 
 /** Moves DTR's logins to a healthy manager if they fail; plans nothing otherwise. */
 export function loginRecoveryPart(lost: readonly HostName[]): RecipePart {
@@ -42,16 +48,26 @@ export const loginLoss: Recipe = {
     if (membership?.database !== 'no-login')
       return [recipeMismatch(name, 'no replica has a working database and failing logins', ['dtr'])]
     if (!['healthy', 'degraded'].includes(managersHealthState(context)))
-      return [recipeMismatch(name, 'the managers have no leader and must be recovered first', ['ucp', 'managers'])]
+      return [
+        recipeMismatch(name, 'the managers have no leader and must be recovered first', ['ucp', 'managers']),
+      ]
     const { failingManagers } = membership
     const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
     return startable.length > 0 && startable.length === failingManagers.length
-      ? [recipeMismatch(name, `the engine of ${formatHostList(startable)} is off, and apply starts it`, ['ucp', 'managers'])]
+      ? [
+          recipeMismatch(name, `the engine of ${formatHostList(startable)} is off, and apply starts it`, [
+            'ucp',
+            'managers',
+          ]),
+        ]
       : []
   },
   products: lost =>
     buildRecoveryProducts(
-      [...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost), { ...registryRepairPart(lost), ...loginRecoveryPart(lost) }],
+      [
+        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost),
+        { ...registryRepairPart(lost), ...loginRecoveryPart(lost) },
+      ],
       loginLoss.applies,
       lost,
     ),

@@ -10,16 +10,28 @@ import { createDtrContext } from '../dtr/plays/converge.ts'
 import { joinReplicaStep } from '../dtr/plays/join.ts'
 import { emergencyRepairStep } from '../dtr/plays/repair.ts'
 import { verifyClusterStep } from '../dtr/plays/verify.ts'
-import { askCluster, askHelper, askPing as askReplicaPing, replicaRunState, asDtrTopology } from '../dtr/questions.ts'
+import {
+  askCluster,
+  askHelper,
+  askPing as askReplicaPing,
+  replicaRunState,
+  asDtrTopology,
+} from '../dtr/questions.ts'
 import type { Play } from '../product.ts'
 import { askUcpPing } from '../ucp/facts.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { isTie, rankSurvivors } from './survivor.ts'
-import { type RecipePart, buildRecoveryProducts } from './under.ts'
-import { isEngineDown, managersHealthState, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
+import { type RecipePart, buildRecoveryProducts } from './products.ts'
+import {
+  isEngineDown,
+  managersHealthState,
+  formatHostList,
+  recipeMismatch,
+  assessRegistry,
+} from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -38,7 +50,8 @@ export function planRegistryRepair(lost: readonly HostName[]): Play {
       return last ? [last.id] : after
     }
     for (const host of usedHosts(wanted.topology).sort())
-      if (lookUpAnswer(askHelper({ host }), facts)?.left) steps.push(removeHelperStep(context, { host }, needs()))
+      if (lookUpAnswer(askHelper({ host }), facts)?.left)
+        steps.push(removeHelperStep(context, { host }, needs()))
     steps.push(emergencyRepairStep(context, needs()))
     for (const replica of context.others) steps.push(joinReplicaStep(context, replica, needs(), false, true))
     return [...steps, verifyClusterStep(context, needs())]
@@ -87,7 +100,10 @@ function hostsThatRestoreQuorum(context: RecoveryContext): readonly HostName[] {
 }
 
 /** Returns the errors that forbid an emergency repair, and the warnings about its risks. */
-export function checkRepairPreconditions(context: RecoveryContext, recipe: Recipe['name']): readonly Finding[] {
+export function checkRepairPreconditions(
+  context: RecoveryContext,
+  recipe: Recipe['name'],
+): readonly Finding[] {
   const { topology, facts, lost } = context
   const wanted = asDtrTopology(withoutLostHosts(topology, lost))
   const assessment = assessRegistry(context)

@@ -1,12 +1,18 @@
 import { getSwarmField } from '../docker/preflight.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import type { getClusterSectionName } from '../swarm/swarmIn.ts'
+import type { getClusterSectionName } from '../swarm/clusterSpec.ts'
 import { loginRecoveryPart } from './loginLoss.ts'
-import { reuseApplySteps, hostSetupKinds } from './named.ts'
+import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import type { Recipe } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
+import { buildRecoveryProducts } from './products.ts'
 import { findRemovedManagers } from './siteRejoin.ts'
-import { findLostManagers, managersHealthState, formatHostList, recipeMismatch, checkSwarmSection } from './verdicts.ts'
+import {
+  findLostManagers,
+  managersHealthState,
+  formatHostList,
+  recipeMismatch,
+  checkSwarmSection,
+} from './verdicts.ts'
 
 /** Builds the recipe for a lost manager while the other managers still have a quorum. */
 function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
@@ -32,7 +38,11 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
         return [recipeMismatch(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
       if (state === 'absent' || state === 'unknown')
         return [
-          recipeMismatch(name, state === 'absent' ? 'there is no swarm' : 'no manager reports its state', path),
+          recipeMismatch(
+            name,
+            state === 'absent' ? 'there is no swarm' : 'no manager reports its state',
+            path,
+          ),
         ]
       const removed = findRemovedManagers(context).filter(
         host => getSwarmField(context.facts, host, 'state') !== 'inactive',

@@ -1,7 +1,7 @@
 import { type Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { ucpSpecAtVersion } from '../ucp/hops.ts'
 import { getUcpVersion } from '../ucp/facts.ts'

@@ -7,10 +7,10 @@ import { isIncompatible, rolloutOrder } from '../registry/rollout.ts'
 import { askMarkers } from '../storage/facts.ts'
 import { storageStatus } from '../storage/status.ts'
 import { findDirectStorage, replicaHosts } from '../storage/target.ts'
-import { reuseApplySteps, hostSetupKinds } from './named.ts'
+import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { filterSteps, withoutLostHosts } from './narrow.ts'
 import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
-import { type RecipePart, buildRecoveryProducts } from './under.ts'
+import { type RecipePart, buildRecoveryProducts } from './products.ts'
 import { formatHostList, recipeMismatch } from './verdicts.ts'
 
 const path = ['registry', 'hosts']
@@ -141,14 +141,22 @@ export const memberLoss: Recipe = {
     if (!members) return [noRegistryFinding(context, name)]
     const { bare, silent, cutOff, untold, all } = members
     if (cutOff.length > 0)
-      return [recipeMismatch(name, `${formatHostList(cutOff)} cannot use the storage: that is registry-storage-loss`, path)]
+      return [
+        recipeMismatch(
+          name,
+          `${formatHostList(cutOff)} cannot use the storage: that is registry-storage-loss`,
+          path,
+        ),
+      ]
     if (bare.length === all.length)
       return [recipeMismatch(name, 'the registry is on no host: runbook apply installs it', path)]
     if (bare.length + silent.length > 0) return []
     return [
       recipeMismatch(
         name,
-        untold.length > 0 ? `${formatHostList(untold)} cannot tell` : `${formatHostList(all)} serve, which is enough`,
+        untold.length > 0
+          ? `${formatHostList(untold)} cannot tell`
+          : `${formatHostList(all)} serve, which is enough`,
         path,
       ),
     ]

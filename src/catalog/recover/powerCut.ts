@@ -1,7 +1,7 @@
 import { factKey } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askStoppedEngine, findStoppedSwarmHosts } from '../docker/asleep.ts'
+import { askStoppedEngine, findStoppedSwarmHosts } from '../docker/stoppedEngine.ts'
 import { ensureEnginesRunning } from '../docker/converge.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { askSwarm } from '../docker/swarmFacts.ts'
@@ -10,13 +10,13 @@ import { startContainersStep } from '../dtr/plays/start.ts'
 import { askCluster, askPing, asDtrTopology } from '../dtr/questions.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Play } from '../product.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpHealthyCheck } from '../ucp/cluster.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { findEnginesToStart, findReplicas } from './sleeping.ts'
-import { buildRecoveryProducts } from './under.ts'
+import { findEnginesToStart, findReplicas } from './stoppedEngines.ts'
+import { buildRecoveryProducts } from './products.ts'
 import { isEngineDown, recipeMismatch, assessRegistry } from './verdicts.ts'
 
 const WAIT_SECONDS = 600
@@ -29,7 +29,8 @@ function startEngines(lost: readonly HostName[]): Play {
     const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
     // The start step triggers the query for the engine's on-disk state, so keep the step until that fact is known.
     const isNeeded = (host: HostName): boolean =>
-      sleepers.some(engine => engine.host === host) || (isOff(host) && !facts.has(factKey(askStoppedEngine(host))))
+      sleepers.some(engine => engine.host === host) ||
+      (isOff(host) && !facts.has(factKey(askStoppedEngine(host))))
     const hosts = [...new Set([...topology.docker.hosts, ...sleepers.map(({ host }) => host)])]
     const starts = ensureEnginesRunning({
       topology: { ...topology, docker: { ...topology.docker, hosts } },
@@ -37,7 +38,8 @@ function startEngines(lost: readonly HostName[]): Play {
       after,
     }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
     const managers = sleepers.filter(
-      ({ host, manager, readable }) => manager || (!readable && getClusterSpec(topology)?.managers.includes(host)),
+      ({ host, manager, readable }) =>
+        manager || (!readable && getClusterSpec(topology)?.managers.includes(host)),
     )
     const { ucp } = topology
     const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
@@ -57,7 +59,9 @@ function startReplicas(lost: readonly HostName[]): Play {
     const wanted = asDtrTopology(withoutLostHosts(fullTopology, lost))
     if (!wanted || !canElectLeader(fullTopology, lost)) return []
     const found = findReplicas(wanted.topology, facts).filter(replica => replica.complete)
-    const starts = found.filter(replica => !replica.running).map(replica => startContainersStep(replica, after))
+    const starts = found
+      .filter(replica => !replica.running)
+      .map(replica => startContainersStep(replica, after))
     const planned = found.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
       const replica = wanted.dtr.replicas.find(replica => replica.id === id && replica.host === host)
       return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
@@ -78,7 +82,10 @@ function startReplicas(lost: readonly HostName[]): Play {
       ...(mayLackLogin ? [] : [{ ...askCluster(wanted, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
-    return [...starts, waitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs)]
+    return [
+      ...starts,
+      waitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
+    ]
   }
 }
 
@@ -144,7 +151,11 @@ export const powerCut: Recipe = {
           ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
           ...(part.of === 'docker' && { play: startEngines(lost) }),
         })),
-        { of: 'dtr', play: startReplicas(lost), asks: topology => dtrQueries(withoutLostHosts(topology, lost)) },
+        {
+          of: 'dtr',
+          play: startReplicas(lost),
+          asks: topology => dtrQueries(withoutLostHosts(topology, lost)),
+        },
       ],
       powerCut.applies,
       lost,

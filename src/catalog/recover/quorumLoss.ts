@@ -6,20 +6,37 @@ import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { askContainers } from '../docker/facts.ts'
 import type { Play } from '../product.ts'
-import { type SurvivingManager, rejoinManagerStep, removeLostManagersStep, waitForWorkersStep, forceNewClusterStep } from '../swarm/plays/refound.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import {
+  type SurvivingManager,
+  rejoinManagerStep,
+  removeLostManagersStep,
+  waitForWorkersStep,
+  forceNewClusterStep,
+} from '../swarm/plays/forceNewCluster.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { databasesRunningCheck } from '../ucp/cluster.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import { repairAuthStoreStep, type DatabaseRepairContext, rebuildEtcdStep } from '../ucp/plays/alone.ts'
+import {
+  repairAuthStoreStep,
+  type DatabaseRepairContext,
+  rebuildEtcdStep,
+} from '../ucp/plays/repairDatabases.ts'
 import { loginRecoveryPart } from './loginLoss.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { type RecipePart, buildRecoveryProducts } from './under.ts'
-import { isEngineDown, managersHealthState, formatHostList, recipeMismatch, checkSwarmSection, findSurvivingManagers } from './verdicts.ts'
+import { type RecipePart, buildRecoveryProducts } from './products.ts'
+import {
+  isEngineDown,
+  managersHealthState,
+  formatHostList,
+  recipeMismatch,
+  checkSwarmSection,
+  findSurvivingManagers,
+} from './verdicts.ts'
 
 /** Returns the only reachable manager if old managers are still listed, as after an interrupted quorum recovery. */
 export function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
@@ -54,11 +71,17 @@ function chooseSurvivingManager(context: RecoveryContext): HostName | undefined 
 }
 
 /** Returns the surviving manager and the topology without lost hosts; undefined if no manager survives. */
-function findSurvivorContext(topology: Topology, facts: Facts, lost: readonly HostName[]): SurvivingManager | undefined {
+function findSurvivorContext(
+  topology: Topology,
+  facts: Facts,
+  lost: readonly HostName[],
+): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
   // A plan without facts is used to discover the required secrets, so it must contain every step.
   const host =
-    facts.size === 0 ? getClusterSpec(remainingTopology)?.managers[0] : chooseSurvivingManager({ topology, facts, lost })
+    facts.size === 0
+      ? getClusterSpec(remainingTopology)?.managers[0]
+      : chooseSurvivingManager({ topology, facts, lost })
   return host === undefined ? undefined : { topology: remainingTopology, host }
 }
 
@@ -105,7 +128,10 @@ export function planNewManagerCluster(lost: readonly HostName[]): Play {
 }
 
 /** Returns each product's role in a quorum recovery. Docker is installed on bare hosts but not started early. */
-export function quorumRecoveryParts(lost: readonly HostName[], section: Section = 'ucp'): readonly RecipePart[] {
+export function quorumRecoveryParts(
+  lost: readonly HostName[],
+  section: Section = 'ucp',
+): readonly RecipePart[] {
   return reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lost).map(part =>
     part.of === section
       ? { ...part, play: planNewManagerCluster(lost), findings: () => [] }
@@ -120,7 +146,10 @@ export function needsNewManagerCluster(context: RecoveryContext): boolean {
 }
 
 /** Returns the errors that forbid forcing a new cluster, and the warnings about its risks. */
-export function checkNewClusterPreconditions(context: RecoveryContext, recipe: Recipe['name']): readonly Finding[] {
+export function checkNewClusterPreconditions(
+  context: RecoveryContext,
+  recipe: Recipe['name'],
+): readonly Finding[] {
   const { topology, lost } = context
   const allManagers = getClusterSpec(topology)?.managers ?? []
   const path = [getClusterSectionName(topology), 'managers']
@@ -208,7 +237,8 @@ export const quorumLoss: Recipe = {
     const mismatch = checkSwarmSection(context, 'ucp', 'ucp-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
   },
-  products: lost => buildRecoveryProducts([...quorumRecoveryParts(lost), loginRecoveryPart(lost)], quorumLoss.applies, lost),
+  products: lost =>
+    buildRecoveryProducts([...quorumRecoveryParts(lost), loginRecoveryPart(lost)], quorumLoss.applies, lost),
 }
 
 /** Recovers a swarm without UCP whose managers have lost their quorum. */

@@ -5,10 +5,16 @@ import { asDtrTopology } from '../dtr/questions.ts'
 import { describeVerdict } from '../dtr/verdict.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import { reuseApplySteps, hostSetupKinds, registryMembershipKinds } from './named.ts'
+import { reuseApplySteps, hostSetupKinds, registryMembershipKinds } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
-import { checkJoinDuringUpgrade, findLostNodes, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
+import { buildRecoveryProducts } from './products.ts'
+import {
+  checkJoinDuringUpgrade,
+  findLostNodes,
+  formatHostList,
+  recipeMismatch,
+  assessRegistry,
+} from './verdicts.ts'
 
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
@@ -58,9 +64,11 @@ export const replicaLoss: Recipe = {
         : [recipeMismatch('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
       ...(gone.length > 0
         ? [
-            recipeMismatch('dtr-replica-loss', `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`, [
-              'dtr',
-            ]),
+            recipeMismatch(
+              'dtr-replica-loss',
+              `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`,
+              ['dtr'],
+            ),
           ]
         : []),
       ...checkHaltedReplicaHosts(context),
@@ -78,7 +86,11 @@ export const replicaLoss: Recipe = {
   },
   products: lost =>
     buildRecoveryProducts(
-      reuseApplySteps({ docker: ['docker.start'], dtr: registryMembershipKinds }, lost, markFailedReplicasAbsent),
+      reuseApplySteps(
+        { docker: ['docker.start'], dtr: registryMembershipKinds },
+        lost,
+        markFailedReplicasAbsent,
+      ),
       replicaLoss.applies,
       lost,
     ),
@@ -109,7 +121,9 @@ export const nodeLoss: Recipe = {
       ...(hosts.length === 0
         ? [recipeMismatch('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
         : []),
-      ...checkHaltedReplicaHosts(context).filter(({ host }) => host === undefined || !context.lost.includes(host)),
+      ...checkHaltedReplicaHosts(context).filter(
+        ({ host }) => host === undefined || !context.lost.includes(host),
+      ),
       ...checkJoinDuringUpgrade(context),
     ]
   },

@@ -4,12 +4,17 @@ import type { Play } from '../product.ts'
 import { convergeDtr } from '../dtr/plays/converge.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { registryRepairPart, planRegistryRepair, checkRepairPreconditions } from './majorityLoss.ts'
-import { registryMembershipKinds } from './named.ts'
+import { registryMembershipKinds } from './applySteps.ts'
 import { withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
-import { needsNewManagerCluster, quorumRecoveryParts, planNewManagerCluster, checkNewClusterPreconditions } from './quorumLoss.ts'
+import {
+  needsNewManagerCluster,
+  quorumRecoveryParts,
+  planNewManagerCluster,
+  checkNewClusterPreconditions,
+} from './quorumLoss.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
+import { buildRecoveryProducts } from './products.ts'
 import { recipeMismatch, assessRegistry } from './verdicts.ts'
 
 /** True if the registry cannot list its members or has too few healthy ones. */
@@ -35,7 +40,8 @@ function planManagerRecovery(lost: readonly HostName[]): Play {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
     // A plan without facts must contain every step.
-    if (context.facts.size === 0 || needsNewManagerCluster(recovery)) return planNewManagerCluster(lost)(context)
+    if (context.facts.size === 0 || needsNewManagerCluster(recovery))
+      return planNewManagerCluster(lost)(context)
     const topology = removeLostHostsKeepingWorkers(context.topology, lost)
     return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
   }
@@ -46,7 +52,9 @@ function planRegistryRecovery(lost: readonly HostName[]): Play {
     const recovery = { topology: context.topology, facts: context.facts, lost }
     if (context.facts.size === 0 || isRegistryLost(recovery)) return planRegistryRepair(lost)(context)
     const topology = withoutLostHosts(context.topology, lost)
-    return asDtrTopology(topology) ? filterStepsByKind(convergeDtr({ ...context, topology }), registryMembershipKinds) : []
+    return asDtrTopology(topology)
+      ? filterStepsByKind(convergeDtr({ ...context, topology }), registryMembershipKinds)
+      : []
   }
 }
 
@@ -95,7 +103,9 @@ export const siteLoss: Recipe = {
   products: lost =>
     buildRecoveryProducts(
       [
-        ...quorumRecoveryParts(lost).map(part => (part.of === 'ucp' ? { ...part, play: planManagerRecovery(lost) } : part)),
+        ...quorumRecoveryParts(lost).map(part =>
+          part.of === 'ucp' ? { ...part, play: planManagerRecovery(lost) } : part,
+        ),
         { ...registryRepairPart(lost), play: planRegistryRecovery(lost) },
       ],
       siteLoss.applies,

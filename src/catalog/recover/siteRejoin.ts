@@ -2,7 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
-import { stopEngineOp } from '../docker/refound.ts'
+import { stopEngineOp } from '../docker/forceNewCluster.ts'
 import { joinReplicaStep } from '../dtr/plays/join.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { startReplicaStep } from '../dtr/plays/start.ts'
@@ -10,18 +10,24 @@ import { verifyClusterStep } from '../dtr/plays/verify.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import type { Context, Play } from '../product.ts'
 import { convergeSwarm } from '../swarm/plays/converge.ts'
-import { leaveStaleSwarmOp, rejoinManagerStep } from '../swarm/plays/refound.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { leaveStaleSwarmOp, rejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
 import { registryRepairPart } from './majorityLoss.ts'
-import { reuseApplySteps, hostSetupKinds } from './named.ts'
+import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
-import { checkJoinDuringUpgrade, managersHealthState, formatHostList, recipeMismatch, assessRegistry } from './verdicts.ts'
+import { buildRecoveryProducts } from './products.ts'
+import {
+  checkJoinDuringUpgrade,
+  managersHealthState,
+  formatHostList,
+  recipeMismatch,
+  assessRegistry,
+} from './verdicts.ts'
 
 /** Returns the playbook's managers that were removed from the swarm, except locked or failed ones (RB0840). */
 export function findRemovedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
@@ -86,7 +92,11 @@ function planNodeRejoin(lost: readonly HostName[]): Play {
     const through = pickPrimaryManager(spec, facts)
     const steps: Step[] = []
     removed.forEach((host, i) => {
-      const step = rejoinManagerStep({ topology, host: through }, host, i === 0 ? after : [steps.at(-1)?.id ?? ''])
+      const step = rejoinManagerStep(
+        { topology, host: through },
+        host,
+        i === 0 ? after : [steps.at(-1)?.id ?? ''],
+      )
       // Stop the other removed managers before the first one rejoins, in case they were started automatically.
       const off = i === 0 ? removed.slice(1).map(stopEngineOp) : []
       steps.push({ ...step, run: [...off, ...step.run] })
@@ -136,7 +146,11 @@ function planReplicaRejoin(lost: readonly HostName[]): Play {
     for (const replica of wanted.dtr.replicas) {
       if (replica === context.donor) continue
       const known = census.members.some(member => member.id === replica.id)
-      steps.push(known ? startReplicaStep(context, replica, needs()) : joinReplicaStep(context, replica, needs(), false, true))
+      steps.push(
+        known
+          ? startReplicaStep(context, replica, needs())
+          : joinReplicaStep(context, replica, needs(), false, true),
+      )
     }
     return [...steps, verifyClusterStep(context, needs())]
   }
@@ -160,7 +174,10 @@ export const siteRejoin: Recipe = {
     const state = managersHealthState(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
-        recipeMismatch('site-rejoin', 'the swarm has no leader, so no host can rejoin it', ['ucp', 'managers']),
+        recipeMismatch('site-rejoin', 'the swarm has no leader, so no host can rejoin it', [
+          'ucp',
+          'managers',
+        ]),
       ]
     const removed = findRemovedManagers(context)
     const strangers = findNonMemberReplicaHosts(context)

@@ -9,10 +9,10 @@ import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import type { Play } from '../product.ts'
 import { storageStatus } from '../storage/status.ts'
 import { registryRepairPart } from './majorityLoss.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { buildRecoveryProducts } from './under.ts'
+import { buildRecoveryProducts } from './products.ts'
 import { formatHostList, recipeMismatch } from './verdicts.ts'
 
 /** Returns the replica hosts that cannot access the storage. New hosts are skipped: they have no client yet. */
@@ -36,7 +36,8 @@ function planUnhealthyRestarts(lost: readonly HostName[]): Play {
       return last ? [last.id] : after
     }
     for (const replica of wanted.dtr.replicas)
-      if (lookUpAnswer(askPing(replica), facts)?.code !== 200) steps.push(restartReplicaStep(replica, needs()))
+      if (lookUpAnswer(askPing(replica), facts)?.code !== 200)
+        steps.push(restartReplicaStep(replica, needs()))
     return [...steps, verifyClusterStep(context, needs())]
   }
 }

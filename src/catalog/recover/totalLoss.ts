@@ -2,15 +2,22 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import { queryStoredImages } from '../backup/plays/openImages.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import { type getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { registryRepairPart } from './majorityLoss.ts'
-import { reuseApplySteps } from './named.ts'
+import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe } from './recipe.ts'
 import { rankSurvivors } from './survivor.ts'
-import { buildRecoveryProducts } from './under.ts'
-import { managersHealthState, formatHostList, recipeMismatch, checkSwarmSection, assessRegistry, findSurvivingManagers } from './verdicts.ts'
+import { buildRecoveryProducts } from './products.ts'
+import {
+  managersHealthState,
+  formatHostList,
+  recipeMismatch,
+  checkSwarmSection,
+  assessRegistry,
+  findSurvivingManagers,
+} from './verdicts.ts'
 
 const backupRequiredFindings = (recipe: Recipe['name']) => () => [
   recoveryFinding(
@@ -36,18 +43,27 @@ export const registryTotalLoss: Recipe = {
   applies: context => {
     const wanted = asDtrTopology(withoutLostHosts(context.topology, context.lost))
     const assessment = assessRegistry(context)
-    if (!wanted || !assessment) return [recipeMismatch('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
+    if (!wanted || !assessment)
+      return [recipeMismatch('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
     const state = managersHealthState(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
-        recipeMismatch('dtr-total-loss', 'the managers have no leader: the order is swarm, UCP, registry', ['ucp']),
+        recipeMismatch('dtr-total-loss', 'the managers have no leader: the order is swarm, UCP, registry', [
+          'ucp',
+        ]),
       ]
     const survivorHosts = rankSurvivors(wanted, context.facts).map(({ replica }) => replica.host)
     return survivorHosts.length === 0 &&
       assessment.diagnosis.verdict !== 'healthy' &&
       assessment.diagnosis.verdict !== 'degraded'
       ? []
-      : [recipeMismatch('dtr-total-loss', `${formatHostList(survivorHosts)} hold the database of a replica`, ['dtr'])]
+      : [
+          recipeMismatch(
+            'dtr-total-loss',
+            `${formatHostList(survivorHosts)} hold the database of a replica`,
+            ['dtr'],
+          ),
+        ]
   },
   products: lost =>
     buildRecoveryProducts(
@@ -75,7 +91,8 @@ export const openTotalLoss: Recipe = {
   applies: ({ topology, facts, lost }) => {
     const { name } = openTotalLoss
     const remainingTopology = withoutLostHosts(topology, lost)
-    if (!remainingTopology.registry) return [recipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
+    if (!remainingTopology.registry)
+      return [recipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
     const question = queryStoredImages(remainingTopology)
     // A bucket cannot be inspected from here, so the recipe is allowed for object stores.
     return question === undefined || lookUpAnswer(question, facts) === null
@@ -124,7 +141,8 @@ function totalLossRecipe(section: ReturnType<typeof getClusterSectionName>): Rec
     applies: context => {
       const mismatch = checkSwarmSection(context, section, name)
       if (mismatch.length > 0) return mismatch
-      if (!getClusterSpec(context.topology)) return [recipeMismatch(name, 'the playbook has no managers', [section])]
+      if (!getClusterSpec(context.topology))
+        return [recipeMismatch(name, 'the playbook has no managers', [section])]
       const halted = checkSwarmOutages(context.topology, context.facts)
       if (halted.length > 0) return halted
       const standing = findSurvivingManagers(context)

@@ -10,7 +10,7 @@ import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import { dtrFinding } from '../dtr/find.ts'
 import { diagnoseRegistry, type Diagnosis } from '../dtr/verdict.ts'
 import type { ProductHealth } from '../product.ts'
-import { type getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { recoveryFinding } from './pages.ts'
 import type { RecipeName, RecoveryContext } from './recipe.ts'
@@ -89,12 +89,17 @@ export function findLostManagers({ topology, facts, lost }: RecoveryContext): re
     host =>
       lost.includes(host) ||
       (getSwarmOutage(facts, host) === undefined &&
-        !nodes.some(node => node.hostname === host && node.role === 'manager' && classifyNodeState(node) !== 'down')),
+        !nodes.some(
+          node => node.hostname === host && node.role === 'manager' && classifyNodeState(node) !== 'down',
+        )),
   )
 }
 
 /** Returns the given hosts that are declared lost, down or unlisted. Empty if the node list is unavailable. */
-export function findLostNodes({ topology, facts, lost }: RecoveryContext, hosts: readonly HostName[]): readonly HostName[] {
+export function findLostNodes(
+  { topology, facts, lost }: RecoveryContext,
+  hosts: readonly HostName[],
+): readonly HostName[] {
   const { ucp } = topology
   if (!ucp) return []
   const nodes = listSwarmNodes(ucp, facts)

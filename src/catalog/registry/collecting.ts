@@ -1,7 +1,7 @@
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Product } from '../product.ts'
-import { askStorageMarkers, findMembersBlockingCollection } from './former.ts'
+import { askStorageMarkers, findMembersBlockingCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
 /** The products as the `collect` command plans them. The balancer stays active, so that members drained by an interrupted run are re-enabled. */

@@ -108,7 +108,8 @@ function renderManifestSettings({ foreignLayers = WINDOWS_LAYERS, version }: Reg
 }
 
 function renderAuthSection({ users, tokenServer }: RegistrySpec): string {
-  if (users !== undefined) return `auth:\n  htpasswd: { realm: registry, path: ${loadedCopyPath(registryPaths.users)} }\n`
+  if (users !== undefined)
+    return `auth:\n  htpasswd: { realm: registry, path: ${loadedCopyPath(registryPaths.users)} }\n`
   if (tokenServer === undefined) return ''
   const { realm, service, issuer, rootCertBundle, jwks } = tokenServer
   return `auth:

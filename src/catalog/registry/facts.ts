@@ -84,7 +84,9 @@ export const usersFact: Fact<'same' | 'other'> = {
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', usersScript, 'runbook-registry-users', registryPaths.users, ...listUserNames(args)],
-    stdin: passwordLines(objectOrEmpty(getProperty(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>),
+    stdin: passwordLines(
+      objectOrEmpty(getProperty(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>,
+    ),
   }),
   parse({ code, stdout }) {
     const output = stdout.trim()
@@ -132,7 +134,13 @@ export function curlLoginFromArgs(args: Json | undefined): Value {
     : curlLoginConfig(textArg(args, 'username'), password as unknown as { readonly secret: string })
 }
 
-export const registryFacts: readonly Fact[] = [memberFact, pulledImageFact, usersFact, testImageFact, settingsFact]
+export const registryFacts: readonly Fact[] = [
+  memberFact,
+  pulledImageFact,
+  usersFact,
+  testImageFact,
+  settingsFact,
+]
 
 export function askMember(spec: RegistrySpec, host: HostName): Question<Member> {
   const { port, version } = spec
@@ -158,7 +166,12 @@ export function usersMatchCheck(host: HostName, accounts: NonNullable<RegistrySp
 }
 
 /** Builds a check that the test image pushed through `pusher` can be pulled intact through `host`. */
-export function seesTestImageCheck(topology: Topology, spec: RegistrySpec, host: HostName, pusher: HostName): Check {
+export function seesTestImageCheck(
+  topology: Topology,
+  spec: RegistrySpec,
+  host: HostName,
+  pusher: HostName,
+): Check {
   const { digest, configDigest } = testImage(topology.name, pusher)
   const tester = chooseTestAccount(spec)
   const args = {

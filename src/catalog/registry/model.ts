@@ -41,7 +41,8 @@ export const registryModel: CommandModel = (line, host, estate) => {
   if (onHost) return onHost
   if (verb === 'remove') return { tookMs: 2_000, finish: now => simulateRemove(now, host, args[0] ?? '') }
   if (verb === 'start') return simulateStart(estate, host)
-  if (verb === 'users' || verb === 'set-users') return simulateUsersScript(estate, host, verb, args, line.stdin ?? '')
+  if (verb === 'users' || verb === 'set-users')
+    return simulateUsersScript(estate, host, verb, args, line.stdin ?? '')
   if (verb === 'image' || verb === 'push') return simulatePushOrPull(estate, host, verb, args)
   return undefined
 }
@@ -144,7 +145,8 @@ function simulateMemberProbe(estate: Estate, host: string, port: number): Exit {
 }
 
 function simulateRunningProbe(estate: Estate, host: string, secretLines: string): Exit {
-  const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } = getLoadedFiles(estate, host) ?? {}
+  const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
+    getLoadedFiles(estate, host) ?? {}
   if (config === undefined) return exit(3)
   const wanted = secretLines.split('\n').filter(line => line !== '')
   const isSame = `${config}${secrets}`.split('\n').some(line => wanted.includes(line))
@@ -161,7 +163,10 @@ function simulateSettingsProbe(estate: Estate, host: string): Exit {
   const files = estate.hosts[host]?.files ?? {}
   const unit = files[registryPaths.unit]?.content ?? ''
   const [, user, image] = / --user (\d+):.* (\S+) serve /.exec(unit) ?? []
-  const version = image === undefined ? getOsState(estate, host).packages[UNIT] : readImageVersion(readCurrentFiles(estate, host))
+  const version =
+    image === undefined
+      ? getOsState(estate, host).packages[UNIT]
+      : readImageVersion(readCurrentFiles(estate, host))
   const config = files[registryPaths.config]?.content
   if (version === undefined || config === undefined) return exit(3)
   const uid = user ?? /^User=(.*)$/m.exec(unit)?.[1] ?? '0'

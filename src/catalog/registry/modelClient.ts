@@ -14,7 +14,8 @@ export function simulateClient(
   [url = '', , manifest = '', , push]: readonly string[],
 ): Exit {
   const members = (url.includes('//127.0.0.1:') ? [from] : listReachableMembers(estate)).flatMap(host => {
-    const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } = getLoadedFiles(estate, host) ?? {}
+    const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
+      getLoadedFiles(estate, host) ?? {}
     if (config === undefined) return []
     const secret = /^( {2}secret: |REGISTRY_HTTP_SECRET=).*/m.exec(config + secrets)?.[0]
     return [{ config, secret, store: resolveStoreName(estate, host, config) }]

@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getProperty } from '../os/text.ts'
-import { draftMount } from '../steps/mount.ts'
+import { draftMount } from '../../steps/kinds/mount.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { registryPaths } from './paths.ts'
 

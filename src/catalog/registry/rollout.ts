@@ -2,15 +2,15 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { inServiceChecks } from '../loadBalancer/bracket.ts'
+import { inServiceChecks } from '../loadBalancer/drain.ts'
 import { askHaproxy } from '../loadBalancer/facts.ts'
 import { type BalancerOps, planRestartOps, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
 import { askMember, schemeOf } from './facts.ts'
-import { type Endpoint, registryPools } from './front.ts'
+import { type Endpoint, registryPools } from './pool.ts'
 import { nfsMount, findOutdatedExport } from './mount.ts'
 import { askRunning, storageLocation } from './running.ts'
-import { restartFinishedCheck, memberChecks } from './wanted.ts'
+import { restartFinishedCheck, memberChecks } from './desiredState.ts'
 
 /**
  * Member states, in the order in which members are updated, so that no working member is stopped while another one is out of service.
@@ -41,7 +41,8 @@ export function rolloutOrder(topology: Topology, spec: RegistrySpec, facts: Fact
 function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
   const member = lookUpAnswer(askMember(spec, host), facts)
   if (member === undefined) {
-    const port = readHaproxyStates(topology, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ?? spec.port
+    const port =
+      readHaproxyStates(topology, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ?? spec.port
     const oldEndpoint = { port, scheme: schemeOf(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }

@@ -196,7 +196,11 @@ call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
  * @param realm a shell expression, as is `service`
  * @param onMismatch shell code to run if the registry names another token server or does not answer
  */
-const tokenAuthPrelude = (realm: string, service: string, onMismatch: string): string => `${BASIC_AUTH_PRELUDE}
+const tokenAuthPrelude = (
+  realm: string,
+  service: string,
+  onMismatch: string,
+): string => `${BASIC_AUTH_PRELUDE}
 asked=$(curl -sS -k --max-time 60 -o /dev/null -D - "$own/v2/") || ${onMismatch}
 case $asked in *"Bearer realm=\\"${realm}\\""*) ;; *) ${onMismatch} ;; esac
 said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=${service}" \\
@@ -251,7 +255,11 @@ export const pushScript = buildPushScript(BASIC_AUTH_PRELUDE)
 
 /** Like `pushScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
 export const pushByTokenScript = buildPushScript(
-  tokenAuthPrelude('$7', '$8', '{ echo "runbook: the registry does not send its clients to $7" >&2; exit 22; }'),
+  tokenAuthPrelude(
+    '$7',
+    '$8',
+    '{ echo "runbook: the registry does not send its clients to $7" >&2; exit 22; }',
+  ),
 )
 
 const buildCollectScript = (command: string): string => `set -u

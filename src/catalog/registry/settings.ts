@@ -76,7 +76,9 @@ export const settingsFact: Fact<RegistrySettings> = {
     const config = code === 0 && configStart > 0 ? parseConfigYaml(stdout.slice(configStart)) : undefined
     const [driver, parameters] =
       Object.entries(getObjectProperty(config, 'storage')).find(([name]) => !NOT_DRIVERS.includes(name)) ?? []
-    const port = Number(/:(\d+)$/.exec(getStringProperty(getObjectProperty(config, 'http'), 'addr'))?.[1] ?? 5000)
+    const port = Number(
+      /:(\d+)$/.exec(getStringProperty(getObjectProperty(config, 'http'), 'addr'))?.[1] ?? 5000,
+    )
     if (version === undefined || driver === undefined) return undefined
     const proxy = getObjectProperty(config, 'proxy')
     const externalUrl = getStringProperty(getObjectProperty(config, 'http'), 'host')
@@ -87,7 +89,8 @@ export const settingsFact: Fact<RegistrySettings> = {
       version,
       port,
       uid: Number(fields.get('uid') ?? 0),
-      tls: getStringProperty(getObjectProperty(getObjectProperty(config, 'http'), 'tls'), 'certificate') !== '',
+      tls:
+        getStringProperty(getObjectProperty(getObjectProperty(config, 'http'), 'tls'), 'certificate') !== '',
       users: fields.get('users')?.trim().split(' ').filter(Boolean) ?? null,
       driver,
       storage: Object.fromEntries(
@@ -96,7 +99,10 @@ export const settingsFact: Fact<RegistrySettings> = {
       mirrorOf:
         getStringProperty(proxy, 'remoteurl') === ''
           ? null
-          : { url: getStringProperty(proxy, 'remoteurl'), username: getStringProperty(proxy, 'username') || null },
+          : {
+              url: getStringProperty(proxy, 'remoteurl'),
+              username: getStringProperty(proxy, 'username') || null,
+            },
       ...(externalUrl !== '' && { externalUrl }),
       ...(driver !== 'filesystem' && {
         redirect: getObjectProperty(getObjectProperty(config, 'storage'), 'redirect')['disable'] !== true,

@@ -1,7 +1,7 @@
 import type { Estate } from '../../twin/estate.ts'
 import { isEngineUp } from '../docker/estate.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { readStepState } from '../steps/pretend.ts'
+import { readStepState } from '../../steps/kinds/simulatedState.ts'
 import { getStorageHost, getStore } from '../storage/state.ts'
 import { ownFiles, registryPaths, UNIT } from './paths.ts'
 
@@ -27,7 +27,9 @@ export function getLoadedFiles(estate: Estate, host: string): LoadedFiles | unde
 export function loadUnitFiles(estate: Estate, host: string): void {
   const simulatedHost = estate.hosts[host]
   const unit = simulatedHost?.files[registryPaths.unit]?.content
-  const loaded = Object.entries(readCurrentFiles(estate, host)).filter(([path]) => unit?.includes(path) !== false)
+  const loaded = Object.entries(readCurrentFiles(estate, host)).filter(
+    ([path]) => unit?.includes(path) !== false,
+  )
   if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loaded)
 }
 

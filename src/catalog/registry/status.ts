@@ -7,7 +7,7 @@ import type { ProductHealth, StatusRow } from '../product.ts'
 import { clientRows, isStorageFull } from './client.ts'
 import { askMember, schemeOf } from './facts.ts'
 import { askRunning } from './running.ts'
-import { restartFinishedCheck } from './wanted.ts'
+import { restartFinishedCheck } from './desiredState.ts'
 
 /** Returns a status row for each member, followed by the results of a test push and pull. */
 export function registryStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -36,7 +36,8 @@ function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow 
   if (readOnly) return degraded('read-only, refuses pushes')
   if (running?.sameSecret === false) return degraded("runs with another secret than the playbook's")
   if (!loaded) return degraded('runs with older files')
-  if (checkHolds({ ...restartFinishedCheck(host), is: {} }, facts)) return degraded('its last restart did not finish')
+  if (checkHolds({ ...restartFinishedCheck(host), is: {} }, facts))
+    return degraded('its last restart did not finish')
   return { ...row, state: 'ok', detail: version }
 }
 

@@ -5,7 +5,12 @@ import { storageFolder } from './config.ts'
 import { loadedCopyPath, registryPaths, UNIT } from './paths.ts'
 
 /** Lists the files that the registry reads when it starts. */
-export function listStartupFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
+export function listStartupFiles({
+  certificates,
+  users,
+  tokenServer,
+  image,
+}: RegistrySpec): readonly string[] {
   return [
     registryPaths.config,
     image === undefined ? registryPaths.secrets : registryPaths.image,

@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../swarm/identity.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpFindingPages } from '../ucp/pages.ts'
 import { askUcpNode, askUcpPing } from '../ucp/facts.ts'
 import { listSwarmHosts, pickActiveManager, listUnknownManagers } from './plays.ts'
@@ -33,7 +33,9 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
   const unknownManagers = ucp ? listUnknownManagers(ucp, facts) : []
   const manager = pickActiveManager(spec, facts)
-  const running = spec.managers.map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts)).find(seen => seen) ?? []
+  const running =
+    spec.managers.map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts)).find(seen => seen) ??
+    []
   return applyAcceptances(topology, ucpFindingPages, [
     ...checkForeignSwarms(topology, spec, manager, facts).map((finding): Finding =>
       finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
@@ -53,7 +55,10 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
 
 const MAX_NAMES = 10
 
-function warnOfRunningServices(names: readonly string[], section: ReturnType<typeof getClusterSectionName>): Finding {
+function warnOfRunningServices(
+  names: readonly string[],
+  section: ReturnType<typeof getClusterSectionName>,
+): Finding {
   const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
   return {
     code: 'RB0839',

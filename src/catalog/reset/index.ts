@@ -3,7 +3,7 @@ import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Play, Product } from '../product.ts'
 import { removeMembers } from '../registry/plays/remove.ts'
-import { getClusterSpec } from '../swarm/swarmIn.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { checkReset, resetQueries } from './findings.ts'
 import { addressQuestions, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
 

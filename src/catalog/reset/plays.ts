@@ -8,7 +8,7 @@ import { askKeepalived } from '../loadBalancer/address/facts.ts'
 import { listKeepalivedHosts, hasSharedAddress, removeAddressSteps } from '../loadBalancer/address/plan.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context, Play } from '../product.ts'
-import { type ClusterSpec, getClusterSpec } from '../swarm/swarmIn.ts'
+import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { runInstallerOp, uninstallCommand } from '../ucp/commands.ts'
 import { CLEANUP_SCRIPT } from '../ucp/scripts.ts'
@@ -88,7 +88,10 @@ export const dissolveSwarm: Play = ({ topology, facts, after }: Context) => {
   })
   if (!ucp) return [...workers, ...managerSteps]
   const uninstalls = findUninstallManager(ucp, facts)?.host
-  return [...workers, ...managerSteps].flatMap(step => [step, removeUcpLeftoversStep(step.host, [step.id], uninstalls)])
+  return [...workers, ...managerSteps].flatMap(step => [
+    step,
+    removeUcpLeftoversStep(step.host, [step.id], uninstalls),
+  ])
 }
 
 function leaveSwarmStep(host: HostName, requires: readonly Check[], needs: readonly StepId[]): Step {
@@ -110,7 +113,11 @@ function leaveSwarmStep(host: HostName, requires: readonly Check[], needs: reado
 }
 
 /** @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host */
-function removeUcpLeftoversStep(host: HostName, needs: readonly StepId[], uninstalls: HostName | undefined): Step {
+function removeUcpLeftoversStep(
+  host: HostName,
+  needs: readonly StepId[],
+  uninstalls: HostName | undefined,
+): Step {
   const clear: Check = { fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }
   return {
     ...irreversibleStep,

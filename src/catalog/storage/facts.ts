@@ -39,7 +39,11 @@ export const markersFact: Fact<
 }
 
 /** The tools that a host has for testing the storage. */
-export const storageToolsFact: Fact<{ readonly nfs: boolean; readonly curl: boolean; readonly sigv4: boolean }> = {
+export const storageToolsFact: Fact<{
+  readonly nfs: boolean
+  readonly curl: boolean
+  readonly sigv4: boolean
+}> = {
   name: 'storage.tools',
   about:
     'What a host has for checking the storage: {nfs: mount.nfs is there, sigv4: curl signs S3 requests as S3 does (7.87 or newer), curl}.',

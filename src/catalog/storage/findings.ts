@@ -7,7 +7,10 @@ import { findDirectStorage, replicaHosts } from './target.ts'
 import { canTestStorage } from './plays/converge.ts'
 
 export function storageFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  return applyAcceptances(topology, storageFindingPages, [...findOtherClusters(topology, facts), ...findUnreadableStorage(topology, facts)])
+  return applyAcceptances(topology, storageFindingPages, [
+    ...findOtherClusters(topology, facts),
+    ...findUnreadableStorage(topology, facts),
+  ])
 }
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */

@@ -132,7 +132,11 @@ export function storageRules(topology: Topology): readonly Finding[] {
           ]
         : []
     case 'nfs':
-      return applyAcceptances(topology, storageRulePages, checkNfsStorage(topology, storage.url, storage.options, dtr.version))
+      return applyAcceptances(
+        topology,
+        storageRulePages,
+        checkNfsStorage(topology, storage.url, storage.options, dtr.version),
+      )
     case 's3':
       return checkS3Storage(topology, storage)
     case 'swift':
@@ -196,7 +200,9 @@ function checkNfsStorage(
   const findings: Finding[] = []
   const match = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)(\/[A-Za-z0-9._/-]*)$/.exec(url)
   if (match === null)
-    findings.push(find('RB0503', ['storage', 'url'], `'${url}' is not nfs://host/export/path`, suggestNfsUrl(url)))
+    findings.push(
+      find('RB0503', ['storage', 'url'], `'${url}' is not nfs://host/export/path`, suggestNfsUrl(url)),
+    )
   const server = match?.[1]
   if (
     /\.efs\.[a-z0-9-]+\.amazonaws\.com(\.cn)?$/i.test(server ?? '') &&

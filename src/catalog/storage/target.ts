@@ -59,7 +59,11 @@ export function replicaHosts(topology: Topology): readonly HostName[] {
   return topology.dtr?.replicas.map(replica => replica.host) ?? topology.registry?.hosts ?? []
 }
 
-export function listMarkersCommand(target: DirectStorage, cluster: string, hosts: readonly HostName[]): Command {
+export function listMarkersCommand(
+  target: DirectStorage,
+  cluster: string,
+  hosts: readonly HostName[],
+): Command {
   if (target.kind === 'path')
     return { argv: ['sh', '-c', pathScript, 'runbook-storage-path', 'read', target.path, cluster] }
   if (target.kind === 'nfs') {
@@ -75,7 +79,12 @@ export function listMarkersCommand(target: DirectStorage, cluster: string, hosts
  * Builds the command that writes a host's marker. Safe to repeat.
  * @param isShared allows markers of other clusters in the storage
  */
-export function writeMarkerCommand(target: DirectStorage, cluster: string, host: HostName, isShared = false): Command {
+export function writeMarkerCommand(
+  target: DirectStorage,
+  cluster: string,
+  host: HostName,
+  isShared = false,
+): Command {
   const text = markerText(cluster, host)
   const shared = isShared ? ['yes'] : []
   if (target.kind === 'path') {
@@ -93,7 +102,11 @@ export function writeMarkerCommand(target: DirectStorage, cluster: string, host:
   return { argv: [...s3ScriptArgv('write', target, cluster), host, text], stdin: s3KeysInput(target) }
 }
 
-function s3ScriptArgv(mode: string, target: Extract<DirectStorage, { kind: 's3' }>, cluster: string): readonly string[] {
+function s3ScriptArgv(
+  mode: string,
+  target: Extract<DirectStorage, { kind: 's3' }>,
+  cluster: string,
+): readonly string[] {
   const { url, region, insecure } = target
   return ['sh', '-c', s3Script, 'runbook-storage-s3', mode, url, region, insecure ? 'yes' : 'no', cluster]
 }

@@ -1,6 +1,6 @@
 import type { Product } from '../product.ts'
 import { removeLiveNodes } from './plays/depart.ts'
-import { getClusterSpec } from './swarmIn.ts'
+import { getClusterSpec } from './clusterSpec.ts'
 
 /**
  * Removes nodes from the swarm. This is a separate product so that it runs after the registry and the load balancer

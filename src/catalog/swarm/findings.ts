@@ -10,7 +10,7 @@ import { ucpFindingPages } from '../ucp/pages.ts'
 import { askSwarmSettings } from './facts.ts'
 import { checkForeignSwarms } from './foreign.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from './identity.ts'
-import { checkJoinKeepsQuorum } from './newcomers.ts'
+import { checkJoinKeepsQuorum } from './joinQuorum.ts'
 import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from './nodeFindings.ts'
 
 export const swarmFindingPages: readonly RulePage[] = [
@@ -31,7 +31,11 @@ export function swarmPreflightQueries(topology: Topology): readonly FactRef[] {
   if (!swarm) return []
   return [
     ...findHostsToRemove(topology, swarm).map(askSwarm),
-    ...swarm.managers.flatMap(host => [askNodes(host), factQuery(swarmMembersFact, host), askSwarmSettings(host)]),
+    ...swarm.managers.flatMap(host => [
+      askNodes(host),
+      factQuery(swarmMembersFact, host),
+      askSwarmSettings(host),
+    ]),
   ]
 }
 

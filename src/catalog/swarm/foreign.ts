@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmOutage, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/leavers.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
-import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './swarmIn.ts'
+import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 import type { Node } from '../docker/nodeState.ts'
 
@@ -25,10 +25,12 @@ export function checkForeignSwarms(
   const nodes = lookUpAnswer(askNodes(primary), facts) ?? undefined
   // While the playbook's managers are locked or failed, its swarm cannot be told apart from a foreign swarm.
   const isWaiting =
-    getSwarmField(facts, primary, 'state') === 'inactive' && spec.managers.some(host => getSwarmOutage(facts, host))
+    getSwarmField(facts, primary, 'state') === 'inactive' &&
+    spec.managers.some(host => getSwarmOutage(facts, host))
   if (isWaiting) return []
   const inSwarm = playbookHosts.filter(
-    host => getSwarmField(facts, host, 'state') !== undefined && getSwarmField(facts, host, 'state') !== 'inactive',
+    host =>
+      getSwarmField(facts, host, 'state') !== undefined && getSwarmField(facts, host, 'state') !== 'inactive',
   )
   return [
     ...inSwarm
@@ -54,7 +56,8 @@ function isInForeignSwarm(
   if (getSwarmField(facts, primary, 'state') === 'inactive') return true
   // Managers abandoned by `--force-new-cluster` keep the same cluster id, so the id cannot identify them.
   const isLeftBehind =
-    getSwarmField(facts, host, 'quorum') === true && !findManagersWithQuorum([primary, host], facts).includes(host)
+    getSwarmField(facts, host, 'quorum') === true &&
+    !findManagersWithQuorum([primary, host], facts).includes(host)
   if (isLeftBehind) return true
   const hostClusterId = getSwarmField(facts, host, 'clusterId')
   if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId

@@ -7,7 +7,7 @@ import { getSwarmField } from '../docker/preflight.ts'
 import { askMachine } from '../os/facts.ts'
 import { isIpAddress, normalizeIpAddress } from '../ucp/address.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
-import { type ClusterSpec, getClusterSectionName } from './swarmIn.ts'
+import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
 
 /** Reports hosts that the swarm lists under another name. A plan would join such a host a second time. */
 export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Finding[] {
@@ -60,7 +60,11 @@ export function checkDuplicateNodeNames(
 }
 
 /** Reports managers that advertise another address than the playbook's. A manager cannot change its address. */
-export function checkManagerAddresses(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
+export function checkManagerAddresses(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
   const { hosts, swarm } = topology
   // With `advertiseAddr` set, nodes advertise an interface whose address may differ from the playbook's.
   if (swarm?.advertiseAddr !== undefined) return []
@@ -70,7 +74,11 @@ export function checkManagerAddresses(topology: Topology, spec: ClusterSpec, fac
     const advertised = getSwarmField(facts, host, 'nodeAddr') ?? ''
     const isAddressKnown =
       getSwarmField(facts, host, 'manager') === true && isIpAddress(advertised) && advertised !== '0.0.0.0'
-    if (!isAddressKnown || !isIpAddress(address) || normalizeIpAddress(advertised) === normalizeIpAddress(address))
+    if (
+      !isAddressKnown ||
+      !isIpAddress(address) ||
+      normalizeIpAddress(advertised) === normalizeIpAddress(address)
+    )
       return []
     const node = nodes.find(candidate => candidate.id === getSwarmField(facts, host, 'nodeId'))
     const isReached = node?.reachability === 'reachable'

@@ -4,7 +4,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
-import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './swarmIn.ts'
+import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
 /**
  * Reports nodes whose swarm is locked, failed or pending. Such nodes may hold the last copy of the cluster's data, so
@@ -48,8 +48,14 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
 }
 
 /** Reports a playbook that would remove or demote all current managers before any new manager has joined. */
-export function checkOneManagerRemains(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  if (spec.managers.some(host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host)))
+export function checkOneManagerRemains(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
+  if (
+    spec.managers.some(host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host))
+  )
     return []
   const hasQuorum = (host: HostName): boolean => getSwarmField(facts, host, 'quorum') === true
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []

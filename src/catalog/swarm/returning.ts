@@ -5,7 +5,7 @@ import { askEngine, getSwarmField } from '../docker/preflight.ts'
 import { swarmNodeFact } from '../docker/swarmFacts.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 import { isJoinStep } from './plays/join.ts'
-import type { ClusterSpec } from './swarmIn.ts'
+import type { ClusterSpec } from './clusterSpec.ts'
 
 const FOUNDING_STEP_KINDS = ['ucp.install', 'swarm.init']
 const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']

@@ -76,7 +76,12 @@ export function checkManagerCount(path: Finding['path'], count: number): readonl
     )
   if (count === 1)
     findings.push(
-      createFinding('RB0324', path, 'one manager: the cluster does not survive its loss', 'three tolerate one lost'),
+      createFinding(
+        'RB0324',
+        path,
+        'one manager: the cluster does not survive its loss',
+        'three tolerate one lost',
+      ),
     )
   return findings
 }

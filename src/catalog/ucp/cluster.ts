@@ -5,7 +5,7 @@ import type { UcpSpec } from '../../playbook/topology.ts'
 import { askContainers } from '../docker/facts.ts'
 import { findManagersWithQuorum } from '../docker/preflight.ts'
 import { swarmConfigFact } from '../docker/swarmFacts.ts'
-import type { ClusterSpec } from '../swarm/swarmIn.ts'
+import type { ClusterSpec } from '../swarm/clusterSpec.ts'
 import { askUcpConfig, askLicense, askUcpPing, getUcpVersion } from './facts.ts'
 import { parseLicenseExpiryMs } from './licenseEnd.ts'
 
@@ -23,7 +23,10 @@ export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
 }
 
 /** Returns the first manager that already has the playbook's certificate files. */
-export function findManagerWithCertificate({ certificates, managers }: UcpSpec, facts: Facts): HostName | undefined {
+export function findManagerWithCertificate(
+  { certificates, managers }: UcpSpec,
+  facts: Facts,
+): HostName | undefined {
   if (!certificates) return undefined
   const { ca, cert } = certificates
   const is = { ca: ca.sha256, cert: cert.sha256, key: true }
@@ -72,7 +75,12 @@ export function swarmWorkerChecks(host: HostName, primary: HostName): readonly C
 }
 
 export function ucpManagerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
-  return [...swarmManagerChecks(host, primary), ucpVersionCheck(ucp, host), databasesRunningCheck(host), ucpHealthyCheck(ucp, host)]
+  return [
+    ...swarmManagerChecks(host, primary),
+    ucpVersionCheck(ucp, host),
+    databasesRunningCheck(host),
+    ucpHealthyCheck(ucp, host),
+  ]
 }
 
 export function ucpWorkerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
@@ -99,7 +107,11 @@ export function adminSchedulingCheck(ucp: UcpSpec, primary: HostName): Check {
 }
 
 /** Returns the expiry of the playbook's licence if that is later than the expiry of the installed licence. */
-export function getRenewedLicenseExpiry({ license }: UcpSpec, facts: Facts, host: HostName): string | undefined {
+export function getRenewedLicenseExpiry(
+  { license }: UcpSpec,
+  facts: Facts,
+  host: HostName,
+): string | undefined {
   const endMs = parseLicenseExpiryMs(license?.signed ?? '')
   const installed = lookUpAnswer(askLicense(host), facts)
   if (endMs === undefined || !installed || endMs <= Date.parse(installed.expires)) return undefined

@@ -147,7 +147,9 @@ export function pickExtraFlags(
 
 /** Builds `uninstall-ucp`, which removes UCP from all nodes and deletes its swarm configs. */
 export function uninstallCommand(image: string, host: HostName): Command {
-  return { argv: [...installerRunArgs([]), image, 'uninstall-ucp', '--id', swarmIdRef(host), '--purge-config'] }
+  return {
+    argv: [...installerRunArgs([]), image, 'uninstall-ucp', '--id', swarmIdRef(host), '--purge-config'],
+  }
 }
 
 /** Returns the `docker run` arguments for UCP's installer. SELinux labels are disabled to allow socket access. */

@@ -16,7 +16,14 @@ import {
 import { getConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './licenseEnd.ts'
 import { ownCertificateFact } from './ownCertificate.ts'
-import { LIST_CERTIFICATES_SCRIPT, COUNT_RUNNING_SCRIPT, CONTROLLER_PORTS_SCRIPT, READ_LICENSE_SCRIPT, COUNT_LEFTOVERS_SCRIPT, WEB_CERTIFICATE } from './scripts.ts'
+import {
+  LIST_CERTIFICATES_SCRIPT,
+  COUNT_RUNNING_SCRIPT,
+  CONTROLLER_PORTS_SCRIPT,
+  READ_LICENSE_SCRIPT,
+  COUNT_LEFTOVERS_SCRIPT,
+  WEB_CERTIFICATE,
+} from './scripts.ts'
 
 /** Detects UCP by the `ucp-proxy` container, which runs on every UCP node. Does not check health. */
 export const ucpNodeFact: Fact<{ readonly version: string; readonly image: string }> = {
@@ -26,7 +33,8 @@ export const ucpNodeFact: Fact<{ readonly version: string; readonly image: strin
   scope: 'cluster',
   probe: () => ({ argv: ['docker', 'container', 'inspect', '--format', '{{.Config.Image}}', 'ucp-proxy'] }),
   parse(exit) {
-    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr))) return null
+    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr)))
+      return null
     const image = exit.stdout.trim()
     const version = /:(\d+\.\d+\.\d+[^@\s]*)(@|$)/.exec(image)?.[1]
     return exit.code === 0 && version !== undefined ? { version, image } : undefined

@@ -33,5 +33,7 @@ export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
 /** Returns the Docker Hub organisation that publishes a UCP version. */
 export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' {
   const first = stations[minorVersionOf(version)]
-  return isVersionAtLeast(version, '3.4.0') || (first !== undefined && isVersionAtLeast(version, first)) ? 'mirantis' : 'docker'
+  return isVersionAtLeast(version, '3.4.0') || (first !== undefined && isVersionAtLeast(version, first))
+    ? 'mirantis'
+    : 'docker'
 }

@@ -2,7 +2,13 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
-import { pickPrimaryManager, licenseStoredCheck, ucpManagerChecks, adminSchedulingCheck, ucpWorkerChecks } from './cluster.ts'
+import {
+  pickPrimaryManager,
+  licenseStoredCheck,
+  ucpManagerChecks,
+  adminSchedulingCheck,
+  ucpWorkerChecks,
+} from './cluster.ts'
 import { ucpFacts } from './facts.ts'
 import { ucpStepKinds } from './kinds.ts'
 import { assessUcpHealth, ucpStatusQueries } from './health.ts'

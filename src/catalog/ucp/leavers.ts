@@ -3,7 +3,7 @@ import type { HostName, Voter } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type Node, classifyNodeState } from '../docker/nodeState.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { type ClusterSpec, getClusterSpec } from '../swarm/swarmIn.ts'
+import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { pickPrimaryManager } from './cluster.ts'
 import { askNodes, swarmMembersFact } from '../docker/swarmFacts.ts'
@@ -58,7 +58,8 @@ export function findHostsToRemove(topology: Topology, spec: ClusterSpec): readon
   return usedHosts(topology).filter(
     host =>
       !clusterHosts.has(host) &&
-      ((topology.prune === true && !isInKeepNodes(spec, host)) || topology.absent?.nodes.includes(host) === true),
+      ((topology.prune === true && !isInKeepNodes(spec, host)) ||
+        topology.absent?.nodes.includes(host) === true),
   )
 }
 
@@ -75,7 +76,9 @@ export function isLinuxNode(spec: ClusterSpec, facts: Facts, id: string): boolea
 /** True if the host reports another node id or no swarm. A locked or failed host may still be this node. */
 export function isDifferentNode(facts: Facts, host: HostName, id: string): boolean {
   const reportedId = getSwarmField(facts, host, 'nodeId')
-  return typeof reportedId === 'string' ? reportedId !== id : getSwarmField(facts, host, 'state') === 'inactive'
+  return typeof reportedId === 'string'
+    ? reportedId !== id
+    : getSwarmField(facts, host, 'state') === 'inactive'
 }
 
 /** Returns the swarm's node list, or an empty list if the manager could not be queried. */

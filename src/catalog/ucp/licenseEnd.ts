@@ -11,7 +11,8 @@ export function parseLicenseExpiryMs(signed: string): number | undefined {
     return typeof seconds === 'number' ? seconds * 1000 : undefined
   }
   const payload = getProperty(decodeBase64Json(signed), 'payload')
-  const expiration = typeof payload === 'string' ? getProperty(decodeBase64Json(payload), 'expiration') : undefined
+  const expiration =
+    typeof payload === 'string' ? getProperty(decodeBase64Json(payload), 'expiration') : undefined
   const endMs = typeof expiration === 'string' ? Date.parse(expiration) : Number.NaN
   return Number.isNaN(endMs) ? undefined : endMs
 }

@@ -28,7 +28,9 @@ const FULL_MB = 200
 export function checkHostResources({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const forced = ucp.extraFlags.includes('--force-minimums')
   const checkRole = (role: keyof typeof ROLE_REQUIREMENTS) => (host: HostName) =>
-    getUcpVersion(host, facts) === undefined ? checkRoleRequirements(role, host, facts, forced) : checkFreeDiskSpace(role, host, facts)
+    getUcpVersion(host, facts) === undefined
+      ? checkRoleRequirements(role, host, facts, forced)
+      : checkFreeDiskSpace(role, host, facts)
   const registry = (dtr?.replicas ?? [])
     .filter(replica => !lookUpAnswer(askReplica(replica), facts))
     .flatMap(({ host }) => checkDtrMemory(host, facts))
@@ -48,7 +50,11 @@ function checkDtrMemory(host: HostName, facts: Facts): readonly Finding[] {
   return [{ code: 'RB0843', severity: 'warning', message, path: ['hosts', host], host, help }]
 }
 
-function checkFreeDiskSpace(role: keyof typeof ROLE_REQUIREMENTS, host: HostName, facts: Facts): readonly Finding[] {
+function checkFreeDiskSpace(
+  role: keyof typeof ROLE_REQUIREMENTS,
+  host: HostName,
+  facts: Facts,
+): readonly Finding[] {
   const freeMb = freeDataMb(facts, host)
   if (freeMb === undefined || freeMb >= MIN_FREE_DISK_MB[role]) return []
   return [
@@ -63,7 +69,12 @@ function checkFreeDiskSpace(role: keyof typeof ROLE_REQUIREMENTS, host: HostName
   ]
 }
 
-function checkRoleRequirements(role: keyof typeof ROLE_REQUIREMENTS, host: HostName, facts: Facts, forced: boolean): readonly Finding[] {
+function checkRoleRequirements(
+  role: keyof typeof ROLE_REQUIREMENTS,
+  host: HostName,
+  facts: Facts,
+  forced: boolean,
+): readonly Finding[] {
   const required = ROLE_REQUIREMENTS[role]
   const { cpus, memoryMb } = lookUpAnswer(askMachine(host), facts) ?? {}
   const freeMb = freeDataMb(facts, host)

@@ -77,7 +77,9 @@ export const ucpModel: CommandModel = (line, host, estate) => {
     if (!isEngineUp(estate, host)) return commandNotFound('docker')
     const controller = listContainersOnHost(estate, host)['ucp-controller']
     const port =
-      controller?.exitCode === null ? `0.0.0.0:${getSimulatedUcp(estate)?.controllerPort ?? 443}->8443/tcp` : ''
+      controller?.exitCode === null
+        ? `0.0.0.0:${getSimulatedUcp(estate)?.controllerPort ?? 443}->8443/tcp`
+        : ''
     return exit(0, `${controller ? `ucp-controller|${port}\n` : ''}end\n`)
   }
   if (scriptName === 'runbook-ucp-license') return simulateLicenseRead(estate, host)
@@ -91,7 +93,8 @@ function simulateHttpRequest(args: readonly string[], host: string, estate: Esta
   if (!getOsState(estate, host).curl) return commandNotFound('curl')
   const url = new URL(args.at(-1) ?? '')
   const controller = findControllerOnHost(estate, host)
-  if (!controller || String(controller.ucp.controllerPort) !== (url.port || '443')) return connectionRefused(url.port)
+  if (!controller || String(controller.ucp.controllerPort) !== (url.port || '443'))
+    return connectionRefused(url.port)
   const head = args.includes('--head') || args.includes('-I')
   if (url.pathname === '/_ping') return exit(0, head ? '404' : controller.healthy ? '200' : '500')
   if (url.pathname === '/ca') return exit(0, getServedCa(controller.ucp, host))

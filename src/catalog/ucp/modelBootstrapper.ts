@@ -104,7 +104,8 @@ function failInstallEarly(
 ): Exit {
   Reflect.deleteProperty(estate.shared, 'ucpTrouble')
   finishInstall(estate, host, image, flags, line)
-  for (const agent of findSwarmOfHost(estate, host)?.swarm.agents ?? []) agent.sinceMs = estate.clockMs + 60_000
+  for (const agent of findSwarmOfHost(estate, host)?.swarm.agents ?? [])
+    agent.sinceMs = estate.clockMs + 60_000
   ensureEngineState(estate, host).containers['ucp-manager-agent.1'] = {
     image: image.replace(/ucp:/, 'ucp-agent:'),
     startsMs: estate.clockMs,
@@ -219,7 +220,8 @@ function simulateUpgrade(line: Line, commandAt: number, host: string, estate: Es
   if (state.containers['ucp']) return exit(125, '', nameConflictMessage())
   const ucp = getSimulatedUcp(estate)
   if (!ucp) return fatalExit('UCP is not installed on this cluster')
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager') return fatalExit('this command must be run on a manager')
+  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
+    return fatalExit('this command must be run on a manager')
   if (parseFlags(args.slice(commandAt + 1)).get('--id')?.[0] !== ucp.swarm)
     return fatalExit('the instance id does not match the one of this cluster')
   const flags = parseFlags(args.slice(commandAt + 1))
@@ -264,13 +266,17 @@ function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Ex
   ucp.version = version
   ucp.repository = repository
   const fresh = listUcpAgents(repository.replace(/\/ucp$/, ''), version, estate.clockMs - INSTALL_TAKES_MS)
-  const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({ ...agent, labelled: { name: UPGRADE_HOLD_LABEL, is } })
+  const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({
+    ...agent,
+    labelled: { name: UPGRADE_HOLD_LABEL, is },
+  })
   const old = swarm.agents.filter(agent => agent.role === 'worker' && agent.labelled?.is !== true)
   // A repeated upgrade must not hold back workers that were already released.
   const isRepeat = old.some(agent => agent.image.endsWith(`:${version}`))
   const held = isRepeat ? swarm.agents.filter(agent => agent.labelled?.is === true) : old
   if (holdsWorkers && !isRepeat)
-    for (const node of Object.values(swarm.nodes)) if (node.role === 'worker') node.labels[UPGRADE_HOLD_LABEL] = 'true'
+    for (const node of Object.values(swarm.nodes))
+      if (node.role === 'worker') node.labels[UPGRADE_HOLD_LABEL] = 'true'
   swarm.agents = holdsWorkers
     ? [
         ...fresh.map(agent => (agent.role === 'worker' ? labelled(agent, false) : agent)),

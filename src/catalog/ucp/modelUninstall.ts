@@ -9,13 +9,18 @@ import { nameConflictMessage, formatLogLine } from './logText.ts'
 const TAKES_MS = 60_000
 
 /** Simulates `uninstall-ucp`, which removes UCP from all nodes and keeps the swarm. */
-export function simulateUninstall(args: readonly string[], host: string, estate: Estate): Exit | PendingCommand {
+export function simulateUninstall(
+  args: readonly string[],
+  host: string,
+  estate: Estate,
+): Exit | PendingCommand {
   const state = ensureEngineState(estate, host)
   if (state.containers['ucp']) return exit(125, '', nameConflictMessage())
   const ucp = getSimulatedUcp(estate)
   const fatal = (message: string): Exit => exit(1, '', `${formatLogLine('fatal', message)}\n`)
   if (!ucp) return fatal('UCP is not installed on this cluster')
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager') return fatal('this command must be run on a manager')
+  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
+    return fatal('this command must be run on a manager')
   if (args[args.indexOf('--id') + 1] !== ucp.swarm)
     return fatal('the instance id does not match the one of this cluster')
   state.containers['ucp'] = {

@@ -48,7 +48,8 @@ export const ownCertificateFact: Fact<{
     argv: ['sh', '-c', READ_CERTIFICATE_SCRIPT, 'runbook-ucp-owncertificate', textArg(args, 'port')],
   }),
   parse(exit) {
-    if (exit.code !== 3 && (isProgramMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr))) return null
+    if (exit.code !== 3 && (isProgramMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr)))
+      return null
     const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     const served = fields.get('served') ?? 'none'

@@ -12,8 +12,10 @@ export const ownCertificateModel: CommandModel = (line, host, estate) => {
   const [program, ...args] = line.argv
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
   if (scriptName === 'runbook-ucp-owncertificate') return simulateCertificateRead(estate, host, args[3] ?? '')
-  if (scriptName === 'runbook-ucp-certificate-keep') return simulateCertificateBackup(estate, host, args[3] ?? '')
-  if (scriptName === 'runbook-ucp-certificate-back') return simulateCertificateRestore(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-ucp-certificate-keep')
+    return simulateCertificateBackup(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-ucp-certificate-back')
+    return simulateCertificateRestore(estate, host, args[3] ?? '')
   if (program === 'docker' && args[0] === 'restart' && args.at(-1) === 'ucp-controller')
     return simulateControllerRestart(estate, host)
   return undefined
@@ -45,11 +47,12 @@ function simulateCertificateRead(estate: Estate, host: string, port: string): Ex
   const files = getCertificateFiles(estate, host)
   if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
   const controller = findControllerOnHost(estate, host)
-  const servedDigest = controller?.ucp.served?.[host] ?? sha256(getInitialCertificateFiles(estate)['cert.pem'] ?? '')
+  const servedDigest =
+    controller?.ucp.served?.[host] ?? sha256(getInitialCertificateFiles(estate)['cert.pem'] ?? '')
   const isListening = controller !== undefined && String(controller.ucp.controllerPort) === port
-  const lines = CERTIFICATE_FILES
-    .slice(0, 2)
-    .flatMap(name => (files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`]))
+  const lines = CERTIFICATE_FILES.slice(0, 2).flatMap(name =>
+    files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`],
+  )
   const served = !isListening ? 'none' : sha256(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
   return exit(
     0,

@@ -7,9 +7,9 @@ import { applyAcceptances } from '../accept.ts'
 import { backupNamesFact } from '../backup/facts.ts'
 import { backupQueries, downgradeIfBackedUp } from '../backup/wanted.ts'
 import { askNodes, askOwnLabels, askSwarm, swarmMembersFact } from '../docker/swarmFacts.ts'
-import { podRangeQueries, askDtrContainers, askDtrNetwork, checkUcpDrift } from './atOdds.ts'
+import { podRangeQueries, askDtrContainers, askDtrNetwork, checkUcpDrift } from './drift.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
-import { checkJoinKeepsQuorum } from '../swarm/newcomers.ts'
+import { checkJoinKeepsQuorum } from '../swarm/joinQuorum.ts'
 import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from '../swarm/nodeFindings.ts'
 import { findHostsToRemove } from './leavers.ts'
 import { isIpAddress } from './address.ts'
@@ -74,7 +74,12 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
 /** Code of the finding that an operator accepts to confirm that verified backups exist. */
 const BACKUP_FINDING_CODE = 'RB0830'
 
-function checkVersionChange(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
+function checkVersionChange(
+  topology: Topology,
+  ucp: UcpSpec,
+  primary: HostName,
+  facts: Facts,
+): readonly Finding[] {
   const from = getOldestUcpVersion(ucp, facts)
   const path = ['ucp', 'version']
   const newer = [...ucp.managers, ...ucp.workers].flatMap((host): readonly Finding[] => {

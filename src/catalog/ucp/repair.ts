@@ -1,6 +1,6 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Command, HostName, Value } from '../../plan/step.ts'
-import { LEAVE_STALE_SWARM_SCRIPT } from '../docker/refound.ts'
+import { LEAVE_STALE_SWARM_SCRIPT } from '../docker/forceNewCluster.ts'
 import { UNLOCK_FUNCTION } from '../docker/unlock.ts'
 import { CLEANUP_SCRIPT } from './scripts.ts'
 
@@ -124,12 +124,26 @@ export const etcdHealthFact: Fact = {
 
 /** `key` unlocks the swarm if the script has to restart Docker. */
 export function rebuildEtcdCommand(image: string, key: Value): Command {
-  return { argv: ['sh', '-c', REBUILD_ETCD_SCRIPT, 'runbook-ucp-etcd-alone', image, retryableErrors.etcd], stdin: key }
+  return {
+    argv: ['sh', '-c', REBUILD_ETCD_SCRIPT, 'runbook-ucp-etcd-alone', image, retryableErrors.etcd],
+    stdin: key,
+  }
 }
 
 /** `address` is the manager's swarm address, where its auth store listens. */
 export function repairAuthStoreCommand(image: string, address: Value): Command {
-  return { argv: ['sh', '-c', REPAIR_AUTH_STORE_SCRIPT, 'runbook-ucp-auth-alone', image, address, '1', retryableErrors.authStore] }
+  return {
+    argv: [
+      'sh',
+      '-c',
+      REPAIR_AUTH_STORE_SCRIPT,
+      'runbook-ucp-auth-alone',
+      image,
+      address,
+      '1',
+      retryableErrors.authStore,
+    ],
+  }
 }
 
 export function clearManagerCommand(): Command {

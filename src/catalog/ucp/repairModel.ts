@@ -1,8 +1,14 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate, PendingCommand } from '../../twin/estate.ts'
-import { listContainersOnHost, isEngineUp, hasQuorum, findNodeOfHost, findSwarmOfHost } from '../docker/estate.ts'
+import {
+  listContainersOnHost,
+  isEngineUp,
+  hasQuorum,
+  findNodeOfHost,
+  findSwarmOfHost,
+} from '../docker/estate.ts'
 import { commandNotFound } from '../docker/model.ts'
-import { simulateLeaveStaleSwarm } from '../docker/refoundModel.ts'
+import { simulateLeaveStaleSwarm } from '../docker/forceNewClusterModel.ts'
 import { exit } from '../os/model.ts'
 import { getSimulatedUcp } from './estate.ts'
 
@@ -21,7 +27,11 @@ export function simulateRepairScript(
   if (!isEngineUp(estate, host)) return commandNotFound('docker')
   if (name === 'runbook-ucp-clear') return simulateClearManager(host, estate, sweep)
   const membership = findSwarmOfHost(estate, host)
-  if (!membership || findNodeOfHost(estate, host)?.node.role !== 'manager' || !hasQuorum(estate, membership.swarm))
+  if (
+    !membership ||
+    findNodeOfHost(estate, host)?.node.role !== 'manager' ||
+    !hasQuorum(estate, membership.swarm)
+  )
     return exit(1, '', 'Error response from daemon: The swarm does not have a leader.\n')
   const repairDatabase = (database: 'etcd' | 'auth', tookMs: number): PendingCommand => ({
     tookMs,
@@ -37,7 +47,11 @@ export function simulateRepairScript(
     : repairDatabase('auth', AUTH_TAKES_MS)
 }
 
-function simulateClearManager(host: string, estate: Estate, sweep: (estate: Estate, host: string) => Exit): Exit {
+function simulateClearManager(
+  host: string,
+  estate: Estate,
+  sweep: (estate: Estate, host: string) => Exit,
+): Exit {
   const leaveResult = simulateLeaveStaleSwarm(host, estate)
   return leaveResult.stdout === '' ? sweep(estate, host) : leaveResult
 }

@@ -4,13 +4,19 @@ import { compareVersions, coversVersion } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
-import { dtrUpgradePath } from '../dtr/hops.ts'
+import { dtrUpgradePath } from '../dtr/upgradePath.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import { askUcpNode, getUcpVersion } from '../ucp/facts.ts'
 import { findUcpUpgradePath } from '../ucp/hops.ts'
 import { usedHosts } from '../usedHosts.ts'
-import { isSequentialOrder, type ComponentUpgrade, type UpgradeOrder, searchUpgradeOrder, type RemainingVersions } from './order.ts'
+import {
+  isSequentialOrder,
+  type ComponentUpgrade,
+  type UpgradeOrder,
+  searchUpgradeOrder,
+  type RemainingVersions,
+} from './order.ts'
 import type { VersionCombination } from './rules.ts'
 
 /** An upgrade that alternates between engine, UCP and DTR to keep their versions compatible at every stage. */

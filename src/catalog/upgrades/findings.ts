@@ -48,7 +48,9 @@ export function checkUpgrades(topology: Topology, facts: Facts): readonly Findin
 
 function checkWorkerRestarts({ ucp }: Topology, facts: Facts): readonly Finding[] {
   if (!ucp || !isVersionAtLeast(ucp.version, '3.8')) return []
-  const older = ucp.workers.filter(host => !isVersionAtLeast(getUcpVersion(host, facts) ?? ucp.version, '3.8'))
+  const older = ucp.workers.filter(
+    host => !isVersionAtLeast(getUcpVersion(host, facts) ?? ucp.version, '3.8'),
+  )
   if (older.length < 2 || (ucp.upgrade?.workersAtOnce ?? Infinity) < older.length) return []
   return [
     {
@@ -99,7 +101,8 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   const installed = [...ucp.managers, ...ucp.workers].filter(host => getUcpVersion(host, facts) !== undefined)
   const stopped = [...ucp.managers, ...ucp.workers].filter(
     host =>
-      lookUpAnswer(askEngine(topology, host), facts)?.running === false || getSwarmOutage(facts, host) !== undefined,
+      lookUpAnswer(askEngine(topology, host), facts)?.running === false ||
+      getSwarmOutage(facts, host) !== undefined,
   )
   const isMixed = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers.filter(

@@ -1,4 +1,9 @@
-import { findViolatedRules, type UpgradeComponent, type CompatibilityRule, type VersionCombination } from './rules.ts'
+import {
+  findViolatedRules,
+  type UpgradeComponent,
+  type CompatibilityRule,
+  type VersionCombination,
+} from './rules.ts'
 
 /** The upgrade of one component to its next version. */
 export interface ComponentUpgrade {
@@ -23,10 +28,15 @@ const PREFERRED_ORDER: readonly UpgradeComponent[] = ['engine', 'ucp', 'dtr']
  * target versions already break; playbook validation reports the latter.
  */
 export function searchUpgradeOrder(now: VersionCombination, ways: RemainingVersions): UpgradeOrder {
-  const wanted = { ...now, ...Object.fromEntries(PREFERRED_ORDER.flatMap(part => targetVersionEntry(part, ways))) }
+  const wanted = {
+    ...now,
+    ...Object.fromEntries(PREFERRED_ORDER.flatMap(part => targetVersionEntry(part, ways))),
+  }
   const tolerated = new Set([...findViolatedRules(now), ...findViolatedRules(wanted)])
   const cache = new Map<string, SearchResult>()
-  let furthest: { readonly at: VersionCombination; readonly by: readonly CompatibilityRule[]; readonly left: number } | undefined
+  let furthest:
+    | { readonly at: VersionCombination; readonly by: readonly CompatibilityRule[]; readonly left: number }
+    | undefined
 
   const search = (at: VersionCombination, left: RemainingVersions): SearchResult => {
     const key = PREFERRED_ORDER.map(part => left[part].length).join()
@@ -68,7 +78,10 @@ interface SearchResult {
 
 const NO_SOLUTION: SearchResult = { moves: [], engines: Infinity }
 
-function targetVersionEntry(part: UpgradeComponent, ways: RemainingVersions): readonly (readonly [UpgradeComponent, string])[] {
+function targetVersionEntry(
+  part: UpgradeComponent,
+  ways: RemainingVersions,
+): readonly (readonly [UpgradeComponent, string])[] {
   const version = ways[part].at(-1)
   return version === undefined ? [] : [[part, version]]
 }
@@ -76,6 +89,8 @@ function targetVersionEntry(part: UpgradeComponent, ways: RemainingVersions): re
 /** True if the order is simply all engine upgrades, then UCP, then DTR. */
 export function isSequentialOrder(moves: readonly ComponentUpgrade[]): boolean {
   return moves.every(
-    (move, i) => i === 0 || PREFERRED_ORDER.indexOf(move.part) >= PREFERRED_ORDER.indexOf(moves[i - 1]?.part ?? 'engine'),
+    (move, i) =>
+      i === 0 ||
+      PREFERRED_ORDER.indexOf(move.part) >= PREFERRED_ORDER.indexOf(moves[i - 1]?.part ?? 'engine'),
   )
 }

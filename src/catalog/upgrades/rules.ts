@@ -56,7 +56,10 @@ export function findViolatedRules(station: VersionCombination): readonly Compati
   return compatibilityRules.filter(({ from: [component, since], wants: [other, minimum] }) => {
     const [actual, partner] = [station[component], station[other]]
     return (
-      actual !== undefined && partner !== undefined && !isOlderThan(actual, since) && isOlderThan(partner, minimum)
+      actual !== undefined &&
+      partner !== undefined &&
+      !isOlderThan(actual, since) &&
+      isOlderThan(partner, minimum)
     )
   })
 }
@@ -77,9 +80,16 @@ function parseVersionCached(version: string): readonly number[] {
   return found
 }
 
-const componentNames: { readonly [part in UpgradeComponent]: string } = { engine: 'Docker Engine', ucp: 'UCP', dtr: 'DTR' }
+const componentNames: { readonly [part in UpgradeComponent]: string } = {
+  engine: 'Docker Engine',
+  ucp: 'UCP',
+  dtr: 'DTR',
+}
 
 /** Formats a rule, such as 'UCP 3.9 wants Docker Engine 25.0.12 or later'. */
-export function formatCompatibilityRule({ from: [component, since], wants: [other, minimum] }: CompatibilityRule): string {
+export function formatCompatibilityRule({
+  from: [component, since],
+  wants: [other, minimum],
+}: CompatibilityRule): string {
   return `${componentNames[component]} ${since} wants ${componentNames[other]} ${minimum} or later`
 }

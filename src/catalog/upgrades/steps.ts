@@ -7,7 +7,7 @@ import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { buildBackupSteps } from '../backup/plays/create.ts'
 import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts, upgradeEngineStep } from '../docker/upgrade.ts'
-import { withDtrVersion } from '../dtr/hops.ts'
+import { withDtrVersion } from '../dtr/upgradePath.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { planDtrUpgrade } from '../dtr/plays/upgrade.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
@@ -31,7 +31,8 @@ export function buildInterleavedUpgradeSteps(
     return last ? [last.id] : after
   }
   const { ucp } = topology
-  if (ucp) steps.push(...disableContentTrustSteps(ucp, pickPrimaryManager(ucp, initialFacts), initialFacts, after))
+  if (ucp)
+    steps.push(...disableContentTrustSteps(ucp, pickPrimaryManager(ucp, initialFacts), initialFacts, after))
   let facts = initialFacts
   moves.forEach((move, i) => {
     const beside = {
@@ -42,7 +43,9 @@ export function buildInterleavedUpgradeSteps(
       for (const step of upgradeEngineSteps(topology, facts, move, needs())) steps.push(step)
     } else {
       steps.push(...backupBeforeUpgradeSteps(topology, facts, moves.slice(0, i), move, needs()))
-      steps.push(...(move.part === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(topology, facts, move, needs(), beside))
+      steps.push(
+        ...(move.part === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(topology, facts, move, needs(), beside),
+      )
     }
     facts = predictFactsAfter(topology, facts, move)
   })
@@ -51,7 +54,12 @@ export function buildInterleavedUpgradeSteps(
 }
 
 /** Upgrades the engines one host at a time, skipping hosts whose swarm membership is halted. */
-function upgradeEngineSteps(topology: Topology, facts: Facts, { to }: ComponentUpgrade, after: readonly StepId[]): readonly Step[] {
+function upgradeEngineSteps(
+  topology: Topology,
+  facts: Facts,
+  { to }: ComponentUpgrade,
+  after: readonly StepId[],
+): readonly Step[] {
   const stop = topology.docker.through?.find(stopover => stopover.version === to)
   let needs = after
   return findOutdatedEngineHosts(topology, facts)
@@ -112,7 +120,11 @@ function backupBeforeUpgradeSteps(
   const cluster = getSwarmField(facts, pickPrimaryManager(ucp, facts), 'clusterId') ?? ''
   const tag = digest([cluster, ...new Set(known)].sort()).slice(-8)
   const name = `before-${part}-${to}-${tag}`
-  const context = createBackupContext({ ...topology, backup: { ...spec, ...(images && { images }) } }, facts, name)
+  const context = createBackupContext(
+    { ...topology, backup: { ...spec, ...(images && { images }) } },
+    facts,
+    name,
+  )
   if (!context) return []
   const engineWasUpgraded = done.some(move => move.part === 'engine')
   const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }

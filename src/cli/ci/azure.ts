@@ -1,4 +1,12 @@
-import { createAuthorCheck, createApiClient, type Forge, type CiJob, requireEnvVars, filterObjects, getStringField } from './forge.ts'
+import {
+  createAuthorCheck,
+  createApiClient,
+  type Forge,
+  type CiJob,
+  requireEnvVars,
+  filterObjects,
+  getStringField,
+} from './forge.ts'
 
 const VERSION = 'api-version=7.1'
 
@@ -21,7 +29,12 @@ export function createAzureForge(job: CiJob): Forge {
   const pull = `${collection.replace(/\/$/, '')}/${encodeURIComponent(project)}/_apis/git/repositories/${repository}/pullRequests/${number}`
   const call = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
   const account = `${collection.replace(/\/$/, '')}/_apis/connectionData`
-  const isOurs = createAuthorCheck(call, account, 'id', answer => filterObjects([answer])[0]?.['authenticatedUser'])
+  const isOurs = createAuthorCheck(
+    call,
+    account,
+    'id',
+    answer => filterObjects([answer])[0]?.['authenticatedUser'],
+  )
   return {
     name: 'azure',
     commentBudget: 140_000,

@@ -122,7 +122,9 @@ function createIssueCommentApi(
 }
 
 function requirePullNumber(env: NodeJS.ProcessEnv): string {
-  const number = /^refs\/pull\/(\d+)\//.exec(env['GITHUB_REF'] ?? '')?.[1] ?? getStringField(readPullRequestEvent(env), 'number')
+  const number =
+    /^refs\/pull\/(\d+)\//.exec(env['GITHUB_REF'] ?? '')?.[1] ??
+    getStringField(readPullRequestEvent(env), 'number')
   if (number !== '') return number
   throw new Quit(
     'usage',

@@ -1,4 +1,13 @@
-import { createAuthorCheck, createApiClient, type Forge, type CiJob, MAX_COMMENT_PAGES, requireEnvVars, filterObjects, getStringField } from './forge.ts'
+import {
+  createAuthorCheck,
+  createApiClient,
+  type Forge,
+  type CiJob,
+  MAX_COMMENT_PAGES,
+  requireEnvVars,
+  filterObjects,
+  getStringField,
+} from './forge.ts'
 
 /** Creates a GitLab client (API v4). Requires GITLAB_TOKEN because the job token cannot write merge request notes. */
 export function createGitlabForge(job: CiJob): Forge {

@@ -2,10 +2,10 @@ import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js'
 import type { Transport } from '@modelcontextprotocol/sdk/shared/transport.js'
 import { CallToolRequestSchema, ListToolsRequestSchema } from '@modelcontextprotocol/sdk/types.js'
 import { maskKnownSecrets } from '../../run/redact.ts'
-import { escapeControlsExceptColours } from '../../views/harmless.ts'
+import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
 import { noPaint } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { addSetFlags } from '../../workflow/terminal/givenValues.ts'
+import { addSetFlags } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 import { getCommandName, verbTable } from '../verbTable.ts'
@@ -26,7 +26,11 @@ interface ToolResult {
 }
 
 /** Serves MCP requests until the client disconnects. */
-export async function serveMcp(served: readonly ServedPlaybook[], io: Io, transport: Transport): Promise<void> {
+export async function serveMcp(
+  served: readonly ServedPlaybook[],
+  io: Io,
+  transport: Transport,
+): Promise<void> {
   // Use the low-level server, because the high-level tool API would need every schema repeated in zod.
   const { server } = new McpServer(
     { name: 'runbook', version: packageVersion() },

@@ -1,6 +1,6 @@
 import { products } from '../../catalog/index.ts'
 import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
-import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/frame.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { noPaint } from '../../views/layout.ts'
 import { checkPlaybookText } from '../../workflow/reach/load.ts'
 import { surveyOffline } from '../../workflow/reach/survey.ts'
@@ -8,7 +8,7 @@ import { renderPlan, buildSavedPlan } from '../../workflow/review/planFile.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { RUNS_DIR } from '../../workflow/terminal/options.ts'
-import { drillHistory, drillReportVerb } from '../verbs/drillLook.ts'
+import { drillHistory, drillReportVerb } from '../verbs/drillReports.ts'
 import { explain } from '../verbs/explain.ts'
 import { history } from '../verbs/history.ts'
 import { plan } from '../verbs/plan.ts'
@@ -41,7 +41,9 @@ export const mcpTools: readonly Tool[] = [
     async answer({ playbook, text }, io) {
       if (text === undefined) return validate({ file: playbook ?? '', json: false }, io)
       const { diagnostics } = await checkPlaybookText(text)
-      io.out(diagnostics.length > 0 ? renderDiagnostics(diagnostics, false) : formatDiagnosticCounts(diagnostics))
+      io.out(
+        diagnostics.length > 0 ? renderDiagnostics(diagnostics, false) : formatDiagnosticCounts(diagnostics),
+      )
       return hasErrors(diagnostics) ? exits.invalid : exits.ok
     },
   },

@@ -1,13 +1,13 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { scopeFlagsOf } from '../../workflow/reach/choose.ts'
+import { scopeFlagsOf } from '../../workflow/reach/onlyFlag.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { requireConfirmation } from '../confirm.ts'
-import { formatScopeFlags } from '../said.ts'
+import { formatScopeFlags } from '../nextFlags.ts'
 
 interface AbandonArgs {
   readonly run?: string
@@ -26,6 +26,8 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   if (unreachable.length === 0) discardRun(at)
   io.out(`${at.id} is given up; ${freed === 1 ? '1 host it held is' : `${freed} hosts it held are`} free\n`)
   for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
-  io.err(`next: runbook plan ${quote(origin.named)}${origin.by === undefined ? formatScopeFlags(scopeFlagsOf(plan)) : ''}\n`)
+  io.err(
+    `next: runbook plan ${quote(origin.named)}${origin.by === undefined ? formatScopeFlags(scopeFlagsOf(plan)) : ''}\n`,
+  )
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

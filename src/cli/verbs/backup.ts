@@ -82,7 +82,8 @@ function generateSetName(nowMs: number): string {
 async function requireUnusedSetName(set: string, file: string, io: Io): Promise<void> {
   const { store, sessions } = await openBackups(file, io)
   try {
-    if ((await quitOnStoreError(store.folders())).includes(set)) throw setNameTakenError(set, 'is there already')
+    if ((await quitOnStoreError(store.folders())).includes(set))
+      throw setNameTakenError(set, 'is there already')
   } finally {
     await sessions.closeAll()
   }
@@ -119,7 +120,8 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
     }
     if (backupSets.length === 0) io.out(`no set in ${showStore(opened.spec.store)}\n`)
     const { name } = opened.playbook.topology
-    for (const backupSet of backupSets) io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
+    for (const backupSet of backupSets)
+      io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
     return exits.ok
   } finally {
     await opened.sessions.closeAll()
@@ -140,7 +142,8 @@ function formatBackupSet(
       : ageSeconds !== undefined && ageSeconds > maxAgeSeconds
         ? 'complete, and older than backup.maxAgeHours'
         : 'complete'
-  const clusterNote = set === undefined || set.cluster === cluster ? '' : `, of ${sanitizeOutput(set.cluster)}`
+  const clusterNote =
+    set === undefined || set.cluster === cluster ? '' : `, of ${sanitizeOutput(set.cluster)}`
   const contents = set === undefined ? '' : ` ${set.parts.join(' ')}${clusterNote}`
   return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}\n`
 }

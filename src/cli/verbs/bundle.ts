@@ -42,7 +42,9 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       'name a playbook with `ucp:`',
     )
   const bare = surveyOffline(topology, playbook.digest, products).facts
-  const wanted = [bare, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts => listNeededReleases(topology, facts))
+  const wanted = [bare, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts =>
+    listNeededReleases(topology, facts),
+  )
   const releases = new Map(wanted.map(({ host: _host, ...one }): [string, Release] => [one.image, one]))
   const { folder: own, store } = loaded.topology.bundle ?? {}
   const folder =
@@ -52,7 +54,9 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const { archives, packages } = await makeBundle(folder, [...releases.values()], topology, io)
   const shown = relative(io.cwd, folder) || '.'
   const bytes = [...archives, ...packages].reduce((sum, one) => sum + one.bytes, 0)
-  io.out(`${shown}: ${archives.map(one => `${one.product} ${one.version}`).join(', ')}; ${formatBytes(bytes)}\n`)
+  io.out(
+    `${shown}: ${archives.map(one => `${one.product} ${one.version}`).join(', ')}; ${formatBytes(bytes)}\n`,
+  )
   const { install, version } = topology.docker
   if (install && packages.length === 0)
     io.err(
@@ -69,8 +73,13 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
 }
 
 /** Returns the facts about the hosts' current state, if `--from` or `--after` was given. */
-async function loadCurrentFacts(playbook: ValidPlaybook, { after, from }: BundleArgs, io: Io): Promise<readonly Facts[]> {
-  if (from !== undefined) return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(from, io)).facts]
+async function loadCurrentFacts(
+  playbook: ValidPlaybook,
+  { after, from }: BundleArgs,
+  io: Io,
+): Promise<readonly Facts[]> {
+  if (from !== undefined)
+    return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(from, io)).facts]
   if (after === undefined) return []
   const { estate } = await createSimulatedHosts(playbook, withoutBundle(await loadValidPlaybook(after, io)))
   return [(await surveySimulated(playbook, estate)).facts]

@@ -79,7 +79,11 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
     io.err('the plan has no changes, so no comment was posted\n')
     return exits.ok
   }
-  const text = renderMarkdownWithinBudget(report, buildMarkdownOptions(args, saved, io), forge.commentBudget - marker.length - 1)
+  const text = renderMarkdownWithinBudget(
+    report,
+    buildMarkdownOptions(args, saved, io),
+    forge.commentBudget - marker.length - 1,
+  )
   const body = `${marker}\n${forge.written?.(text) ?? stripHtmlIfUnsupported(text, forge.html)}`
   if (found?.body.trim() === body.trim()) io.err(`the comment at ${forge.name} is already up to date\n`)
   else if (found === undefined) await createCommentOnce(forge, marker, body)
@@ -107,7 +111,12 @@ function reportMissingPermission(what: string, { message }: NotAllowed, io: Io):
 
 function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
   const report = getPlanReport(saved)
-  const text = renderMarkdownWithinBudget(report, buildMarkdownOptions(args, saved, io), SUMMARY_BYTES, countBytes)
+  const text = renderMarkdownWithinBudget(
+    report,
+    buildMarkdownOptions(args, saved, io),
+    SUMMARY_BYTES,
+    countBytes,
+  )
   const path = io.env['GITHUB_STEP_SUMMARY']
   if (path === undefined || path === '') io.out(text)
   else {
@@ -139,7 +148,12 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
     name: `runbook ${saved.playbook}`,
     state,
     title,
-    summary: renderMarkdownWithinBudget(report, buildMarkdownOptions(args, saved, io), CHECK_BYTES, countBytes),
+    summary: renderMarkdownWithinBudget(
+      report,
+      buildMarkdownOptions(args, saved, io),
+      CHECK_BYTES,
+      countBytes,
+    ),
     annotations: buildAnnotations(report, saved.playbook, saved.places)
       .slice(0, MOST_ANNOTATIONS)
       .map(annotation => ({

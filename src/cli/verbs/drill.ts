@@ -1,20 +1,20 @@
 import { spawnSync } from 'node:child_process'
 import { dirname, resolve } from 'node:path'
-import { startsNewCluster } from '../../catalog/faults/givenUp.ts'
+import { startsNewCluster } from '../../catalog/faults/abandonedHosts.ts'
 import { quote } from '../../plan/quote.ts'
 import type { DrillOutcome } from '../../run/drillEvent.ts'
-import { computeDrillMetrics, evaluateObjectives } from '../../drills/engine/figures.ts'
+import { computeDrillMetrics, evaluateObjectives } from '../../drills/engine/metrics.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
 import type { Event } from '../../run/event.ts'
 import { openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
 import { createDrillLogger } from '../../drills/report/lines.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { handleInterrupts } from '../../workflow/terminal/signals.ts'
 import { requireTrustedJob } from '../../workflow/terminal/trusted.ts'
 import { needsHumanAnswer, readAnswers, requireAnswers } from '../../drills/answers.ts'
-import { rehearseDrill } from '../../drills/carry.ts'
+import { rehearseDrill } from '../../drills/runSegment.ts'
 import {
   readAllDrills,
   removeUnstartedDrill,
@@ -75,7 +75,8 @@ export interface DrillResumeArgs {
 /** Resumes a stopped or killed drill from its journal. */
 export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number> {
   const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
-  if (args.drill === undefined) requireUnambiguousDrill({ at, record }, readAllDrills(resolve(io.cwd, args.drillsDir), io.err))
+  if (args.drill === undefined)
+    requireUnambiguousDrill({ at, record }, readAllDrills(resolve(io.cwd, args.drillsDir), io.err))
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
     io.out(`${at.id} is done already\n`)
@@ -127,7 +128,10 @@ class DrillContinuedElsewhere extends Quit {
  * Throws if another cluster also has an unfinished drill. Resuming breaks hosts on purpose, so the user must name the
  * drill.
  */
-function requireUnambiguousDrill({ at, record }: Pick<SavedDrill, 'at' | 'record'>, drills: readonly SavedDrill[]): void {
+function requireUnambiguousDrill(
+  { at, record }: Pick<SavedDrill, 'at' | 'record'>,
+  drills: readonly SavedDrill[],
+): void {
   const others = drills.filter(other => {
     const { ended = 'stopped' } = computeDrillState(other.past.events)
     return other.record.playbook !== record.playbook && ended === 'stopped'
@@ -216,10 +220,13 @@ async function executeDrill(
     if (events.length === 0) removeUnstartedDrill(at)
   }
   const written = writeReports(at, io)
-  const missed = evaluateObjectives(computeDrillMetrics(events, drill), drill).filter(verdict => verdict.met === false)
+  const missed = evaluateObjectives(computeDrillMetrics(events, drill), drill).filter(
+    verdict => verdict.met === false,
+  )
   io.out(written.summary)
   if (outcome !== 'stopped') io.err(`report: ${written.files.join(' ')}\n`)
-  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop') io.err(describeRemainingFaults(at.id, loaded, outcome, events))
+  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
+    io.err(describeRemainingFaults(at.id, loaded, outcome, events))
   return getDrillExitCode(outcome, missed.length, events, interrupt.stoppedBy())
 }
 

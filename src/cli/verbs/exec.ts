@@ -106,7 +106,12 @@ function selectHosts(where: string, { hosts, roles }: Topology): readonly HostNa
 }
 
 /** Registers all secrets that can be read without prompting, so that they are redacted from the output. */
-async function registerSecretsForRedaction(topology: Topology, { redact }: World, folder: string, io: Io): Promise<void> {
+async function registerSecretsForRedaction(
+  topology: Topology,
+  { redact }: World,
+  folder: string,
+  io: Io,
+): Promise<void> {
   for (const reference of listSecretReferences([topology]).filter(name => /^(env|file|age):/.test(name))) {
     try {
       redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))

@@ -9,7 +9,7 @@ import { findClosestMatch } from '../../plan/nearest.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
 import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { codePages, factPages, kindPages } from '../explained.ts'
+import { codePages, factPages, kindPages } from '../explainPages.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { findPackageRoot } from '../../workflow/terminal/package.ts'
 import { surveyOffline } from '../../workflow/reach/survey.ts'
@@ -50,7 +50,9 @@ function renderSources(sources: readonly string[] = []): string {
 }
 
 function renderKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
-  const page = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(words => wrapParagraphs(words, width))
+  const page = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(words =>
+    wrapParagraphs(words, width),
+  )
   const planned = planExampleSteps().filter(step => step.kind === kind)
   const example = planned.slice(0, 1).map(step => renderExampleStep(step, planned.length, width))
   return `${[...page, ...example].join('\n\n')}\n${renderSources(sources)}`
@@ -107,7 +109,9 @@ function wrapParagraphs(content: string, width: number, indent = 0): string {
 
 function planExampleSteps(): readonly Step[] {
   const { topology, digest } = loadPlaybook(join(findPackageRoot(), 'playbooks', 'dtr-ha.yml'))
-  return topology === undefined || digest === undefined ? [] : surveyOffline(topology, digest, products).plan.steps
+  return topology === undefined || digest === undefined
+    ? []
+    : surveyOffline(topology, digest, products).plan.steps
 }
 
 function unknownTopicError(what: string): Quit {

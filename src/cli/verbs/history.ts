@@ -112,7 +112,9 @@ function parseAuditLine(line: string): AuditEntry {
     const fields = JSON.parse(line) as { readonly [name: string]: unknown }
     return {
       at: '',
-      ...Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, sanitizeOutput(String(value))])),
+      ...Object.fromEntries(
+        Object.entries(fields).map(([name, value]) => [name, sanitizeOutput(String(value))]),
+      ),
     }
   } catch {
     return { at: '', did: sanitizeOutput(line) }

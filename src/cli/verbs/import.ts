@@ -1,12 +1,12 @@
 import { basename, dirname, relative, resolve } from 'node:path'
 import { stringify } from 'yaml'
-import { importExperiment } from '../../catalog/import/chaosToolkit.ts'
-import { importLaunchpad } from '../../catalog/import/launchpad.ts'
-import type { ImportReportEntry } from '../../catalog/import/outcome.ts'
+import { importExperiment } from '../../import/chaosToolkit.ts'
+import { importLaunchpad } from '../../import/launchpad.ts'
+import type { ImportReportEntry } from '../../import/outcome.ts'
 import { quote } from '../../plan/quote.ts'
 import { hasErrors } from '../../playbook/diagnostic.ts'
 import { loadDrill } from '../../drills/file/read.ts'
-import { renderDiagnostics } from '../../playbook/frame.ts'
+import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { getPublicRepository } from '../../playbook/images.ts'
 import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -95,7 +95,8 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
 }
 
 function printImportReport(file: string, notes: readonly ImportReportEntry[], io: Io, noun = 'values'): void {
-  const count = (became: ImportReportEntry['became']): number => notes.filter(note => note.became === became).length
+  const count = (became: ImportReportEntry['became']): number =>
+    notes.filter(note => note.became === became).length
   for (const note of notes) if (note.became !== 'carried') io.out(formatImportNote(file, note))
   io.out(
     `${notes.length} ${noun}: ${count('carried')} carried over, ${count('changed')} in other words, ${count('left')} not carried over\n`,

@@ -1,13 +1,13 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, relative } from 'node:path'
-import type { VarsFiles } from '../../catalog/import/ansible/effective.ts'
-import { parseIniInventory } from '../../catalog/import/ansible/ini.ts'
-import type { Inventory, InventoryValues } from '../../catalog/import/ansible/inventory.ts'
-import { importInventory } from '../../catalog/import/ansible/playbook.ts'
-import { readYamlInventory } from '../../catalog/import/ansible/yamlInventory.ts'
-import { parseVarsFile } from '../../catalog/import/ansible/yamlValues.ts'
-import type { ImportResult } from '../../catalog/import/launchpad.ts'
-import type { ParseError } from '../../catalog/import/leaves.ts'
+import type { VarsFiles } from '../../import/ansible/precedence.ts'
+import { parseIniInventory } from '../../import/ansible/ini.ts'
+import type { Inventory, InventoryValues } from '../../import/ansible/inventory.ts'
+import { importInventory } from '../../import/ansible/importInventory.ts'
+import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
+import { parseVarsFile } from '../../import/ansible/yamlValues.ts'
+import type { ImportResult } from '../../import/launchpad.ts'
+import type { ParseError } from '../../import/leaves.ts'
 import { readText } from '../../playbook/read.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
@@ -65,7 +65,11 @@ export function readInventoryWithVars(
  * Reads the variables of each group or host from the first existing NAME, NAME.yml, NAME.yaml or NAME.json. NAME may be
  * a folder.
  */
-function readVarsByName(kind: string, names: Iterable<string>, base: string): ReadonlyMap<string, InventoryValues> {
+function readVarsByName(
+  kind: string,
+  names: Iterable<string>,
+  base: string,
+): ReadonlyMap<string, InventoryValues> {
   const found = new Map<string, InventoryValues>()
   for (const name of names) {
     if (name.includes('/')) continue

@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
-import { importInventory } from '../../catalog/import/ansible/playbook.ts'
-import { importPlays, type ImportedPlays, type PlayImportOptions } from '../../catalog/import/ansible/plays.ts'
-import type { PlaybookFiles, FoundFile } from '../../catalog/import/ansible/task.ts'
-import type { ParseError } from '../../catalog/import/leaves.ts'
+import { importInventory } from '../../import/ansible/importInventory.ts'
+import { importPlays, type ImportedPlays, type PlayImportOptions } from '../../import/ansible/plays.ts'
+import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
+import type { ParseError } from '../../import/leaves.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -26,7 +26,11 @@ interface PlaybookImportOptions {
 }
 
 /** Imports an Ansible playbook together with its inventory, roles and templates. */
-export function importAnsiblePlaybook(text: string, options: PlaybookImportOptions, io: Io): ImportedPlays | ParseError {
+export function importAnsiblePlaybook(
+  text: string,
+  options: PlaybookImportOptions,
+  io: Io,
+): ImportedPlays | ParseError {
   const path = resolve(io.cwd, options.file)
   const folder = dirname(path)
   const to = dirname(resolve(io.cwd, options.out))
@@ -39,7 +43,9 @@ export function importAnsiblePlaybook(text: string, options: PlaybookImportOptio
     ...(hosts && { hosts }),
   })
   if ('message' in imported) return imported
-  const conflict = [...imported.templates].find(([name, content]) => existsWithOtherContent(join(to, name), content))
+  const conflict = [...imported.templates].find(([name, content]) =>
+    existsWithOtherContent(join(to, name), content),
+  )
   if (conflict !== undefined && !options.force)
     throw new Quit(
       'usage',
@@ -73,7 +79,8 @@ function loadInventoryHosts(file: string, playbooks: string, io: Io): PlayImport
     'message' in parsed
       ? parsed
       : importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
-  if ('message' in imported) throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
+  if ('message' in imported)
+    throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   const said = imported.said.map(note => ({ file, ...note }))
   return 'message' in parsed ? undefined : { ...parsed, ...imported, said }
 }

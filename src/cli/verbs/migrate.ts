@@ -1,12 +1,12 @@
 import { formatCopyProgress } from '../../run/copyOp.ts'
 import type { CopyResult } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { formatComparison, formatCopyResult, formatTitledList } from '../../workflow/images/told.ts'
+import { formatComparison, formatCopyResult, formatTitledList } from '../../workflow/images/copyText.ts'
 import { pluralize } from '../../views/layout.ts'
 import { quote } from '../../plan/quote.ts'
-import { type MigrationPlaybooks, mergeMigrationPlaybooks } from '../../workflow/bothPlaybooks.ts'
+import { type MigrationPlaybooks, mergeMigrationPlaybooks } from '../../workflow/migrationPlaybooks.ts'
 import { type OpenMigration, openMigration } from '../../workflow/images/copyAll.ts'
-import { switchClients } from '../../workflow/images/goOver.ts'
+import { switchClients } from '../../workflow/images/switchClients.ts'
 import type { UnmigratedData } from '../../workflow/images/leftBehind.ts'
 import { requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
@@ -50,7 +50,8 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
     .split(',')
     .map(name => name.trim())
     .filter(Boolean)
-  if (cutover || back) return switchClients(both, { ...args, to, except, way: cutover ? 'cutover' : 'back' }, io)
+  if (cutover || back)
+    return switchClients(both, { ...args, to, except, way: cutover ? 'cutover' : 'back' }, io)
   return compareAndCopyImages(both, { ...args, to }, except, io)
 }
 

@@ -6,7 +6,7 @@ import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { countForecasts, renderPlanHeader } from '../../views/text.ts'
 import { addPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
-import { excludeHosts } from '../../workflow/reach/leaveOut.ts'
+import { excludeHosts } from '../../workflow/reach/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { applyMayFail } from '../../workflow/reach/mayFail.ts'
 import { guardQuorums } from '../../workflow/reach/quorumGuard.ts'
@@ -20,7 +20,7 @@ import { rehearsePlan, createSimulatedHosts, createProgressPrinter } from '../..
 import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { formatScopeFlags } from '../said.ts'
+import { formatScopeFlags } from '../nextFlags.ts'
 
 export interface PlanArgs {
   readonly file: string
@@ -61,7 +61,8 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const after = args.after === undefined ? undefined : await loadValidPlaybook(args.after, io)
   const planned = await buildPlan(playbook, after, args, io)
   const { seen } = planned
-  const saved = args.rehearse === true ? await addRehearsal(playbook, after, planned, args, io) : planned.saved
+  const saved =
+    args.rehearse === true ? await addRehearsal(playbook, after, planned, args, io) : planned.saved
   if (args.out !== undefined) saveDocument(args.out, serializeSavedPlan(saved), io)
   const report = getPlanReport(saved)
   const show = args.brief === true ? io.out : (io.page ?? io.out)
@@ -162,7 +163,15 @@ async function addRehearsal(
 }
 
 /** Throws if the flags conflict or a numeric flag is invalid. */
-function validatePlanFlags({ after, offline: isOffline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
+function validatePlanFlags({
+  after,
+  offline: isOffline,
+  from,
+  rehearse,
+  faults,
+  pairs,
+  seed,
+}: PlanArgs): void {
   if (after !== undefined && from !== undefined)
     throw new Quit(
       'usage',

@@ -1,6 +1,11 @@
 import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
-import { findMatchingRecipes, findRecipeByName, recipes, recipesForTopology } from '../../catalog/recover/index.ts'
+import {
+  findMatchingRecipes,
+  findRecipeByName,
+  recipes,
+  recipesForTopology,
+} from '../../catalog/recover/index.ts'
 import type { Recipe } from '../../catalog/recover/recipe.ts'
 import { quote } from '../../plan/quote.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
@@ -13,9 +18,9 @@ import { loadSavedPlan } from '../../workflow/review/planFile.ts'
 import { requireSamePlan } from '../../workflow/review/stale.ts'
 import { confirmPlan, countIrreversible, requireClusterName } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { formatScopeFlags } from '../said.ts'
+import { formatScopeFlags } from '../nextFlags.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {

@@ -3,12 +3,12 @@ import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
 import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { readText } from '../../playbook/read.ts'
-import { evaluateObjectives } from '../../drills/engine/figures.ts'
+import { evaluateObjectives } from '../../drills/engine/metrics.ts'
 import { renderDrillSummary } from '../../drills/report/formats.ts'
 import { renderDrillMarkdown } from '../../drills/report/markdown.ts'
 import { buildDrillReport } from '../../drills/report/report.ts'
 import { escapeMarkdown } from '../../views/markdownText.ts'
-import { rehearseDrillFaults } from '../../drills/faulted.ts'
+import { rehearseDrillFaults } from '../../drills/rehearseFailures.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -79,7 +79,8 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
     events,
   )
   if (args.format === 'json') io.out(`${JSON.stringify({ ...report, rehearsed }, null, 1)}\n`)
-  else if (args.format === 'md') io.out(`${renderDrillMarkdown(report)}\n${formatRehearsalMarkdown(rehearsed)}`)
+  else if (args.format === 'md')
+    io.out(`${renderDrillMarkdown(report)}\n${formatRehearsalMarkdown(rehearsed)}`)
   else io.out(`${renderDrillSummary(report, io.outPaint)}${formatRehearsalText(rehearsed)}`)
   if (!isRehearsalClean(rehearsed))
     throw new Quit(
@@ -104,7 +105,9 @@ function formatRehearsalMarkdown(rehearsed: RehearsalResult): string {
     '## With failures',
     '',
     escapeMarkdown(summarizeRehearsal(rehearsed)),
-    ...(rehearsed.stuck.length > 0 ? ['', ...rehearsed.stuck.map(fault => `- ${escapeMarkdown(fault)}`)] : []),
+    ...(rehearsed.stuck.length > 0
+      ? ['', ...rehearsed.stuck.map(fault => `- ${escapeMarkdown(fault)}`)]
+      : []),
     '',
   ].join('\n')
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
-import { loadToolsToRun } from '../../catalog/steps/tools.ts'
-import { scopeFlagsOf } from '../../workflow/reach/choose.ts'
+import { loadToolsToRun } from '../../steps/language/interpreters.ts'
+import { scopeFlagsOf } from '../../workflow/reach/onlyFlag.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
 import { hasUnresolvedSteps } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
@@ -20,10 +20,15 @@ import {
 } from '../../workflow/runs/outdated.ts'
 import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
-import { type StoredRun, loadRun, suggestCommandAfterRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
+import {
+  type StoredRun,
+  loadRun,
+  suggestCommandAfterRun,
+  formatRunArgument,
+} from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/givenValues.ts'
+import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OnFailure, OutputKind } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
@@ -98,7 +103,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       output: args.output,
       parallel: args.parallel,
       next: {
-        done: changes.length > 0 && origin.by === undefined ? formatApplyCommand(kept, io.cwd) : suggestCommandAfterRun(origin),
+        done:
+          changes.length > 0 && origin.by === undefined
+            ? formatApplyCommand(kept, io.cwd)
+            : suggestCommandAfterRun(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createFailureAdvisor(kept, io.cwd, changes.length > 0),
       },
@@ -212,7 +220,10 @@ async function selectRunToResume(
   { run, step, assume, fromHost }: ResumeArgs,
   runsDir: string,
   io: Io,
-): Promise<{ readonly kept: StoredRun; readonly assume?: { readonly step: string; readonly done: boolean } }> {
+): Promise<{
+  readonly kept: StoredRun
+  readonly assume?: { readonly step: string; readonly done: boolean }
+}> {
   if (fromHost !== undefined) {
     if (run === undefined)
       throw new Quit('usage', '--from-host needs the playbook', 'runbook resume --from-host HOST FILE')

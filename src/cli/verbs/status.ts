@@ -41,7 +41,12 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const collectReport = async (): Promise<StatusReport> => {
     const now =
       seen ??
-      (await checkForRestorableData(playbook, await surveyHosts(topology, digest, products, world, sessions), first, io))
+      (await checkForRestorableData(
+        playbook,
+        await surveyHosts(topology, digest, products, world, sessions),
+        first,
+        io,
+      ))
     seen = undefined
     const report = await buildStatusReport(topology, now, args.file, world, sessions, overdue)
     return addUnfinishedRun(adviseRestore(report, now.restorable), now, args.file, resolve(io.cwd, RUNS_DIR))

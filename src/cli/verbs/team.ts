@@ -186,7 +186,11 @@ function describeScheduleResult({ wrong: problems, endedAt }: ScheduleStatus): s
   return `${endedAt}: ${problems.length === 0 ? 'all is well' : problems.join('; ')}`
 }
 
-async function withRequests<T>(args: DatabaseArgs, io: Io, use: (requests: TeamClient) => Promise<T>): Promise<T> {
+async function withRequests<T>(
+  args: DatabaseArgs,
+  io: Io,
+  use: (requests: TeamClient) => Promise<T>,
+): Promise<T> {
   const requests = await TeamClient.open(await resolveDatabaseUrl(args.database, io))
   try {
     return await use(requests)

@@ -81,7 +81,11 @@ export function startCanaries(
           : service === 'push'
             ? canaries.push(tag)
             : canaries.metadata(tag)
-        const result = await runCanaryOnce(line, context, isPull ? undefined : `${id}.canary-${service}.${seq}`)
+        const result = await runCanaryOnce(
+          line,
+          context,
+          isPull ? undefined : `${id}.canary-${service}.${seq}`,
+        )
         if (isStopped()) return
         if (service === 'push' && result?.ok === true) digest ??= result.digest
         record({

@@ -3,7 +3,15 @@ import type { Phase } from '../../plan/drill.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { filterEventsOfRun } from './state.ts'
-import { type Answer, formatGroupCounts, type PhaseContext, sleepUnlessStopped, PhaseEnd, type PhasePlan, pollUntil } from './stage.ts'
+import {
+  type Answer,
+  formatGroupCounts,
+  type PhaseContext,
+  sleepUnlessStopped,
+  PhaseEnd,
+  type PhasePlan,
+  pollUntil,
+} from './context.ts'
 import { FAULTS_FACT, getObservedFaults } from './watch.ts'
 import { execute } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -56,11 +64,17 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       await watch.look()
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
       if (!becameHealthy)
-        throw new PhaseEnd('failed', `not well after ${phase.withinSeconds} s: ${formatGroupCounts(watch.groups())}`)
+        throw new PhaseEnd(
+          'failed',
+          `not well after ${phase.withinSeconds} s: ${formatGroupCounts(watch.groups())}`,
+        )
       const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
       while (monotonicMs(world.clock) < endMs) {
         if (!isHealthy())
-          throw new PhaseEnd('failed', `it was well, and is not any more: ${formatGroupCounts(watch.groups())}`)
+          throw new PhaseEnd(
+            'failed',
+            `it was well, and is not any more: ${formatGroupCounts(watch.groups())}`,
+          )
         await sleepUnlessStopped(SOAK_POLL_MS, world, signal)
       }
       return
@@ -140,7 +154,10 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
 }
 
 /** Records faults whose injection step failed or has an unknown result as active, unless the host reports otherwise. */
-async function recordUnconfirmedFaults(faults: PhasePlan['faults'], { stage, record }: PhaseContext): Promise<void> {
+async function recordUnconfirmedFaults(
+  faults: PhasePlan['faults'],
+  { stage, record }: PhaseContext,
+): Promise<void> {
   if (faults.length === 0) return
   const refs = faults.map(({ host }) => ({ fact: FAULTS_FACT, host }))
   const { facts } = await readFactsFromHosts(refs, stage.world, stage.sessions)

@@ -2,9 +2,16 @@ import type { Phase } from '../../plan/drill.ts'
 import type { Json } from '../../plan/step.ts'
 import { type DrillEvent, type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
 import { type CanaryContext, type RunningCanaries, startCanaries, runCanaryOnce } from './canaries.ts'
-import { verifyCanaryWrites } from './found.ts'
+import { verifyCanaryWrites } from './verifyWrites.ts'
 import { runPhase, undoActiveFaults } from './phase.ts'
-import { type DrillContext, formatGroupCounts, type PhaseContext, PhaseEnd, Unanswered, pollUntil } from './stage.ts'
+import {
+  type DrillContext,
+  formatGroupCounts,
+  type PhaseContext,
+  PhaseEnd,
+  Unanswered,
+  pollUntil,
+} from './context.ts'
 import { computeDrillState, filterEventsOfRun } from './state.ts'
 import { createDrillMonitor, formatAbortRule, type DrillMonitor } from './watch.ts'
 import type { Event } from '../../run/event.ts'
@@ -196,7 +203,10 @@ async function checkPreconditions({ stage, record, watch, signal }: PhaseContext
   await servicesAreGood()
 }
 
-async function confirmOnCallInformed({ drill, answer }: DrillContext): Promise<readonly [boolean, string] | undefined> {
+async function confirmOnCallInformed({
+  drill,
+  answer,
+}: DrillContext): Promise<readonly [boolean, string] | undefined> {
   if (drill.mode === 'rehearse' || drill.mode === 'readiness') return undefined
   const { by, answer: reply } = await answer({
     id: 'on-call',

@@ -55,7 +55,9 @@ export function getObservedFaults(
 
 export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   const { drill, quorums, world, sessions, record, faults } = context
-  const refs = uniqueQueries(quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])))
+  const refs = uniqueQueries(
+    quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
+  )
   let known: GroupCounts = {}
   let baseline = context.before
   const successStreaks = new Map<Service, number>()
@@ -83,7 +85,10 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       // If no host answered, the counts are unknown rather than zero.
       if (refs.some(ref => facts.has(factKey(ref)))) {
         known = Object.fromEntries(
-          Object.entries(computeMargins(quorums, facts)).map(([name, { up, members }]) => [name, { up, members }]),
+          Object.entries(computeMargins(quorums, facts)).map(([name, { up, members }]) => [
+            name,
+            { up, members },
+          ]),
         )
         baseline ??= known
         record({ kind: 'quorums', groups: known })

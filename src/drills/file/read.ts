@@ -2,7 +2,12 @@ import schema from '../../../schemas/drill.schema.json' with { type: 'json' }
 import { digest } from '../../plan/canonical.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Digest } from '../../plan/step.ts'
-import { type Diagnostic, createDiagnostic, createFileDiagnostic, sortDiagnostics } from '../../playbook/diagnostic.ts'
+import {
+  type Diagnostic,
+  createDiagnostic,
+  createFileDiagnostic,
+  sortDiagnostics,
+} from '../../playbook/diagnostic.ts'
 import type { DrillFile } from '../../playbook/drill.gen.ts'
 import { findLineStarts } from '../../playbook/lines.ts'
 import { getSeverity } from '../../playbook/pages.ts'
@@ -52,7 +57,11 @@ export function readDrill(source: string, path: string): ParsedDrill {
     ),
   )
   const place = (findings: readonly Finding[]) =>
-    sortDiagnostics(findings.map(finding => createDiagnostic(at, findSourceRange(root ?? emptyDocument, finding.path), finding)))
+    sortDiagnostics(
+      findings.map(finding =>
+        createDiagnostic(at, findSourceRange(root ?? emptyDocument, finding.path), finding),
+      ),
+    )
   if (root === undefined || !shape.isTyped) return { path, diagnostics, place }
   const file = root.value as DrillFile
   return { path, diagnostics, place, file, digest: digest(file) }

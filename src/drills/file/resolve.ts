@@ -154,7 +154,9 @@ function parseDurations(texts: { readonly [name: string]: string | undefined }):
   readonly [name: string]: number
 } {
   return Object.fromEntries(
-    Object.entries(texts).flatMap(([name, text]) => (text === undefined ? [] : [[name, parseDurationSeconds(text)]])),
+    Object.entries(texts).flatMap(([name, text]) =>
+      text === undefined ? [] : [[name, parseDurationSeconds(text)]],
+    ),
   )
 }
 
@@ -198,7 +200,9 @@ function resolvePhases(
       return {
         ...common,
         kind: 'fault',
-        faults: entry.fault.faults.map((fault, j) => resolveFault(fault, [...path, 'faults', j], hostsOf, report)),
+        faults: entry.fault.faults.map((fault, j) =>
+          resolveFault(fault, [...path, 'faults', j], hostsOf, report),
+        ),
       }
     if (entry.backup) return { ...common, kind: 'backup' }
     if (entry.detect)

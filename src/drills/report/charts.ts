@@ -1,6 +1,6 @@
 import type { Event } from '../../run/event.ts'
 import { type DrillReport, filterByKind } from './report.ts'
-import { listMilestones } from './words.ts'
+import { listMilestones } from './content.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 import { truncate, formatDuration } from '../../views/layout.ts'
 
@@ -103,7 +103,9 @@ export function renderQuorumChart(report: DrillReport, events: readonly Event[])
       const up = snapshot.groups[name]?.up
       if (up === undefined) continue
       path +=
-        path === '' ? `M${formatCoord(scale.x(snapshot.at))} ${formatCoord(y(up))}` : `H${formatCoord(scale.x(snapshot.at))}V${formatCoord(y(up))}`
+        path === ''
+          ? `M${formatCoord(scale.x(snapshot.at))} ${formatCoord(y(up))}`
+          : `H${formatCoord(scale.x(snapshot.at))}V${formatCoord(y(up))}`
       last = `${up}/${snapshot.groups[name]?.members ?? 0}`
     }
     const lowest = Math.min(...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))

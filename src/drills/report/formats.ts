@@ -1,6 +1,6 @@
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { DrillReport } from './report.ts'
-import { buildMetricRows, formatObjectiveStatus, describeDrillResult, formatSeconds } from './words.ts'
+import { buildMetricRows, formatObjectiveStatus, describeDrillResult, formatSeconds } from './content.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 import type { Paint } from '../../views/layout.ts'
 
@@ -41,7 +41,10 @@ export function renderDrillJunit(report: DrillReport): string {
     ...report.objectives.map(({ objective, seconds, targetSeconds, met }) => ({
       name: objective,
       seconds: seconds ?? 0,
-      failure: met === false ? `${formatSeconds(seconds)}, and ${formatSeconds(targetSeconds)} were allowed` : undefined,
+      failure:
+        met === false
+          ? `${formatSeconds(seconds)}, and ${formatSeconds(targetSeconds)} were allowed`
+          : undefined,
       skipped: met === null ? 'could not be told' : undefined,
     })),
   ]

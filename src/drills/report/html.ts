@@ -16,7 +16,7 @@ import {
   describeDrillResult,
   buildShortcomingTable,
   formatSeconds,
-} from './words.ts'
+} from './content.ts'
 import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
 import { formatDuration } from '../../views/layout.ts'
 
@@ -35,7 +35,10 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
       'Steps',
       report.phases.some(phase => phase.steps.length > 0) ? renderTextTable(...buildStepTable(report)) : '',
     ),
-    renderSection('Faults', report.faults.length === 0 ? '' : renderTextTable(...buildFaultTable(report, 'not known'))),
+    renderSection(
+      'Faults',
+      report.faults.length === 0 ? '' : renderTextTable(...buildFaultTable(report, 'not known')),
+    ),
     renderSection('Before and after', renderGroupTables(report)),
     renderSection('Findings', renderList(report.findings)),
     renderSection(

@@ -1,5 +1,5 @@
 import type { Event } from '../../run/event.ts'
-import { formatGroupCounts } from '../engine/stage.ts'
+import { formatGroupCounts } from '../engine/context.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize, formatDuration } from '../../views/layout.ts'

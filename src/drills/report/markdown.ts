@@ -14,7 +14,7 @@ import {
   describeDrillResult,
   buildShortcomingTable,
   formatSeconds,
-} from './words.ts'
+} from './content.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
 import { formatDuration } from '../../views/layout.ts'
 
@@ -65,10 +65,15 @@ export function renderDrillMarkdown(report: DrillReport): string {
     renderTextTable(...buildGroupTable(report)),
     ...(report.guards.length === 0 ? [] : ['## Guards', renderTextTable(...buildGuardTable(report, 'NO'))]),
     '## Findings',
-    report.findings.length === 0 ? 'None.' : report.findings.map(finding => `- ${escapeReportText(finding)}`).join('\n'),
+    report.findings.length === 0
+      ? 'None.'
+      : report.findings.map(finding => `- ${escapeReportText(finding)}`).join('\n'),
     ...(report.shortcomings === undefined
       ? []
-      : ['## Shortcomings of earlier drills', renderTextTable(...buildShortcomingTable(report.shortcomings))]),
+      : [
+          '## Shortcomings of earlier drills',
+          renderTextTable(...buildShortcomingTable(report.shortcomings)),
+        ]),
     ...(report.controls.length === 0
       ? []
       : [

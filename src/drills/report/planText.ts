@@ -2,9 +2,9 @@ import type { Drill, FaultSpec, Phase } from '../../plan/drill.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
-import { computeDrillMetrics, type DrillMetrics } from '../engine/figures.ts'
+import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
 import { filterEventsOfPhase, filterByKind } from './report.ts'
-import { formatSeconds } from './words.ts'
+import { formatSeconds } from './content.ts'
 import { pluralize, formatDuration, type Paint, alignColumns } from '../../views/layout.ts'
 
 /** Preview of a drill, based on a run on simulated hosts. */
@@ -164,7 +164,8 @@ export function renderDrillPlan(given: DrillPlanReport, paint: Paint): string {
   ]
   for (const [i, phase] of report.phases.entries()) {
     const took = phase.seconds === null ? 'not reached' : `about ${formatDuration(phase.seconds)}`
-    const paper = phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} on paper`
+    const paper =
+      phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} on paper`
     lines.push(
       `${String(i + 1).padStart(2)}  ${paint.bold(`${phase.id}: ${phase.title}`)}  ${paint.dim(`${took}${paper}`)}`,
     )

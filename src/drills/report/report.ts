@@ -1,6 +1,11 @@
 import { type Drill, type DrillRecords, type Phase, pickDrillRecords } from '../../plan/drill.ts'
 import type { Digest, Host, Json } from '../../plan/step.ts'
-import { type DrillMetrics, computeDrillMetrics, type ObjectiveResult, evaluateObjectives } from '../engine/figures.ts'
+import {
+  type DrillMetrics,
+  computeDrillMetrics,
+  type ObjectiveResult,
+  evaluateObjectives,
+} from '../engine/metrics.ts'
 import type { Event } from '../../run/event.ts'
 
 /** Metadata about the drill run that a report is built from. */
@@ -85,12 +90,19 @@ export interface DrillReport extends DrillRecords {
 
 type OfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
 
-export function filterByKind<K extends Event['kind']>(events: readonly Event[], kind: K): readonly OfKind<K>[] {
+export function filterByKind<K extends Event['kind']>(
+  events: readonly Event[],
+  kind: K,
+): readonly OfKind<K>[] {
   return events.filter((event): event is OfKind<K> => event.kind === kind)
 }
 
 /** Uses only the events, so a running drill and its saved journal give the same report. */
-export function buildDrillReport(source: DrillSource, events: readonly Event[], previous?: string): DrillReport {
+export function buildDrillReport(
+  source: DrillSource,
+  events: readonly Event[],
+  previous?: string,
+): DrillReport {
   const { drill } = source
   const figures = computeDrillMetrics(events, drill)
   const objectives = evaluateObjectives(figures, drill)
@@ -136,7 +148,10 @@ export function buildDrillReport(source: DrillSource, events: readonly Event[], 
     guards: filterByKind(events, 'guard').map(({ guard, ok, detail }) => ({ guard, ok, detail })),
     phases,
     faults,
-    groups: { before: formatMemberCounts(snapshots[0]?.groups), after: formatMemberCounts(snapshots.at(-1)?.groups) },
+    groups: {
+      before: formatMemberCounts(snapshots[0]?.groups),
+      after: formatMemberCounts(snapshots.at(-1)?.groups),
+    },
     findings: [
       ...(source.note === undefined ? [] : [`the journal is not whole: ${source.note}`]),
       ...listFindings(events, objectives, phases, faults, figures),
@@ -150,7 +165,9 @@ export function buildDrillReport(source: DrillSource, events: readonly Event[], 
   }
 }
 
-function formatMemberCounts(groups: OfKind<'quorums'>['groups'] | undefined): { readonly [name: string]: string } {
+function formatMemberCounts(groups: OfKind<'quorums'>['groups'] | undefined): {
+  readonly [name: string]: string
+} {
   return Object.fromEntries(
     Object.entries(groups ?? {}).map(([name, { up, members }]) => [name, `${up}/${members}`]),
   )
@@ -166,7 +183,9 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
   const ended = filterByKind(events, 'phase-ended').findLast(event => event.phase === id)
   const within = filterEventsOfPhase(events, id)
   const reply =
-    filterByKind(within, 'manual').at(-1) ?? filterByKind(within, 'declared').at(-1) ?? filterByKind(within, 'detected').at(-1)
+    filterByKind(within, 'manual').at(-1) ??
+    filterByKind(within, 'declared').at(-1) ??
+    filterByKind(within, 'detected').at(-1)
   const planned = filterByKind(within, 'planned').at(-1)?.steps ?? []
   const passed = filterByKind(events, 'checkpoint').some(event => event.phase === id)
   return {
@@ -218,7 +237,9 @@ function summarizeFaults(events: readonly Event[], recovery: ReportPhase | undef
   return filterByKind(events, 'fault')
     .filter(event => event.state === 'on')
     .map(({ fault, host, at }) => {
-      const undone = filterByKind(events, 'fault').find(event => event.fault === fault && event.state === 'undone')
+      const undone = filterByKind(events, 'fault').find(
+        event => event.fault === fault && event.state === 'undone',
+      )
       const isEarly = undone?.by !== 'drill' && undone !== undefined && undone.at < (recoveredAt ?? '')
       return {
         ...{ fault, host, on: at },
@@ -273,7 +294,9 @@ function listFindings(
     ),
     ...events.flatMap((event, i) => {
       const before = events[i - 1]
-      return event.kind === 'drill-started' && before !== undefined ? [describeResumedDrill(before, event)] : []
+      return event.kind === 'drill-started' && before !== undefined
+        ? [describeResumedDrill(before, event)]
+        : []
     }),
     ...filterByKind(events, 'aborted').map(({ rule }) => `ended early: ${rule}`),
   ]

@@ -36,7 +36,10 @@ const MODERN_ALGORITHMS = {
  * Returns the algorithms to offer. For the host key, prefers the pinned type, then the types in known_hosts. The order
  * of known_hosts is ignored, so that every machine gets the same key from a host.
  */
-export function selectAlgorithms(knownAlgorithms: readonly string[], pinnedKeyType?: string): ssh2.Algorithms {
+export function selectAlgorithms(
+  knownAlgorithms: readonly string[],
+  pinnedKeyType?: string,
+): ssh2.Algorithms {
   const priority = (algorithm: string): number => {
     const keyType = algorithm.startsWith('rsa-') ? 'ssh-rsa' : algorithm
     return knownAlgorithms.includes(algorithm) ? (keyType === pinnedKeyType ? 2 : 1) : 0

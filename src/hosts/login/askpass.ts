@@ -70,7 +70,9 @@ function createTempFolder(
 /** Creates the folder. Secrets are passed through a socket in the folder and never written to a file. */
 export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   const common = ['/tmp', '/var/tmp', process.env['XDG_RUNTIME_DIR']]
-  const short = [temporary, ...common].filter(base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH)
+  const short = [temporary, ...common].filter(
+    base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH,
+  )
   const folder = createTempFolder(short, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
   const script = join(folder, 'askpass.cjs')
   writeFileSync(script, ASKPASS_SCRIPT, { mode: 0o600 })
@@ -100,7 +102,8 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
     for (const task of tasks) task()
     remove()
   }
-  if (exitHandlers.size === 0) process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
+  if (exitHandlers.size === 0)
+    process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
   exitHandlers.add(onExit)
   const file = (kind: string): string => join(folder, `${kind}${String(count++)}`)
   return {
@@ -148,7 +151,8 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
     },
     end() {
       exitHandlers.delete(onExit)
-      if (exitHandlers.size === 0) process.off('exit', runExitHandlers).off('SIGINT', cleanUpOnSignal).off('SIGTERM', cleanUpOnSignal)
+      if (exitHandlers.size === 0)
+        process.off('exit', runExitHandlers).off('SIGINT', cleanUpOnSignal).off('SIGTERM', cleanUpOnSignal)
       for (const server of servers) server.close()
       remove()
     },

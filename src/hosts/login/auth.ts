@@ -130,7 +130,11 @@ function passwordAttempts(username: string, password: string, unusable: string[]
 }
 
 /** Returns an agent that offers the keys of the given files first, because servers disconnect after a few wrong keys. */
-async function agentPreferringKeys(paths: readonly string[], socket: string, lib: Ssh2): Promise<ssh2.BaseAgent> {
+async function agentPreferringKeys(
+  paths: readonly string[],
+  socket: string,
+  lib: Ssh2,
+): Promise<ssh2.BaseAgent> {
   const wanted = await Promise.all(paths.map(path => readPublicKey(path, lib)))
   const rankOf = (key: unknown): number => {
     const at = isParsedKey(key) ? wanted.findIndex(publicKey => publicKey?.equals(key.getPublicSSH())) : -1
@@ -164,7 +168,11 @@ async function readPublicKey(path: string, lib: Ssh2): Promise<Buffer | undefine
 }
 
 /** Returns an agent that offers only the key in this file, or undefined if the agent does not hold that key. */
-async function agentLimitedToKey(path: string, socket: string, lib: Ssh2): Promise<ssh2.BaseAgent | undefined> {
+async function agentLimitedToKey(
+  path: string,
+  socket: string,
+  lib: Ssh2,
+): Promise<ssh2.BaseAgent | undefined> {
   const wanted = await readPublicKey(path, lib)
   if (wanted === undefined) return undefined
   const agent = lib.createAgent(socket)
@@ -271,7 +279,10 @@ export interface AuthSequence {
  * @param refused methods for which the password was rejected; not retried, because repeated failures can lock an
  * account
  */
-export function createAuthSequence(attempts: readonly AuthAttempt[], refused = new Set<AuthAttempt['method']>()): AuthSequence {
+export function createAuthSequence(
+  attempts: readonly AuthAttempt[],
+  refused = new Set<AuthAttempt['method']>(),
+): AuthSequence {
   const remaining = [...attempts]
   let last: AuthAttempt | undefined
   const tried: string[] = []

@@ -10,7 +10,12 @@ import { fingerprint, keyType } from './knownHosts.ts'
 import { checkPinnedHostKey } from './pins.ts'
 import { ChannelRefused } from '../protocol/pool.ts'
 import type { ProxyProcess } from './proxy.ts'
-import { type ConnectAttempt, explainConnectError, type ConnectPhase, connectTimeoutError } from './refusal.ts'
+import {
+  type ConnectAttempt,
+  explainConnectError,
+  type ConnectPhase,
+  connectTimeoutError,
+} from './refusal.ts'
 import { Unreachable } from '../session.ts'
 import { openShell, type Shell, ShellLost } from '../protocol/shell.ts'
 import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
@@ -124,10 +129,13 @@ async function logIn(
     })
     client.on('error', error => {
       if (error.level === 'agent' || phase === 'ready') return
-      fail(distrust === undefined && pinError !== undefined ? pinError : explainConnectError(error, attempt()))
+      fail(
+        distrust === undefined && pinError !== undefined ? pinError : explainConnectError(error, attempt()),
+      )
     })
     client.on('close', () => {
-      if (phase !== 'ready') fail(explainConnectError(new Error('the server closed the connection'), attempt()))
+      if (phase !== 'ready')
+        fail(explainConnectError(new Error('the server closed the connection'), attempt()))
     })
     client.on('ready', () => {
       enterPhase('ready')

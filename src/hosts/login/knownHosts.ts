@@ -48,7 +48,11 @@ export function parseKnownHosts(text: string, file: string): KnownHost[] {
   })
 }
 
-export function findKnownHostLines(knownHosts: readonly KnownHost[], address: string, port: number): KnownHost[] {
+export function findKnownHostLines(
+  knownHosts: readonly KnownHost[],
+  address: string,
+  port: number,
+): KnownHost[] {
   const name = knownHostsName(address, port)
   return knownHosts.filter(line => matchesHostPatterns(line.names, name))
 }
@@ -80,7 +84,11 @@ export function verifyHostKey(
 }
 
 /** Returns the algorithms of the host's recorded keys. Requesting these first makes the server present a known key. */
-export function knownKeyAlgorithms(knownHosts: readonly KnownHost[], address: string, port: number): string[] {
+export function knownKeyAlgorithms(
+  knownHosts: readonly KnownHost[],
+  address: string,
+  port: number,
+): string[] {
   const lines = [
     ...findKnownHostLines(knownHosts, address, port),
     ...(port === 22 ? [] : findKnownHostLines(knownHosts, address, 22)),

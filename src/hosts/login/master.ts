@@ -32,7 +32,11 @@ export interface MasterContext {
  * settings are passed as command-line options, so they override OpenSSH's configuration.
  * @throws Unreachable
  */
-export async function openControlMaster(host: Host, options: SshOptions, context: MasterContext): Promise<SshConnection> {
+export async function openControlMaster(
+  host: Host,
+  options: SshOptions,
+  context: MasterContext,
+): Promise<SshConnection> {
   const { room, config } = context
   const program = options.openssh?.program ?? 'ssh'
   const control = room.file('c')

@@ -35,7 +35,12 @@ export function explainMasterFailure({
   const text = lines.join(' ')
   const last = lines.slice(-3).join('; ')
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|host key is known/i.test(text))
-    return new Unreachable(host, 'hostkey', `${where}: ${describeHostKeyProblem(text, log)}`, hostKeyHelp(text))
+    return new Unreachable(
+      host,
+      'hostkey',
+      `${where}: ${describeHostKeyProblem(text, log)}`,
+      hostKeyHelp(text),
+    )
   if (/marked as revoked|REVOKED HOST KEY/i.test(text))
     return new Unreachable(
       host,
@@ -46,7 +51,10 @@ export function explainMasterFailure({
   const denied = /Permission denied \(([^)]*)\)|Too many authentication failures/.exec(text)
   if (denied !== null) {
     const offered = denied[1]?.split(',') ?? []
-    return loginRefusedError({ host, where, tried: parseOfferedKeys(log), offered, unusable: findKeyErrorLines(lines) }, last)
+    return loginRefusedError(
+      { host, where, tried: parseOfferedKeys(log), offered, unusable: findKeyErrorLines(lines) },
+      last,
+    )
   }
   if (timedOut || /timed out/i.test(text)) {
     const how = text === '' ? '' : `: ${last}`

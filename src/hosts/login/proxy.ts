@@ -16,7 +16,10 @@ export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = proc
   // A separate process group can be killed as a whole and does not receive Ctrl-C from the terminal.
   const child = spawn(shell, ['-c', `exec ${command}`], { stdio: 'pipe', detached: true, env })
   let stderr = ''
-  child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString('utf8')).slice(-MAX_STDERR_CHARS)))
+  child.stderr.on(
+    'data',
+    (chunk: Buffer) => (stderr = (stderr + chunk.toString('utf8')).slice(-MAX_STDERR_CHARS)),
+  )
   const ended = new Promise<string>(resolve => {
     child.once('error', error => {
       resolve(error.message)

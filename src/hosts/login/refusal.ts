@@ -25,7 +25,12 @@ export interface ConnectAttempt {
   readonly greeting?: string
 }
 
-export function connectTimeoutError({ host, where, phase, connectTimeoutSeconds }: ConnectAttempt): Unreachable {
+export function connectTimeoutError({
+  host,
+  where,
+  phase,
+  connectTimeoutSeconds,
+}: ConnectAttempt): Unreachable {
   const after = `within ${String(connectTimeoutSeconds)} s`
   const [reason, help] =
     phase === 'connect'
@@ -59,14 +64,24 @@ export function explainConnectError(
     return new Unreachable(host, 'connect', `${where}: ${reason}`, CONNECT_HELP.brokenLogin)
   }
   if (/no matching/i.test(error.message))
-    return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, CONNECT_HELP.algorithms)
+    return new Unreachable(
+      host,
+      'connect',
+      `${where}: no SSH connection: ${error.message}`,
+      CONNECT_HELP.algorithms,
+    )
   if (
     hasNotAllowedNotice(attempt.greeting) ||
     /before handshake/.test(error.message) ||
     error.code === 'ECONNRESET'
   )
     return droppedBeforeBannerError(host, where, attempt.greeting)
-  return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, CONNECT_HELP.banner)
+  return new Unreachable(
+    host,
+    'connect',
+    `${where}: no SSH connection: ${error.message}`,
+    CONNECT_HELP.banner,
+  )
 }
 
 export function loginRefusedError(
@@ -99,10 +114,24 @@ export function loginRefusedError(
   )
 }
 
-export function droppedBeforeBannerError(host: string, where: string, serverText?: string): DroppedBeforeBanner {
+export function droppedBeforeBannerError(
+  host: string,
+  where: string,
+  serverText?: string,
+): DroppedBeforeBanner {
   return hasNotAllowedNotice(serverText)
-    ? new DroppedBeforeBanner(host, 'connect', `${where}: the server says "Not allowed at this time"`, CONNECT_HELP.penalty)
-    : new DroppedBeforeBanner(host, 'connect', `${where}: the server hung up before its greeting`, CONNECT_HELP.turnedAway)
+    ? new DroppedBeforeBanner(
+        host,
+        'connect',
+        `${where}: the server says "Not allowed at this time"`,
+        CONNECT_HELP.penalty,
+      )
+    : new DroppedBeforeBanner(
+        host,
+        'connect',
+        `${where}: the server hung up before its greeting`,
+        CONNECT_HELP.turnedAway,
+      )
 }
 
 /** OpenSSH 9.8 and later send this text instead of a banner when dropping a connection (sshd.c, drop_connection). */

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { hostname, networkInterfaces } from 'node:os'
-import { isPlainHostName, isConfigSameForAllHosts } from './sameForAll.ts'
+import { isPlainHostName, isConfigSameForAllHosts } from './uniformConfig.ts'
 import { localUserName } from './localUser.ts'
 
 /** The settings from `ssh -G` for one host that the ssh2 transport understands. */
@@ -90,7 +90,8 @@ export function createSshConfigReader(
       return await runProgram(program, args)
     } catch (error) {
       // `ssh` refuses to run under a user id without an account, which is common in OpenShift containers.
-      if (!(error instanceof SshConfigError) || !/no user exists|you don't exist/i.test(error.message)) throw error
+      if (!(error instanceof SshConfigError) || !/no user exists|you don't exist/i.test(error.message))
+        throw error
       if (!isWarned) options.warn?.(`OpenSSH's configuration is not used: ${error.message}`)
       isWarned = true
       return undefined
@@ -99,7 +100,10 @@ export function createSshConfigReader(
       waiting.shift()?.()
     }
   }
-  const read = async (host: string, { user, port }: PlaybookSshSettings): Promise<ConfigResult | undefined> => {
+  const read = async (
+    host: string,
+    { user, port }: PlaybookSshSettings,
+  ): Promise<ConfigResult | undefined> => {
     const words = [
       ...(user === undefined ? [] : ['-l', user]),
       ...(port === undefined ? [] : ['-p', `${port}`]),
@@ -144,23 +148,34 @@ export function createSshConfigReader(
 }
 
 /** Runs `ssh -G` on the given configuration text. Uses a pipe because there may be no writable folder. */
-function runSshWithConfigText(program: string, text: string, host: string): Promise<ProcessOutput | undefined> {
+function runSshWithConfigText(
+  program: string,
+  text: string,
+  host: string,
+): Promise<ProcessOutput | undefined> {
   const line = 'printf "%s\\n" "$1" | "$2" -F /dev/stdin -G -- "$3"'
   return runProgram('sh', ['-c', line, 'runbook-ssh', text, program, host])
 }
 
 function runProgram(program: string, args: readonly string[]): Promise<ProcessOutput | undefined> {
   return new Promise((resolve, reject) => {
-    const child = execFile(program, [...args], { timeout: TIMEOUT_MS, encoding: 'utf8' }, (error, out, err) => {
-      if (error === null) resolve({ out, err })
-      else if (error.code === 'ENOENT') resolve(undefined)
-      else if (error.killed === true)
-        reject(new SshConfigError(`"${program} -G" gave no answer within ${TIMEOUT_MS / 1000} s`))
-      else {
-        const errorLines = err.split('\n').filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
-        reject(new SshConfigError(errorLines.slice(-3).join('; ') || error.message))
-      }
-    })
+    const child = execFile(
+      program,
+      [...args],
+      { timeout: TIMEOUT_MS, encoding: 'utf8' },
+      (error, out, err) => {
+        if (error === null) resolve({ out, err })
+        else if (error.code === 'ENOENT') resolve(undefined)
+        else if (error.killed === true)
+          reject(new SshConfigError(`"${program} -G" gave no answer within ${TIMEOUT_MS / 1000} s`))
+        else {
+          const errorLines = err
+            .split('\n')
+            .filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
+          reject(new SshConfigError(errorLines.slice(-3).join('; ') || error.message))
+        }
+      },
+    )
     child.stdin?.end()
   })
 }
@@ -189,7 +204,8 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
   const strict = firstValue('stricthostkeychecking') ?? 'ask'
   const family = firstValue('addressfamily')
   const boundTo = firstValue('bindinterface')
-  const bound = boundTo === undefined ? undefined : findInterfaceAddress(boundTo, family === 'inet6' ? 'IPv6' : 'IPv4')
+  const bound =
+    boundTo === undefined ? undefined : findInterfaceAddress(boundTo, family === 'inet6' ? 'IPv6' : 'IPv4')
   const beyond = [
     ...(boundTo !== undefined && bound === undefined ? [`BindInterface ${boundTo}`] : []),
     ...['revokedhostkeys', 'knownhostscommand'].flatMap(name => {

@@ -76,12 +76,25 @@ export async function abortJob(
   notes: { readonly audit: object; readonly words: string },
 ): Promise<AbortResult | undefined> {
   const line: CommandLine = {
-    argv: ['sh', '-c', ABORT_SCRIPT, 'runbook-abort', jobFolderName(job), JSON.stringify(notes.audit), notes.words],
+    argv: [
+      'sh',
+      '-c',
+      ABORT_SCRIPT,
+      'runbook-abort',
+      jobFolderName(job),
+      JSON.stringify(notes.audit),
+      notes.words,
+    ],
     env: {},
   }
-  let end = await session.exec(line, { job: abortJobName, timeoutMs: ABORT_TIMEOUT_MS, onLine: () => undefined })
+  let end = await session.exec(line, {
+    job: abortJobName,
+    timeoutMs: ABORT_TIMEOUT_MS,
+    onLine: () => undefined,
+  })
   // Starting a job fails on a full disk. Retry as a probe, which needs no disk space.
-  if (end.code === NOT_STARTED_CODE) [end = end] = await session.probe([line], { timeoutMs: ABORT_TIMEOUT_MS })
+  if (end.code === NOT_STARTED_CODE)
+    [end = end] = await session.probe([line], { timeoutMs: ABORT_TIMEOUT_MS })
   const { code, stdout } = end
   const [, state, ended] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
   if (code !== 0 || state === undefined) return undefined

@@ -1,4 +1,4 @@
-import { parsePathProbe } from '../../plan/pathLook.ts'
+import { parsePathProbe } from '../../plan/pathProbe.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
 import type { CommandLine } from '../session.ts'
 

@@ -13,7 +13,12 @@ export function createChunkTransfer(link: HostLink, host: string): Required<Pick
   }
 }
 
-async function readFileChunk(link: HostLink, path: string, from: number, blocks: number): Promise<FileChunk | undefined> {
+async function readFileChunk(
+  link: HostLink,
+  path: string,
+  from: number,
+  blocks: number,
+): Promise<FileChunk | undefined> {
   return link.use(async shell => {
     const timeoutMs = 60_000 + (blocks * BLOCK_BYTES) / 100
     const { out, status } = await requestResponse(

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { BatchCall } from './batchCalls.ts'
 import type { Fence, RunStoreAction, LeaseAction } from '../agent/lease.ts'
-import { isSimpleCommand } from './plain.ts'
+import { isSimpleCommand } from './simpleCommand.ts'
 import { quote } from '../../plan/quote.ts'
 import type { CommandLine, ByteSource } from '../session.ts'
 
@@ -153,7 +153,12 @@ function leaseArguments(action: LeaseAction): string[] {
     case 'look':
       return []
     case 'take':
-      return [String(action.over), validateNonce(action.nonce), escapeSingleLine(action.record), escapeSingleLine(action.audit)]
+      return [
+        String(action.over),
+        validateNonce(action.nonce),
+        escapeSingleLine(action.record),
+        escapeSingleLine(action.audit),
+      ]
     case 'beat':
       return [String(action.epoch)]
     case 'end':

@@ -14,7 +14,10 @@ export interface HostLink {
    * @param brief true for a short task that can share a shell
    * @throws Unreachable
    */
-  use<T>(task: (shell: Shell, pool: ShellPool, progress: () => void) => Promise<T>, brief?: boolean): Promise<T>
+  use<T>(
+    task: (shell: Shell, pool: ShellPool, progress: () => void) => Promise<T>,
+    brief?: boolean,
+  ): Promise<T>
   /** Returns the number of idle shells. */
   idle(): number
   close(): void | Promise<void>
@@ -38,7 +41,10 @@ export function createHostLink(
   let hasAnswered = false
   let closed = false
 
-  const connectWithRetry = async (): Promise<{ readonly connection: SshConnection; readonly pool: ShellPool }> => {
+  const connectWithRetry = async (): Promise<{
+    readonly connection: SshConnection
+    readonly pool: ShellPool
+  }> => {
     const deadline = performance.now() + options.reconnectSeconds * 1000
     for (let tries = 1; ; tries++) {
       try {

@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import { parsePathProbe, type PathQuestion } from '../../plan/pathLook.ts'
+import { parsePathProbe, type PathQuestion } from '../../plan/pathProbe.ts'
 import type { CommandLine } from '../session.ts'
 
 /** A query about one path that can be combined with other queries into one command. */

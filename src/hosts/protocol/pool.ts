@@ -71,7 +71,8 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
         },
         (error: unknown) => {
           opening -= 1
-          if (error instanceof ChannelRefused && all.size + opening > 0) limit = Math.max(1, all.size + opening)
+          if (error instanceof ChannelRefused && all.size + opening > 0)
+            limit = Math.max(1, all.size + opening)
           else {
             const why = error instanceof ChannelRefused ? new ShellLost(false, error.message) : error
             waiters.shift()?.reject(why instanceof Error ? why : new Error(String(why)))

@@ -23,7 +23,11 @@ import { ShellLost } from './shell.ts'
  * Creates a session on top of a connection's shells. Jobs are polled in intervals, so a long job never blocks a shell.
  * A probe that times out has `code: undefined`.
  */
-export function createRemoteSession(link: HostLink, close: () => void | Promise<void>, host = 'the host'): Session {
+export function createRemoteSession(
+  link: HostLink,
+  close: () => void | Promise<void>,
+  host = 'the host',
+): Session {
   return {
     probe: (lines, options) => runProbes(link, lines, options),
     exec: (line, options) =>
@@ -53,7 +57,8 @@ async function runProbes(
   const paths = queries
     .filter(query => query !== undefined)
     .sort((query, other) => Number(other.asks === 'file') - Number(query.asks === 'file'))
-  if (paths.length < 2) return spreadProbesOverShells(link, lines.map(probeCallBuilder(timeoutMs)), timeoutMs, onLease)
+  if (paths.length < 2)
+    return spreadProbesOverShells(link, lines.map(probeCallBuilder(timeoutMs)), timeoutMs, onLease)
   const others = lines.filter((_, i) => queries[i] === undefined).map(probeCallBuilder(timeoutMs))
   const groups = Array.from({ length: Math.ceil(paths.length / MAX_PATHS_PER_CALL) }, (_, i) =>
     paths.slice(i * MAX_PATHS_PER_CALL, (i + 1) * MAX_PATHS_PER_CALL),
@@ -73,7 +78,10 @@ async function runProbes(
     for (const [at, query] of group.entries()) answers.set(query, results[at])
   }
   const open = lines.filter((_, i) => queries[i] !== undefined && answers.get(queries[i]) === undefined)
-  const later = open.length === 0 ? [] : await spreadProbesOverShells(link, open.map(probeCallBuilder(timeoutMs)), timeoutMs)
+  const later =
+    open.length === 0
+      ? []
+      : await spreadProbesOverShells(link, open.map(probeCallBuilder(timeoutMs)), timeoutMs)
   let [nextOther, nextLater] = [0, 0]
   return queries.map(query => {
     const exit = query === undefined ? exits[nextOther++] : (answers.get(query) ?? later[nextLater++])

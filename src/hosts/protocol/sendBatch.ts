@@ -192,7 +192,10 @@ interface EffectOutput {
 
 function createEffectOutput(): EffectOutput {
   const kept = { out: createOutputBuffer(), err: createOutputBuffer() }
-  const splitters: { out?: ReturnType<typeof createLineSplitter>; err?: ReturnType<typeof createLineSplitter> } = {}
+  const splitters: {
+    out?: ReturnType<typeof createLineSplitter>
+    err?: ReturnType<typeof createLineSplitter>
+  } = {}
   return {
     hear(stream, bytes, onLine) {
       kept[stream].add(bytes)

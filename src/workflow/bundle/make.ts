@@ -106,17 +106,26 @@ function createArchiveFinder(
           'delete it and run this again; what is missing is then pulled',
         )
       imagesByFile.set(file, saved)
-      if (findInstallerImage(release, saved) !== undefined) return describeArchive(release, folder, file, saved)
+      if (findInstallerImage(release, saved) !== undefined)
+        return describeArchive(release, folder, file, saved)
     }
     return undefined
   }
 }
 
-function findInstallerImage({ product, version }: Release, { names: imageNames }: SavedImages): string | undefined {
+function findInstallerImage(
+  { product, version }: Release,
+  { names: imageNames }: SavedImages,
+): string | undefined {
   return imageNames.find(name => name.endsWith(`/${product}:${version}`))
 }
 
-async function describeArchive(release: Release, folder: string, file: string, known?: SavedImages): Promise<Archive> {
+async function describeArchive(
+  release: Release,
+  folder: string,
+  file: string,
+  known?: SavedImages,
+): Promise<Archive> {
   const { product, version } = release
   const path = join(folder, file)
   const saved = known ?? (await readImageArchive(path))
@@ -189,7 +198,8 @@ async function runLocally(
     })
     child.once('close', resolve)
   })
-  if (code !== 0) throw fetchFailedError(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
+  if (code !== 0)
+    throw fetchFailedError(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
 }
 
 function fetchFailedError({ product, version }: Release, reason: string): Quit {

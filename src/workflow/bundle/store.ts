@@ -84,7 +84,11 @@ export async function openBucket(
   }
 }
 
-async function openBundleStore(store: StoreAddress, folder: string, { env }: Pick<Io, 'env'>): Promise<Store> {
+async function openBundleStore(
+  store: StoreAddress,
+  folder: string,
+  { env }: Pick<Io, 'env'>,
+): Promise<Store> {
   const secret = await fetchSecrets(listSecretReferences([store]), { env, folder })
   const sessions = openSessions({}, () => Promise.reject(new Error('a bucket is on no host')))
   return openStore(store, { folder, secret, sessions, env })

@@ -1,14 +1,14 @@
 import { productsForMigration } from '../../catalog/migrate/products.ts'
 import { describeDtrEndpoint, describeRegistryEndpoint } from '../../catalog/migrate/registries.ts'
 import { chooseDonorReplica, asDtrTopology } from '../../catalog/dtr/questions.ts'
-import { askServiceImages } from '../../catalog/dtr/used.ts'
+import { askServiceImages } from '../../catalog/dtr/serviceImages.ts'
 import { lookUpAnswer, factKey } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { UnboundValueError } from '../../run/bind.ts'
 import { resolveRegistryAccess } from '../../run/copyOp.ts'
 import { type CopyResult, type CopyProgress, type OpenImageCopy, RegistryError } from '../../run/images.ts'
 import type { World } from '../../run/world.ts'
-import type { MigrationPlaybooks } from '../bothPlaybooks.ts'
+import type { MigrationPlaybooks } from '../migrationPlaybooks.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../reach/readHosts.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -64,7 +64,8 @@ export async function openMigration(
     return {
       what,
       used,
-      behind: () => quitOnRegistryError(listUnmigratedData(what.copy, { clock: io.clock, most: ASK_AT_ONCE })),
+      behind: () =>
+        quitOnRegistryError(listUnmigratedData(what.copy, { clock: io.clock, most: ASK_AT_ONCE })),
       copy: options => quitOnRegistryError(requireImageCopier(world)(what, { ...options, parallel })),
     }
   } finally {

@@ -7,9 +7,9 @@ import {
   RegistryError,
 } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import { forEachConcurrently } from './each.ts'
-import { createImageTransfer, IncompleteImageError } from './carry.ts'
-import { waitUntilReadOnly } from './closed.ts'
+import { forEachConcurrently } from './concurrency.ts'
+import { createImageTransfer, IncompleteImageError } from './transferImage.ts'
+import { waitUntilReadOnly } from './waitUntilReadOnly.ts'
 import { openRegistry, type Registry } from './registry.ts'
 
 const PARALLEL = 8

@@ -1,8 +1,8 @@
 import { type DtrOnlyFeature, dtrOnlyFeatures, listEntryNames } from '../../catalog/migrate/left.ts'
 import type { OpenImageRegistry } from '../../run/images.ts'
-import { forEachConcurrently } from './each.ts'
+import { forEachConcurrently } from './concurrency.ts'
 import { openRegistry } from './registry.ts'
-import type { RegistryConnectionOptions } from './wire.ts'
+import type { RegistryConnectionOptions } from './connection.ts'
 
 /** Repository settings of one kind that the migration does not copy. */
 export interface UnmigratedEntry {
@@ -19,7 +19,10 @@ export interface UnmigratedData {
 }
 
 /** Lists the per-repository data in DTR's own API that the migration does not copy. */
-export async function listUnmigratedData(source: OpenImageRegistry, options: RegistryConnectionOptions): Promise<UnmigratedData> {
+export async function listUnmigratedData(
+  source: OpenImageRegistry,
+  options: RegistryConnectionOptions,
+): Promise<UnmigratedData> {
   const { repositories: base } = source
   if (base === undefined) return { left: [], untold: [] }
   const registry = await openRegistry(source, options)

@@ -1,6 +1,11 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import { type RegistryRequest, hasStreamBody, type RegistryResponse, type RegistryConnection } from './wire.ts'
+import {
+  type RegistryRequest,
+  hasStreamBody,
+  type RegistryResponse,
+  type RegistryConnection,
+} from './connection.ts'
 
 /** Marks requests to DTR's own API, which always uses basic authentication instead of tokens. */
 export const OWN_API = 'own'
@@ -50,7 +55,11 @@ export interface AuthenticatedClient {
  * Creates a client that uses basic authentication or bearer tokens, as the registry demands. A streamed upload cannot
  * be retried, so an earlier request must have fetched its token.
  */
-export function createAuthenticatedClient(wire: RegistryConnection, { url, login }: OpenImageRegistry, clock: Clock): AuthenticatedClient {
+export function createAuthenticatedClient(
+  wire: RegistryConnection,
+  { url, login }: OpenImageRegistry,
+  clock: Clock,
+): AuthenticatedClient {
   const registryUrl = new URL(url)
   const basic = login && `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`
   const tokens = new Map<string, Token>()
@@ -94,7 +103,8 @@ export function createAuthenticatedClient(wire: RegistryConnection, { url, login
       if (reply.status !== 401 || !isRegistryHost(call.at, registryUrl)) return reply
       const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
       const body = await reply.body.text()
-      if (challenge?.scheme !== 'bearer') throw loginRejectedError(registryUrl, login?.username, reply.status, body)
+      if (challenge?.scheme !== 'bearer')
+        throw loginRejectedError(registryUrl, login?.username, reply.status, body)
       isBearer = true
       tokens.set(purpose, await fetchToken(challenge))
       if (hasStreamBody(call))

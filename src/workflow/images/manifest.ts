@@ -86,7 +86,10 @@ export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | u
   const [named = [], ...others] = lists
   const found = {
     manifests: parseDescriptors(named),
-    blobs: parseDescriptors([...(config === undefined ? [] : [config]), ...others.flatMap(list => list ?? [])]),
+    blobs: parseDescriptors([
+      ...(config === undefined ? [] : [config]),
+      ...others.flatMap(list => list ?? []),
+    ]),
   }
   return found.manifests === undefined || found.blobs === undefined
     ? undefined

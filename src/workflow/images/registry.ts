@@ -1,8 +1,18 @@
 import type { Readable } from 'node:stream'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type AuthenticatedClient, createAuthenticatedClient, OWN_API, extractErrorMessage } from './login.ts'
-import { getManifestRejectionAdvice, computeManifestDigest, type Manifest, MANIFEST_TYPES } from './manifest.ts'
-import { type RegistryRequest, type RegistryResponse, type RegistryConnectionOptions, connectToRegistry } from './wire.ts'
+import {
+  getManifestRejectionAdvice,
+  computeManifestDigest,
+  type Manifest,
+  MANIFEST_TYPES,
+} from './manifest.ts'
+import {
+  type RegistryRequest,
+  type RegistryResponse,
+  type RegistryConnectionOptions,
+  connectToRegistry,
+} from './connection.ts'
 
 /**
  * Client for the registry API, covering what image copying needs. Methods return null for "not found" and throw
@@ -42,7 +52,10 @@ const PAGE_SIZE = 500
 const UPLOAD_TIMEOUT_MS = 900_000
 
 /** Connects and logs in to a registry. Throws `RegistryError` if it is unreachable or rejects the login. */
-export async function openRegistry(config: OpenImageRegistry, options: RegistryConnectionOptions): Promise<Registry> {
+export async function openRegistry(
+  config: OpenImageRegistry,
+  options: RegistryConnectionOptions,
+): Promise<Registry> {
   const wire = await connectToRegistry(config, options)
   const { host } = new URL(config.url)
   const client = createAuthenticatedClient(wire, config, options.clock)
@@ -62,9 +75,17 @@ export async function openRegistry(config: OpenImageRegistry, options: RegistryC
         : listDtrRepositories(request, config.repositories),
     async *tags(repository) {
       // DTR denies tag requests for repositories that do not exist, so check for the repository first.
-      if (config.repositories !== undefined && !(await repositoryExists(request, config.repositories, repository)))
+      if (
+        config.repositories !== undefined &&
+        !(await repositoryExists(request, config.repositories, repository))
+      )
         return
-      yield* listPagedNames(request, `${repository} pull`, `/v2/${repository}/tags/list?n=${String(PAGE_SIZE)}`, 'tags')
+      yield* listPagedNames(
+        request,
+        `${repository} pull`,
+        `/v2/${repository}/tags/list?n=${String(PAGE_SIZE)}`,
+        'tags',
+      )
     },
     ...createManifestApi(request),
     ...createBlobApi(request),
@@ -78,7 +99,11 @@ export async function openRegistry(config: OpenImageRegistry, options: RegistryC
 }
 
 /** Sends a request, and throws the registry's error message unless the status is one of the expected codes. */
-type CheckedRequest = (purpose: string, call: RegistryRequest, good: readonly number[]) => Promise<{ readonly reply: RegistryResponse }>
+type CheckedRequest = (
+  purpose: string,
+  call: RegistryRequest,
+  good: readonly number[],
+) => Promise<{ readonly reply: RegistryResponse }>
 
 function createCheckedRequest(client: AuthenticatedClient, host: string): CheckedRequest {
   return async (purpose, call, expectedStatuses) => {
@@ -109,7 +134,10 @@ interface Page {
 }
 
 /** Fetches all pages by following the `Link` header, or DTR's `X-Next-Page-Start`. Stops if a page URL repeats. */
-async function* fetchAllPages(get: (path: string) => Promise<RegistryResponse>, first: string): AsyncIterable<Page> {
+async function* fetchAllPages(
+  get: (path: string) => Promise<RegistryResponse>,
+  first: string,
+): AsyncIterable<Page> {
   const visited = new Set<string>()
   for (let at: string | undefined = first; at !== undefined && !visited.has(at);) {
     visited.add(at)
@@ -119,7 +147,12 @@ async function* fetchAllPages(get: (path: string) => Promise<RegistryResponse>, 
   }
 }
 
-async function* listPagedNames(request: CheckedRequest, purpose: string, first: string, member: string): AsyncIterable<string> {
+async function* listPagedNames(
+  request: CheckedRequest,
+  purpose: string,
+  first: string,
+  member: string,
+): AsyncIterable<string> {
   const get = async (at: string): Promise<RegistryResponse> =>
     (await request(purpose, { method: 'GET', at }, [200, 404])).reply
   for await (const { at, status, text } of fetchAllPages(get, first)) {
@@ -198,7 +231,11 @@ async function repositoryExists(request: CheckedRequest, path: string, repositor
   return reply.status === 200
 }
 
-async function createRepositoryIfMissing(request: CheckedRequest, path: string, repository: string): Promise<void> {
+async function createRepositoryIfMissing(
+  request: CheckedRequest,
+  path: string,
+  repository: string,
+): Promise<void> {
   if (await repositoryExists(request, path, repository)) return
   const [namespace = '', ...rest] = repository.split('/')
   const created = await request(
@@ -217,7 +254,11 @@ async function createRepositoryIfMissing(request: CheckedRequest, path: string, 
 function createManifestApi(request: CheckedRequest): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
   const accept = MANIFEST_TYPES.join(', ')
   const get = async (repository: string, reference: string): Promise<Manifest | null> => {
-    const call: RegistryRequest = { method: 'GET', at: `/v2/${repository}/manifests/${reference}`, headers: { accept } }
+    const call: RegistryRequest = {
+      method: 'GET',
+      at: `/v2/${repository}/manifests/${reference}`,
+      headers: { accept },
+    }
     const { reply } = await request(`${repository} pull`, call, [200, 404])
     if (reply.status === 404) {
       await reply.body.dump()
@@ -261,7 +302,9 @@ function createManifestApi(request: CheckedRequest): Pick<Registry, 'digestOf' |
   }
 }
 
-function createBlobApi(request: CheckedRequest): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'mount' | 'upload'> {
+function createBlobApi(
+  request: CheckedRequest,
+): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'mount' | 'upload'> {
   const startUpload = async (repository: string, query: string): Promise<RegistryResponse> => {
     const call: RegistryRequest = { method: 'POST', at: `/v2/${repository}/blobs/uploads/${query}` }
     const { reply } = await request(`${repository} push`, call, [201, 202])
@@ -269,7 +312,8 @@ function createBlobApi(request: CheckedRequest): Pick<Registry, 'hasBlob' | 'blo
     return reply
   }
   /** Returns the upload URL from the `Location` header. Callers use only its path and query. */
-  const getUploadUrl = ({ headers }: RegistryResponse): URL => new URL(headers.get('location') ?? '', 'http://registry')
+  const getUploadUrl = ({ headers }: RegistryResponse): URL =>
+    new URL(headers.get('location') ?? '', 'http://registry')
   /** Cancels an unneeded upload. Failures are ignored, because the registry purges stale uploads itself. */
   const cancelUpload = async (repository: string, begun: RegistryResponse): Promise<void> => {
     const { pathname, search } = getUploadUrl(begun)

@@ -9,7 +9,11 @@ import type { FileRange } from '../../run/world.ts'
 const PIECE_BYTES = 128 * 1024
 
 /** Streams a byte range of a file. @throws StoreError if the file is unreadable or too short */
-export async function* streamFileRange({ file, from, length }: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {
+export async function* streamFileRange({
+  file,
+  from,
+  length,
+}: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {
   if (length === 0) return
   let sent = 0
   const parts = createReadStream(file, { start: from, end: from + length - 1, highWaterMark: PIECE_BYTES })

@@ -7,17 +7,17 @@ import type { Finding } from '../../plan/finding.ts'
 import { insertPlaybookPath } from '../../plan/quote.ts'
 import type { Digest, HostName } from '../../plan/step.ts'
 import { hasErrors } from '../../playbook/diagnostic.ts'
-import { renderDiagnostics } from '../../playbook/frame.ts'
+import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { type LoadedPlaybook, loadPlaybook, readPlaybook } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { PlacedFinding } from '../../views/text.ts'
 import { Quit } from '../terminal/exit.ts'
-import { rememberSetValues, getSetValues } from '../terminal/givenValues.ts'
+import { rememberSetValues, getSetValues } from '../terminal/setValues.ts'
 import type { Io } from '../terminal/io.ts'
 import { workingFolder } from '../terminal/thisProcess.ts'
 import { checkCustomCertificates } from './certificates.ts'
-import { parseOnlyFlag } from './choose.ts'
-import { parseWithoutFlag } from './leaveOut.ts'
+import { parseOnlyFlag } from './onlyFlag.ts'
+import { parseWithoutFlag } from './excludeHosts.ts'
 
 export interface ValidPlaybook {
   /** The playbook's path as typed on the command line. */
@@ -117,12 +117,19 @@ export function checkPlaybookText(text: string): Promise<LoadedPlaybook> {
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-function loadAndCheckFile(path: string, checkFiles: Rules, setValues: readonly string[]): Promise<LoadedPlaybook> {
+function loadAndCheckFile(
+  path: string,
+  checkFiles: Rules,
+  setValues: readonly string[],
+): Promise<LoadedPlaybook> {
   return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), checkFiles)
 }
 
 /** Loads a playbook with all rules. The template engines and the catalog are imported only if it has custom steps. */
-async function loadWithAllRules(read: (rules: Rules) => LoadedPlaybook, checkFiles: Rules): Promise<LoadedPlaybook> {
+async function loadWithAllRules(
+  read: (rules: Rules) => LoadedPlaybook,
+  checkFiles: Rules,
+): Promise<LoadedPlaybook> {
   let loadedTopology: Topology | undefined
   const loaded = read(topology => {
     loadedTopology = topology
@@ -130,7 +137,7 @@ async function loadWithAllRules(read: (rules: Rules) => LoadedPlaybook, checkFil
   })
   if (loadedTopology?.steps === undefined || loadedTopology.steps.length === 0) return loaded
   const [{ loadToolsFor }, { products }] = await Promise.all([
-    import('../../catalog/steps/tools.ts'),
+    import('../../steps/language/interpreters.ts'),
     import('../../catalog/index.ts'),
   ])
   await loadToolsFor(loadedTopology)

@@ -2,7 +2,7 @@ import type { HostName } from '../../plan/step.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { FailedHosts } from '../../plan/failing.ts'
 import { Quit } from '../terminal/exit.ts'
-import { excludeHosts } from './leaveOut.ts'
+import { excludeHosts } from './excludeHosts.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 

@@ -15,7 +15,11 @@ export function addPlaybookFindings<S extends Pick<Survey, 'plan' | 'facts' | 'f
 ): S {
   const known = new Set(surveyed.findings.map(findingKey))
   const missing = (playbook.findings ?? []).filter(finding => !known.has(findingKey(finding)))
-  return addCertificateFindings({ ...surveyed, findings: [...surveyed.findings, ...missing] }, playbook, secret)
+  return addCertificateFindings(
+    { ...surveyed, findings: [...surveyed.findings, ...missing] },
+    playbook,
+    secret,
+  )
 }
 
 function findingKey({ code, path }: Finding): string {

@@ -4,7 +4,7 @@ import type { Finding } from '../../plan/finding.ts'
 import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE, majorityPages } from '../../plan/majority.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { excludeHosts } from './leaveOut.ts'
+import { excludeHosts } from './excludeHosts.ts'
 import type { Survey } from './survey.ts'
 
 /**
@@ -31,6 +31,10 @@ export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
   return {
     ...reduced,
-    findings: [...reduced.findings, ...applyAcceptances(topology, majorityPages, quorumFindings), ...backupFindings],
+    findings: [
+      ...reduced.findings,
+      ...applyAcceptances(topology, majorityPages, quorumFindings),
+      ...backupFindings,
+    ],
   }
 }

@@ -8,7 +8,7 @@ import { prefixWithHost } from '../../views/layout.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
-import { excludeHosts } from './leaveOut.ts'
+import { excludeHosts } from './excludeHosts.ts'
 import { guardQuorums } from './quorumGuard.ts'
 import type { ValidPlaybook } from './load.ts'
 import { checkForRestorableData } from './restorable.ts'
@@ -78,7 +78,8 @@ export async function readHosts(
   return {
     world,
     sessions,
-    seen: products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded,
+    seen:
+      products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded,
     hostKeys: await collectHostKeys(seen, sessions),
   }
 }

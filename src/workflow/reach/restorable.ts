@@ -93,7 +93,10 @@ async function listSets(
 ): Promise<Listing> {
   try {
     // Listing decrypts nothing, so the age identity is not read.
-    const secret = await fetchSecrets(listSecretReferences('s3' in address ? address.s3 : []), { env, folder })
+    const secret = await fetchSecrets(listSecretReferences('s3' in address ? address.s3 : []), {
+      env,
+      folder,
+    })
     const masked = (reference: string): string => {
       world.redact.add(secret(reference))
       return secret(reference)
@@ -108,7 +111,11 @@ async function listSets(
 
 function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook): Restorable | undefined {
   const unlessAccepted = (found: Required<Pick<Restorable, 'finding' | 'next'>> & Restorable): Restorable => {
-    const [finding = found.finding] = applyAcceptances(topology, [...lossPages, ...dtrFindingPages], [found.finding])
+    const [finding = found.finding] = applyAcceptances(
+      topology,
+      [...lossPages, ...dtrFindingPages],
+      [found.finding],
+    )
     return finding.severity === 'error' ? found : { finding }
   }
   if ('unreadable' in sets) {

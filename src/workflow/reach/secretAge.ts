@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { userFolder } from '../../hosts/login/home.ts'
 import { decodeText, toUtf8 } from '../../plan/encoding.ts'
-import { checkSecretFileMode } from './openToOthers.ts'
+import { checkSecretFileMode } from './secretFileMode.ts'
 import type { SecretResult, SecretSources } from './secrets.ts'
 
 /** Variable with the paths of age identity files, separated by ':'. A playbook cannot set it. */
@@ -53,7 +53,9 @@ function readIdentities(
   const config = userFolder('config', env)
   const configuredPaths = env[IDENTITIES_VARIABLE] ?? ''
   if (configuredPaths === '' && config === undefined)
-    return { wrong: `there is no home folder to look for identities in; name their file in ${IDENTITIES_VARIABLE}` }
+    return {
+      wrong: `there is no home folder to look for identities in; name their file in ${IDENTITIES_VARIABLE}`,
+    }
   const paths =
     configuredPaths === '' ? [join(config ?? '', 'runbook', 'identities.txt')] : configuredPaths.split(':')
   const found: string[] = []
@@ -65,7 +67,9 @@ function readIdentities(
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? String(error)
-      return { wrong: `the identities in ${path} cannot be read (${code}); name another file in ${IDENTITIES_VARIABLE}` }
+      return {
+        wrong: `the identities in ${path} cannot be read (${code}); name another file in ${IDENTITIES_VARIABLE}`,
+      }
     }
   }
   if (found.length === 0)

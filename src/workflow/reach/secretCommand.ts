@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { isInputDisabled, canPrompt } from '../terminal/mute.ts'
+import { isInputDisabled, canPrompt } from '../terminal/interactive.ts'
 import type { SecretResult, SecretSources } from './secrets.ts'
 
 /** Password managers that a playbook may call. Other programs are refused, since the playbook may be untrusted. */
@@ -14,11 +14,14 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
   const words = splitWords(text)
   if (words === undefined) return { wrong: 'a quote is not closed' }
   const [program = '', ...args] = words
-  const allowed = [...PASSWORD_MANAGERS, ...(env[EXTRA_COMMANDS_VARIABLE] ?? '').split(',').map(name => name.trim())].filter(
-    name => name !== '',
-  )
+  const allowed = [
+    ...PASSWORD_MANAGERS,
+    ...(env[EXTRA_COMMANDS_VARIABLE] ?? '').split(',').map(name => name.trim()),
+  ].filter(name => name !== '')
   if (!allowed.includes(program))
-    return { wrong: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}` }
+    return {
+      wrong: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}`,
+    }
   const { status, stdout, stderr, error } = spawnSync(program, args, {
     cwd: folder,
     env,

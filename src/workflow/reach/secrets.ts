@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
-import { checkSecretFileMode } from './openToOthers.ts'
+import { checkSecretFileMode } from './secretFileMode.ts'
 import { readSecretAge } from './secretAge.ts'
 import { readSecretCommand, readSecretPrompt } from './secretCommand.ts'
 

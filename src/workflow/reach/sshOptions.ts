@@ -1,4 +1,4 @@
-import { LOCAL_ENGINE_ENV } from '../../catalog/docker/ownEngine.ts'
+import { LOCAL_ENGINE_ENV } from '../../catalog/docker/localEngine.ts'
 import type { SshOptions } from '../../hosts/login/options.ts'
 import { createSshConfigReader } from '../../hosts/login/sshConfig.ts'
 import type { Plan } from '../../plan/step.ts'

@@ -8,7 +8,12 @@ import {
   productQuestions,
 } from '../../catalog/adopt/questions.ts'
 import { plainSwarmQueries } from '../../catalog/adopt/plainSwarm.ts'
-import { folderQuestions, hasOpenRegistry, draftRegistryPlaybook, registryQuestions } from '../../catalog/adopt/registry.ts'
+import {
+  folderQuestions,
+  hasOpenRegistry,
+  draftRegistryPlaybook,
+  registryQuestions,
+} from '../../catalog/adopt/registry.ts'
 import { describeSwarmRecovery } from '../../catalog/docker/preflight.ts'
 import { products } from '../../catalog/index.ts'
 import { loadSettingsReader } from '../../catalog/registry/settings.ts'
@@ -191,8 +196,10 @@ function resolveHosts(
   hosts: { readonly [name: HostName]: HostSpec },
   ssh: SshDefaults,
 ): Pick<Topology, 'hosts' | 'ssh'> {
-  return resolvePlaybook({ runbook: 1, name: 'found', ssh, hosts, docker: { version: '19.03' } }, EMPTY_RESOLVE_CONTEXT)
-    .topology
+  return resolvePlaybook(
+    { runbook: 1, name: 'found', ssh, hosts, docker: { version: '19.03' } },
+    EMPTY_RESOLVE_CONTEXT,
+  ).topology
 }
 
 interface GatheredFacts<T> {

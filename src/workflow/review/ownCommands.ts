@@ -16,7 +16,11 @@ const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
 
 /** Simulates custom commands: unknown commands succeed, and unknown goals are met once their command succeeds. */
-export function simulateCustomCommands(plan: Plan, models: readonly CommandModel[], estate: Estate): CustomCommandSimulation {
+export function simulateCustomCommands(
+  plan: Plan,
+  models: readonly CommandModel[],
+  estate: Estate,
+): CustomCommandSimulation {
   const taken: string[] = []
   const runs = new Map<string, { readonly step: Step; readonly isModelled: boolean }>()
   const goalChecks = new Map<
@@ -30,7 +34,11 @@ export function simulateCustomCommands(plan: Plan, models: readonly CommandModel
     if (step.kind !== 'step.command') continue
     const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
     const unmodelledGoals = step.goal.flatMap(({ host, args, is }) => {
-      const [words, exit, output] = [getProperty(args, 'argv'), getProperty(is, 'exit'), getProperty(is, 'output')]
+      const [words, exit, output] = [
+        getProperty(args, 'argv'),
+        getProperty(is, 'exit'),
+        getProperty(is, 'output'),
+      ]
       if (!isStringArray(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
       return [{ key: commandKey(host, words), exit, output: typeof output === 'string' ? output : '' }]
     })
@@ -72,7 +80,12 @@ export function simulateCustomCommands(plan: Plan, models: readonly CommandModel
   }
 }
 
-function runFirstMatchingModel(models: readonly CommandModel[], line: CommandLine, host: string, estate: Estate): ReturnType<CommandModel> {
+function runFirstMatchingModel(
+  models: readonly CommandModel[],
+  line: CommandLine,
+  host: string,
+  estate: Estate,
+): ReturnType<CommandModel> {
   for (const model of models) {
     const answer = model(line, host, estate)
     if (answer !== undefined) return answer

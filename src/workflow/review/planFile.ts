@@ -119,7 +119,10 @@ export async function renderPlan(
     case 'bash':
       return (await import('../../views/bash.ts')).renderPlanBash(report, indexFactDefinitions(products))
     case 'runbook.md':
-      return (await import('../../views/paper.ts')).renderPrintableRunbook(report, indexFactDefinitions(products))
+      return (await import('../../views/printableRunbook.ts')).renderPrintableRunbook(
+        report,
+        indexFactDefinitions(products),
+      )
   }
 }
 

@@ -31,7 +31,9 @@ export async function readCurrentFiles(
   world: World,
   sessions: Sessions,
 ): Promise<SavedPlan['present']> {
-  const outlooks = new Map(forecastPlan(survey.plan, survey.facts).map(outlook => [outlook.step, outlook.will]))
+  const outlooks = new Map(
+    forecastPlan(survey.plan, survey.facts).map(outlook => [outlook.step, outlook.will]),
+  )
   const files = survey.plan.steps
     .filter(step => outlooks.get(step.id) !== 'hold')
     .flatMap(step =>
@@ -45,7 +47,9 @@ export async function readCurrentFiles(
           .map(check => survey.facts.get(factKey(check)))
         const modes = [op.mode, ...known.map(fact => formatJsonValue(getProperty(fact, 'mode') ?? '0644'))]
         const copied =
-          step.kind === 'step.file' && !modes.some(isOwnerOnlyMode) ? readDiffableFile(op.content, world) : undefined
+          step.kind === 'step.file' && !modes.some(isOwnerOnlyMode)
+            ? readDiffableFile(op.content, world)
+            : undefined
         return [
           {
             ref: { fact: 'os.filetext', host, args },
@@ -87,7 +91,9 @@ export async function readCurrentFiles(
     if ((oldText !== null && typeof oldText !== 'string') || typeof text !== 'string') return []
     const redact = (words: string): string => world.redact.text(words)
     const isOwnerOnly = isOwnerOnlyMode(formatJsonValue(getProperty(edited, 'mode')))
-    return [[step, diffEditedFile(path, oldText === null ? null : redact(oldText), redact(text), isOwnerOnly)]]
+    return [
+      [step, diffEditedFile(path, oldText === null ? null : redact(oldText), redact(text), isOwnerOnly)],
+    ]
   })
   return Object.fromEntries([
     ...diffs,

@@ -18,7 +18,7 @@ import { rehearse } from '../../twin/rehearse.ts'
 import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { excludeHosts } from '../reach/leaveOut.ts'
+import { excludeHosts } from '../reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import { simulateCustomCommands } from './ownCommands.ts'
 import { createBareEstate } from '../../catalog/os/bareHost.ts'
@@ -87,12 +87,18 @@ async function applyEarlierPlaybook(
   const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
   const skipped = new Set<string>()
   const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
-  const taken = new Set(simulateCustomCommands(plan, createSimulationStage(playbook, bare).models, bare).taken)
+  const taken = new Set(
+    simulateCustomCommands(plan, createSimulationStage(playbook, bare).models, bare).taken,
+  )
   for (let estate = bare; ;) {
     const steps = plan.steps.map(step =>
       isSkipped(step) ? { ...step, requires: [], goal: [], run: [] } : step,
     )
-    const ended = await simulateRun({ ...plan, steps }, addCustomCommandModel(plan, createSimulationStage(playbook, estate)).stage, {})
+    const ended = await simulateRun(
+      { ...plan, steps },
+      addCustomCommandModel(plan, createSimulationStage(playbook, estate)).stage,
+      {},
+    )
     estate = ended.estate
     // Clear finished jobs, because the next run uses different job names.
     for (const host of Object.values(estate.hosts)) host.jobs = {}
@@ -111,9 +117,10 @@ async function applyEarlierPlaybook(
         `${playbook.file} could not be applied to pretended hosts: ${
           failure === undefined
             ? `the run ${ended.run.outcome ?? 'did not end'}`
-            : [`step "${fatal?.title ?? ''}" failed: ${describeFailure(failure)}`, ...getFailureOutputTail(failure)].join(
-                '\n',
-              )
+            : [
+                `step "${fatal?.title ?? ''}" failed: ${describeFailure(failure)}`,
+                ...getFailureOutputTail(failure),
+              ].join('\n')
         }`,
         'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from',
       )
@@ -135,7 +142,10 @@ export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): 
   const { topology, without } = playbook
   const world = createSimulatedWorld(playbook, estate)
   const sessions = openSessions(topology.hosts, world.connect)
-  return excludeHosts(await surveyHosts(topology, playbook.digest, products, world, sessions, without), without)
+  return excludeHosts(
+    await surveyHosts(topology, playbook.digest, products, world, sessions, without),
+    without,
+  )
 }
 
 /**
@@ -176,7 +186,12 @@ export async function rehearsePlan(
     const twice =
       pairs === 0
         ? undefined
-        : await playFaultCases(plan, stage, all => drawFaultPairs(all, pairs, mulberry32(sampling.seed)), tell)
+        : await playFaultCases(
+            plan,
+            stage,
+            all => drawFaultPairs(all, pairs, mulberry32(sampling.seed)),
+            tell,
+          )
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,
@@ -245,7 +260,10 @@ export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate)
 }
 
 /** Adds the simulation of custom commands, and counts the steps that rely on it. */
-function addCustomCommandModel(plan: Plan, stage: SimulationSetup): { readonly stage: SimulationSetup; readonly taken: number } {
+function addCustomCommandModel(
+  plan: Plan,
+  stage: SimulationSetup,
+): { readonly stage: SimulationSetup; readonly taken: number } {
   const { taken, model } = simulateCustomCommands(plan, stage.models, stage.estate)
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
 }

@@ -20,7 +20,11 @@ export function runSshKeygen(args: readonly string[], input: string, cwd?: strin
   })
   // EPIPE means that ssh-keygen exited before reading its input; its stderr has the reason.
   const hasRun = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
-  const failure = hasRun ? (status !== 0 && UNUSABLE_PATTERN.test(stderr) ? stderr.trim() : undefined) : error.message
+  const failure = hasRun
+    ? status !== 0 && UNUSABLE_PATTERN.test(stderr)
+      ? stderr.trim()
+      : undefined
+    : error.message
   if (failure === undefined) return { ok: status === 0, stdout, stderr }
   throw new Quit(
     'unanswered',

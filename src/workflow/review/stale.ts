@@ -5,7 +5,7 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
 import { noPaint, type Paint } from '../../views/layout.ts'
-import { formatChangedFacts } from '../runs/movedLines.ts'
+import { formatChangedFacts } from '../runs/changedFacts.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { loadSavedPlan, readIfSavedPlan } from './planFile.ts'
@@ -17,7 +17,10 @@ export interface ApplyInput {
 }
 
 /** Resolves the playbook and saved plan from `apply`'s arguments. @throws Quit if a file is missing or modified */
-export function resolveApplyInput(args: { readonly file: string; readonly plan?: string }, io: Io): ApplyInput {
+export function resolveApplyInput(
+  args: { readonly file: string; readonly plan?: string },
+  io: Io,
+): ApplyInput {
   if (readIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
     const saved = loadSavedPlan(args.file, io)
     if (args.plan !== undefined)

@@ -8,7 +8,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { flagUpcomingExpiry } from '../../views/endsSoon.ts'
+import { flagUpcomingExpiry } from '../../views/expiry.ts'
 import { getOverallState, type OverdueDrill, type StatusReport } from '../../views/status.ts'
 import { suggestNextCommands } from './nextCommands.ts'
 import { reportSupportDates } from './support.ts'
@@ -51,10 +51,14 @@ export async function buildStatusReport(
     name: topology.name,
     at: new Date(nowMs).toISOString(),
     health: health.map(product =>
-      product.recipe === undefined ? product : { ...product, recipe: insertPlaybookPath(product.recipe, file) },
+      product.recipe === undefined
+        ? product
+        : { ...product, recipe: insertPlaybookPath(product.recipe, file) },
     ),
     rows: [
-      ...wanted.flatMap(product => product.status(topology, facts)).map(row => flagUpcomingExpiry(row, nowMs)),
+      ...wanted
+        .flatMap(product => product.status(topology, facts))
+        .map(row => flagUpcomingExpiry(row, nowMs)),
       ...support.rows,
     ],
     quorums: computeMargins(plan.quorums, facts),

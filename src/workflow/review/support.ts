@@ -1,9 +1,14 @@
 import { applyAcceptances } from '../../catalog/accept.ts'
 import type { ProductHealth, StatusRow } from '../../catalog/product.ts'
-import { findEndOfSupport, listLinesSupportedAfter, type SupportEnd, supportPages } from '../../catalog/support.ts'
+import {
+  findEndOfSupport,
+  listLinesSupportedAfter,
+  type SupportEnd,
+  supportPages,
+} from '../../catalog/support.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
-import { DAY_MS, daysUntil, describeExpiry } from '../../views/endsSoon.ts'
+import { DAY_MS, daysUntil, describeExpiry } from '../../views/expiry.ts'
 
 /** Days before the end of support from which `status` shows a note; enough to plan a cluster upgrade. */
 const NOTE_DAYS = 180
@@ -38,7 +43,11 @@ export function reportSupportDates(
   return { rows, findings: applyAcceptances(topology, supportPages, findings) }
 }
 
-function buildSupportRow(product: string, { line, ends, source, later }: SupportEnd, nowMs: number): StatusRow {
+function buildSupportRow(
+  product: string,
+  { line, ends, source, later }: SupportEnd,
+  nowMs: number,
+): StatusRow {
   const row = { item: `${product} support`, state: 'ok' } as const
   if (ends === undefined || source === undefined) {
     const limit = later === undefined ? '' : `; that of ${later.line} is ${later.ends}`

@@ -24,7 +24,12 @@ export function addUnfinishedRun(
   const { host, state, holder } = lease
   const id = sanitizeOutput(holder.run)
   const interrupted = state === 'interrupted' || hasHolderExited(holder)
-  const run = { id, interrupted, by: sanitizeOutput(`${holder.who}@${holder.from}`), since: sanitizeOutput(holder.since) }
+  const run = {
+    id,
+    interrupted,
+    by: sanitizeOutput(`${holder.who}@${holder.from}`),
+    since: sanitizeOutput(holder.since),
+  }
   if (!interrupted) return { ...report, run, next: [] }
   const next = holder.drill
     ? `runbook drill resume ${quote(id)}`

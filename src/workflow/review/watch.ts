@@ -34,7 +34,9 @@ export async function watchStatus(
       }
       last = report
       if (json)
-        io.out(`${JSON.stringify({ format: 'runbook.status/1', state: getOverallState(report), ...report })}\n`)
+        io.out(
+          `${JSON.stringify({ format: 'runbook.status/1', state: getOverallState(report), ...report })}\n`,
+        )
       else if (screen === undefined) io.out(`${renderStatusLine(report)}\n`)
       else screen.write(renderFrame(report, everySeconds, screen.rows, io))
       await sleepUnlessAborted(everySeconds, signal)

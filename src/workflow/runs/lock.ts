@@ -5,7 +5,13 @@ import type { Unreachable } from '../../hosts/session.ts'
 import { planDigest } from '../../plan/canonical.ts'
 import { listLockableHosts } from '../../plan/namedHosts.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
-import { type LeaseSnapshot, type LeaseEndResult, type Lease, takeLease, type TakeLeaseOptions } from '../../run/lease.ts'
+import {
+  type LeaseSnapshot,
+  type LeaseEndResult,
+  type Lease,
+  takeLease,
+  type TakeLeaseOptions,
+} from '../../run/lease.ts'
 import {
   pickAuditFields,
   type LeaseEnding,
@@ -197,7 +203,8 @@ function suggestUnlock({ host, state, holder }: HostLease): string {
   if (state === 'frozen')
     return "ask who froze it; then runbook lock release FILE ends it, and --despite-freeze 'WHY' lets one run through"
   // Waiting is pointless if the holder was a process on this machine that has just been killed.
-  const isAbandoned = state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
+  const isAbandoned =
+    state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
   if (!isAbandoned)
     return `wait with --lock-timeout 10m; a holder that is silent for ${STALE_SECONDS} s counts as gone; runbook lock status FILE`
   if (isExecId(run))

@@ -8,7 +8,14 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
 import { isExecId } from './lock.ts'
 import { type OpenCommand, replayJournal, listPossiblyStartedCommands } from './openCommands.ts'
-import { type StoredRun, type RunOrigin, readJsonObject, type RunFolder, listRunIds, formatRunArgument } from './runFolder.ts'
+import {
+  type StoredRun,
+  type RunOrigin,
+  readJsonObject,
+  type RunFolder,
+  listRunIds,
+  formatRunArgument,
+} from './runFolder.ts'
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
 /**
@@ -66,7 +73,11 @@ const AUDIT_LINES = 200
  * Throws Quit 'stale' if another run has held one of the hosts since this run, because a resume does not show the
  * plan again. `runbook exec` commands and completed backups do not count.
  */
-export async function requireNoLaterRun({ at, plan }: StoredRun, sessions: Sessions, cwd: string): Promise<void> {
+export async function requireNoLaterRun(
+  { at, plan }: StoredRun,
+  sessions: Sessions,
+  cwd: string,
+): Promise<void> {
   const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
@@ -76,7 +87,9 @@ export async function requireNoLaterRun({ at, plan }: StoredRun, sessions: Sessi
       const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
       const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
-      return laterEntries.filter(line => startsConflictingRun(line, laterEntries)).map(line => ({ ...line, host }))
+      return laterEntries
+        .filter(line => startsConflictingRun(line, laterEntries))
+        .map(line => ({ ...line, host }))
     }),
   )
   const [other] = others.flat()
@@ -108,7 +121,10 @@ function parseAuditLine(line: string): readonly AuditEntry[] {
 }
 
 /** True if the entry starts a run that may have changed the hosts. */
-function startsConflictingRun({ did, run = '', backup }: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
+function startsConflictingRun(
+  { did, run = '', backup }: AuditEntry,
+  laterEntries: readonly AuditEntry[],
+): boolean {
   if (did !== 'began' || isExecId(run)) return false
   const last = laterEntries.findLast(entry => entry.run === run && entry.did !== 'began')
   return last?.did !== 'stepped back' && !(backup === true && last?.result === 'ok')
@@ -118,14 +134,20 @@ function startsConflictingRun({ did, run = '', backup }: AuditEntry, laterEntrie
  * Checks the hosts' copies of the run for progress made on another machine. Unreachable hosts are ignored.
  * @throws Quit 'stale' if the run was resumed, replaced or rolled back elsewhere
  */
-export async function requireNewestCopy({ at, plan, past, origin }: StoredRun, sessions: Sessions): Promise<void> {
+export async function requireNewestCopy(
+  { at, plan, past, origin }: StoredRun,
+  sessions: Sessions,
+): Promise<void> {
   const hosts = listHostsToLock(plan).flatMap(name => plan.hosts[name] ?? [])
   const localJournal = readFileSync(at.journal).subarray(0, past.bytes)
   await Promise.all(
     chooseReplicaHosts(hosts).map(async host => {
       const download = (file: string): Promise<Buffer | undefined> =>
         fetchReplica(host, `${at.id}/${file}`, sessions).catch(() => undefined)
-      const [successor, remoteJournal] = await Promise.all([download(REPLACED_MARKER), download('journal.kept')])
+      const [successor, remoteJournal] = await Promise.all([
+        download(REPLACED_MARKER),
+        download('journal.kept'),
+      ])
       if (successor !== undefined)
         throw new Quit(
           'stale',
@@ -177,7 +199,9 @@ export async function requireNoRunningCommands(
   step?: StepId,
 ): Promise<void> {
   const { at, plan } = kept
-  const commands = listPossiblyStartedCommands(kept).filter(command => step === undefined || command.step.id === step)
+  const commands = listPossiblyStartedCommands(kept).filter(
+    command => step === undefined || command.step.id === step,
+  )
   const isBusy = async ({ host, job }: OpenCommand): Promise<boolean> => {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<true>(resolve => {

@@ -7,7 +7,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { scopeFlagsOf } from '../reach/choose.ts'
+import { scopeFlagsOf } from '../reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../reach/load.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -59,7 +59,11 @@ export async function findMovedBranches(
     const now = getBranchCommit(ref, facts)
     const { branch, url } = ref.args as { readonly branch: string; readonly url: string }
     return now && now !== commit
-      ? [sanitizeOutput(`branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${now.slice(0, 12)}`)]
+      ? [
+          sanitizeOutput(
+            `branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${now.slice(0, 12)}`,
+          ),
+        ]
       : []
   })
   return [...new Set(sentences)]

@@ -11,12 +11,17 @@ import { renderPlanText } from '../../views/text.ts'
 import { requireReachable } from '../reach/readHosts.ts'
 import { requireAnswer } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
-import { rememberSetValues } from '../terminal/givenValues.ts'
+import { rememberSetValues } from '../terminal/setValues.ts'
 import type { Io } from '../terminal/io.ts'
 import type { OnFailure, OutputKind } from '../terminal/options.ts'
 import { packageVersion } from '../terminal/package.ts'
 import { releaseRun } from './lock.ts'
-import { requireNoRunningCommands, requireNewestCopy, requireNotReplaced, requireSameVersion } from './mayResume.ts'
+import {
+  requireNoRunningCommands,
+  requireNewestCopy,
+  requireNotReplaced,
+  requireSameVersion,
+} from './mayResume.ts'
 import { hasUnresolvedSteps, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
 import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'

@@ -238,7 +238,9 @@ function findDefaultRunId(runsDir: string): string | undefined {
     }
   }
   const chosen = ids.at(-1)
-  const others = [...latestByPlaybook].filter(([, id]) => id !== chosen && !isRunFinished(locateRunFolder(runsDir, id)))
+  const others = [...latestByPlaybook].filter(
+    ([, id]) => id !== chosen && !isRunFinished(locateRunFolder(runsDir, id)),
+  )
   if (chosen === undefined || others.length === 0) return chosen
   const named = others.map(([playbook, id]) => `${id} (${basename(playbook)})`).reverse()
   throw new Quit(

@@ -213,7 +213,9 @@ async function printSummary(
   else io.out(text)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))
   if ([...run.steps.values()].some(step => step.failure?.why === 'diverged'))
-    io.err(`or, to make a new plan from the current state: runbook resume ${formatRunArgument(at, io.cwd)} --replan\n`)
+    io.err(
+      `or, to make a new plan from the current state: runbook resume ${formatRunArgument(at, io.cwd)} --replan\n`,
+    )
 }
 
 function chooseExitCode(

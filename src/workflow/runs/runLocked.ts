@@ -25,9 +25,9 @@ import type { OnFailure } from '../terminal/options.ts'
 import { parseDurationFlag } from '../terminal/seconds.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
 import { requireNoRunningCommands, requireInDoubt } from './mayResume.ts'
-import { formatChangedFacts } from './movedLines.ts'
+import { formatChangedFacts } from './changedFacts.ts'
 import { hasUnresolvedSteps } from './openCommands.ts'
-import { areFactsStable } from './still.ts'
+import { areFactsStable } from './stableFacts.ts'
 import {
   discardRun,
   readRunFiles,
@@ -77,7 +77,9 @@ const REUSE_FACTS_MS = 20_000
  */
 export async function runLocked(job: LockedRun): Promise<number> {
   const { plan, sessions, io, at } = job
-  const held = await reportSlowHostsDuring(sessions, io.err, watched => lockScope({ ...job, sessions: watched }))
+  const held = await reportSlowHostsDuring(sessions, io.err, watched =>
+    lockScope({ ...job, sessions: watched }),
+  )
   let code: number = exits.bug
   let replicated: Promise<unknown> = Promise.resolve()
   let ended: LeaseEndResult | undefined
@@ -125,10 +127,14 @@ async function requireEarlierCommandsEnded(job: LockedRun, past: JournalContents
     await requireNoRunningCommands({ at, plan, past }, sessions, assume.step)
   }
   const [replacedId] = past === undefined ? (job.continues ?? []) : []
-  if (replacedId !== undefined) await requireNoRunningCommands(loadRun(dirname(at.folder), replacedId), sessions)
+  if (replacedId !== undefined)
+    await requireNoRunningCommands(loadRun(dirname(at.folder), replacedId), sessions)
 }
 
-function startReplication({ at, plan, scope, sessions }: LockedRun, past: JournalContents | undefined): JournalReplica {
+function startReplication(
+  { at, plan, scope, sessions }: LockedRun,
+  past: JournalContents | undefined,
+): JournalReplica {
   const hosts = chooseReplicaHosts(scope.flatMap(name => plan.hosts[name] ?? []))
   const replica = createReplica(at.id, hosts, sessions, sleep, past === undefined)
   const files = readRunFiles(at)
@@ -263,7 +269,9 @@ function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
 /** Finds steps that the approved plan showed as already done, but that would run now. */
 function findUnapprovedSteps(plan: Plan, facts: Facts, outlooks: PlanReport['outlooks']): readonly Step[] {
   const doneInPlan = new Set(outlooks.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
-  const runsNow = new Set(forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])))
+  const runsNow = new Set(
+    forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])),
+  )
   return plan.steps.filter(({ id }) => doneInPlan.has(id) && runsNow.has(id))
 }
 

@@ -36,7 +36,11 @@ export function creating(playbook: string): readonly Product[] {
 }
 
 /** A plan of these products from what an estate says. */
-export async function planned(topology: Topology, stage: SimulationSetup, of: readonly Product[]): Promise<Survey> {
+export async function planned(
+  topology: Topology,
+  stage: SimulationSetup,
+  of: readonly Product[],
+): Promise<Survey> {
   const estate = structuredClone(stage.estate)
   const clock = createVirtualClock(estate.clockMs)
   const connect = connectTwin(estate, stage.models, clock)
@@ -71,7 +75,9 @@ export function restoring(estate: Estate): readonly Product[] {
   if (set === undefined) throw new Error('the store holds no set')
   const sha256 = Object.fromEntries(
     set.parts.map(part => {
-      const record = JSON.parse(kept[`${SET}/${archiveFileName(part)}.record.json`] ?? '{}') as { sha256: string }
+      const record = JSON.parse(kept[`${SET}/${archiveFileName(part)}.record.json`] ?? '{}') as {
+        sha256: string
+      }
       return [part, record.sha256]
     }),
   )

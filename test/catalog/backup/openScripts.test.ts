@@ -11,8 +11,12 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { ARCHIVE_REGISTRY_IMAGES, RESTORE_OPEN_IMAGES, PRINT_STORAGE_STATE } from '../../../src/catalog/backup/openScripts.ts'
-import { verifyRegistryArchive } from '../../../src/run/imagesIn.ts'
+import {
+  ARCHIVE_REGISTRY_IMAGES,
+  RESTORE_OPEN_IMAGES,
+  PRINT_STORAGE_STATE,
+} from '../../../src/catalog/backup/openScripts.ts'
+import { verifyRegistryArchive } from '../../../src/run/verifyRegistryArchive.ts'
 import { digestOf, Members, missing } from '../registry/real.ts'
 import { bench } from '../sh.ts'
 

@@ -182,7 +182,13 @@ describe('what a bootstrapper prints', () => {
     ['   --no-passphrase   Opt out to encrypt', 'backup --id x --no-passphrase'],
   ])('is made without a passphrase by the flags that this release has: %s', async (help, given) => {
     const one = host(`*--help) echo '${help}' ;;\nbackup*) echo "$*" ;;`)
-    const said = await one.run(scripts.ADD_NO_PASSPHRASE_FLAG, ['docker/ucp:3.1.9', 'docker', 'backup', '--id', 'x'])
+    const said = await one.run(scripts.ADD_NO_PASSPHRASE_FLAG, [
+      'docker/ucp:3.1.9',
+      'docker',
+      'backup',
+      '--id',
+      'x',
+    ])
     expect(said).toMatchObject({ code: 0, stdout: `${given}\n` })
   })
 
@@ -200,7 +206,9 @@ describe('what a bootstrapper prints', () => {
   it('is fed back, and goes when it was taken', async () => {
     const one = host()
     one.put('spool/dtr.tar', 'whole')
-    expect(await one.run(scripts.FEED_ARCHIVE, [one.at('spool/dtr.tar'), 'sh', '-c', 'cat; exit 4'])).toMatchObject({
+    expect(
+      await one.run(scripts.FEED_ARCHIVE, [one.at('spool/dtr.tar'), 'sh', '-c', 'cat; exit 4']),
+    ).toMatchObject({
       code: 4,
       stdout: 'whole',
     })
@@ -379,7 +387,9 @@ it('what a host remembers is read by the facts', async () => {
   one.put('ledger/a.json', '{"set":"a","complete":true,"verified":true}\n')
   one.put('ledger/b.json', 'torn{')
   await one.run('touch -d "2 hours ago" "$1"', [one.at('ledger/a.json')])
-  const seen = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as readonly { ageSeconds: number }[]
+  const seen = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as readonly {
+    ageSeconds: number
+  }[]
   expect(seen).toMatchObject([{ set: 'a', complete: true }])
   expect(Math.abs((seen[0]?.ageSeconds ?? 0) - 7200)).toBeLessThan(60)
   // Begun yesterday, and gone on with today: what is in it is of yesterday.
@@ -387,7 +397,9 @@ it('what a host remembers is read by the facts', async () => {
   await one.run('touch -d "24 hours ago" "$1"', [one.at('ledger/a.begun')])
   const [late] = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as typeof seen
   expect(Math.abs((late?.ageSeconds ?? 0) - 86_400)).toBeLessThan(60)
-  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'a']), { set: 'a' })).toMatchObject({ verified: true })
+  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'a']), { set: 'a' })).toMatchObject({
+    verified: true,
+  })
   expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'none']), { set: 'none' })).toBeNull()
   expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'b']), { set: 'b' })).toBeUndefined()
 })

@@ -1,5 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { backupQueries, checkBackupRequired, downgradeIfBackedUp } from '../../../src/catalog/backup/wanted.ts'
+import {
+  backupQueries,
+  checkBackupRequired,
+  downgradeIfBackedUp,
+} from '../../../src/catalog/backup/wanted.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
@@ -36,7 +40,13 @@ beforeAll(async () => {
   const connect = connectTwin(stage.estate, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const found = await surveyHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
+  const found = await surveyHosts(
+    topology,
+    'playbook',
+    products,
+    world,
+    openSessions(topology.hosts, connect),
+  )
   plan = found.plan
   seen = found.facts
 })

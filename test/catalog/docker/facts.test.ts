@@ -110,7 +110,8 @@ describe('facts of the engine, on recordings', () => {
     const row = (ID: string, Hostname: string, Status: string): string =>
       JSON.stringify({ ID, Hostname, Status, Availability: 'Active', ManagerStatus: '' })
     const exit = { code: 0, stdout: `${row('a1', 'w1', 'Ready')}\n${row('b2', '', 'Unknown')}\n`, stderr: '' }
-    const ask = (fact: string, args?: Json) => dockerFacts.find(({ name }) => name === fact)?.parse(exit, args)
+    const ask = (fact: string, args?: Json) =>
+      dockerFacts.find(({ name }) => name === fact)?.parse(exit, args)
     expect(ask('docker.nodes')).toMatchObject([
       { id: 'b2', hostname: 'b2', state: 'unknown' },
       { id: 'a1', hostname: 'w1' },

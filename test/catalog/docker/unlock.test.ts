@@ -39,7 +39,11 @@ describe('a swarm with autolock', () => {
     const estate = await autolocked()
     getOsState(estate, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const say = (words: string, stdin?: string) =>
-      dockerModel({ argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) }, 'm2', estate)
+      dockerModel(
+        { argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) },
+        'm2',
+        estate,
+      )
     expect(say('docker swarm unlock', KEY)).toMatchObject({ code: 1, stderr: 'Error: swarm is not locked\n' })
     expect(say('docker swarm unlock-key --quiet')).toMatchObject({ code: 0, stdout: `${KEY}\n` })
     const stage = stageOf(topology, estate)

@@ -61,7 +61,11 @@ describe('an engine upgrade of a host that clients are sent to', () => {
       return undefined
     }
     const stage = stageOf(estate)
-    const { run } = await simulateRun(plan, { ...stage, models: [leaves, ...stage.models] }, { guardProbes: true })
+    const { run } = await simulateRun(
+      plan,
+      { ...stage, models: [leaves, ...stage.models] },
+      { guardProbes: true },
+    )
     expect(run.outcome).toBe('done')
   })
 
@@ -88,7 +92,11 @@ describe('an engine upgrade of a host that clients are sent to', () => {
       return undefined
     }
     const stage = stageOf(estate)
-    const done = await simulateRun(plan, { ...stage, models: [stops, ...stage.models] }, { guardProbes: true })
+    const done = await simulateRun(
+      plan,
+      { ...stage, models: [stops, ...stage.models] },
+      { guardProbes: true },
+    )
     expect(done.run.steps.get('docker.upgrade@d3')).toMatchObject({ failure: { why: 'diverged' } })
     expect(getOsState(done.estate, 'd3').packages['docker-ee']).toContain('18.09')
     expect(done.argv.join('\n')).not.toMatch(/drain \S+\/d3/)

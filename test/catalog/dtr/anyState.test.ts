@@ -418,7 +418,10 @@ describe('settings that differ', () => {
       ])
       const { performance } = await watched(seen.plan, one)
       expect(performance.run.outcome).toBe('done')
-      expect(twinDtr(performance.estate)).toMatchObject({ storage: publicStorageSettings(storage), readOnly: false })
+      expect(twinDtr(performance.estate)).toMatchObject({
+        storage: publicStorageSettings(storage),
+        readOnly: false,
+      })
       expect((await will({ ...says, storage: { ...storage, ...more } }, performance.estate)).steps).toEqual(
         [],
       )

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { trustsUcp } from '../../../src/catalog/dtr/modelTrust.ts'
 import { loginManagerFact } from '../../../src/catalog/dtr/facts.ts'
-import { planCaRotation } from '../../../src/catalog/dtr/renewal.ts'
+import { planCaRotation } from '../../../src/catalog/dtr/caRotation.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { askLoginManager, type DtrTopology } from '../../../src/catalog/dtr/questions.ts'
 import { askOwnCertificate } from '../../../src/catalog/ucp/ownCertificate.ts'
@@ -59,7 +59,11 @@ describe('a UCP certificate of another authority beside a registry', () => {
       return undefined
     }
     const models = [watch, ...stage.models]
-    const { run, estate } = await simulateRun({ ...plan, steps }, { ...stage, models, estate: done.estate }, {})
+    const { run, estate } = await simulateRun(
+      { ...plan, steps },
+      { ...stage, models, estate: done.estate },
+      {},
+    )
     expect(run.outcome).toBe('done')
     expect(twinDtr(estate)?.asks).toEqual(twinDtr(stage.estate)?.asks)
   })

@@ -17,7 +17,8 @@ const again = (estate: Estate): Estate => {
   for (const host of Object.values(copy.hosts)) host.jobs = {}
   return copy
 }
-const carry = (plan: Plan, estate: Estate) => simulateRun(plan, stageOf(topology, estate), { guardProbes: true })
+const carry = (plan: Plan, estate: Estate) =>
+  simulateRun(plan, stageOf(topology, estate), { guardProbes: true })
 /** Nine containers each, every table on every member, nothing left of a bootstrapper. */
 const isWhole = (estate: Estate): boolean =>
   (topology.dtr?.replicas ?? []).every(({ host, id }) => {
@@ -55,7 +56,11 @@ describe.each([
     const facts = await look(topology, stage)
     const next = planOf(topology, facts)
     if (trouble === 'half' || trouble === 'bare') {
-      expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 3, up: 2, spare: 0 })
+      expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({
+        members: 3,
+        up: 2,
+        spare: 0,
+      })
       expect(JSON.stringify(dtr.status(topology, facts))).toMatch(
         trouble === 'half' ? /5 of 9 containers up/ : /tables without a copy on/,
       )

@@ -276,7 +276,9 @@ describe('what can go wrong on the way', () => {
       estate.shared['dtrTrouble'] = { d2: true }
     })
     expect(failuresOf(done).map(([id, failure]) => [id, failure.why])).toEqual([['dtr.join@d2', 'exit']])
-    expect(Object.keys(ensureEngineState(done.estate, 'd2').volumes).some(name => name.endsWith(r2.id))).toBe(true)
+    expect(Object.keys(ensureEngineState(done.estate, 'd2').volumes).some(name => name.endsWith(r2.id))).toBe(
+      true,
+    )
     const again = await apply(done.estate)
     expect(failuresOf(again.done)).toEqual([])
     expect(Object.keys(twinDtr(again.done.estate)?.members ?? {}).sort()).toEqual([...ids].sort())
@@ -301,7 +303,9 @@ describe('what can go wrong on the way', () => {
     })
     const [[id, failure] = []] = failuresOf(done)
     expect([id, failure?.why === 'exit' && failure.code]).toEqual(['dtr.install@d1', 3])
-    expect(ensureEngineState(done.estate, 'd1').volumes[`dtr-rethink-${r1.id}`]?.files['precious']).toBe('data')
+    expect(ensureEngineState(done.estate, 'd1').volumes[`dtr-rethink-${r1.id}`]?.files['precious']).toBe(
+      'data',
+    )
   })
 
   it('says that a host has no curl instead of guessing', async () => {

@@ -12,7 +12,8 @@ function text(value: Value): string {
   if ('json' in value) return JSON.stringify(text(value.json))
   return 'secret' in value && value.secret === 'file:gcs.json' ? JSON.stringify(KEY) : 'pass"word'
 }
-const sent = (storage: StorageSpec): unknown => JSON.parse((storageSectionJson(storage) ?? []).map(text).join(''))
+const sent = (storage: StorageSpec): unknown =>
+  JSON.parse((storageSectionJson(storage) ?? []).map(text).join(''))
 
 it('gives the registry the key of a bucket at Google itself, not the path of a file', () => {
   const keyFile = { secret: 'file:gcs.json' }

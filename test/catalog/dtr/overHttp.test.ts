@@ -159,7 +159,9 @@ describe('our scripts against a registry', () => {
     const known = await one.run(assertNotMemberScript, [port, 'f2277ad178f7'], LOGIN)
     expect(known.code).toBe(3)
     expect(known.stderr).toContain('already knows replica f2277ad178f7')
-    expect((await one.run(assertNotMemberScript, [port, 'ffffffffffff'], 'user = "admin:no"\n')).code).toBe(22)
+    expect((await one.run(assertNotMemberScript, [port, 'ffffffffffff'], 'user = "admin:no"\n')).code).toBe(
+      22,
+    )
     one.done()
   })
 

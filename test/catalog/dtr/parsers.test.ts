@@ -227,7 +227,9 @@ describe('settings', () => {
   })
 
   it('knows local, path and NFS', () => {
-    expect(parseDtrSettings(text('{"storage":{"filesystem":{}}}'))).toMatchObject({ storage: { kind: 'local' } })
+    expect(parseDtrSettings(text('{"storage":{"filesystem":{}}}'))).toMatchObject({
+      storage: { kind: 'local' },
+    })
     expect(
       parseDtrSettings(text('{"storage":{}}').replace('"storageVolume":""', '"storageVolume":"/mnt/images"')),
     ).toMatchObject({ storage: { kind: 'path', path: '/mnt/images' } })

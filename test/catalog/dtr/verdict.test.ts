@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest'
 import type { DtrMembership, ObservedMember } from '../../../src/catalog/dtr/members.ts'
-import { ALLOWED_OPERATIONS, diagnoseRegistry, ADVICE_BY_VERDICT, verdictFromCounts } from '../../../src/catalog/dtr/verdict.ts'
+import {
+  ALLOWED_OPERATIONS,
+  diagnoseRegistry,
+  ADVICE_BY_VERDICT,
+  verdictFromCounts,
+} from '../../../src/catalog/dtr/verdict.ts'
 
 const member = (id: string, state: ObservedMember['state']): ObservedMember => ({
   id,
@@ -10,7 +15,10 @@ const member = (id: string, state: ObservedMember['state']): ObservedMember => (
   httpPort: 80,
   httpsPort: 443,
 })
-const census = (states: readonly ObservedMember['state'][], more: Partial<DtrMembership> = {}): DtrMembership => ({
+const census = (
+  states: readonly ObservedMember['state'][],
+  more: Partial<DtrMembership> = {},
+): DtrMembership => ({
   database: 'told',
   failingManagers: [],
   witness: undefined,
@@ -48,12 +56,16 @@ it('has one word for every registry', () => {
 it('needs floor(n/2)+1, for every number of members', () => {
   for (let members = 1; members <= 7; members++)
     for (let healthy = 0; healthy <= members; healthy++)
-      expect(verdictFromCounts(members, healthy, 0, false) === 'lost').toBe(healthy < Math.floor(members / 2) + 1)
+      expect(verdictFromCounts(members, healthy, 0, false) === 'lost').toBe(
+        healthy < Math.floor(members / 2) + 1,
+      )
 })
 
 it('allows only what the state of its members permits', () => {
   const may = (operation: (typeof ALLOWED_OPERATIONS)['healthy'][number]) =>
-    Object.entries(ALLOWED_OPERATIONS).flatMap(([verdict, list]) => (list.includes(operation) ? [verdict] : []))
+    Object.entries(ALLOWED_OPERATIONS).flatMap(([verdict, list]) =>
+      list.includes(operation) ? [verdict] : [],
+    )
   expect(may('join')).toEqual(['healthy'])
   expect(may('remove-healthy')).toEqual(['healthy'])
   expect(may('remove-failed')).toEqual(['degraded', 'ghost'])

@@ -14,7 +14,12 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { drillFaultsFact } from '../../../src/catalog/faults/facts.ts'
-import { giveUpScript, listFaultsScript, injectFaultScript, undoScript } from '../../../src/catalog/faults/scripts.ts'
+import {
+  giveUpScript,
+  listFaultsScript,
+  injectFaultScript,
+  undoScript,
+} from '../../../src/catalog/faults/scripts.ts'
 
 /** The real shell texts, with programs of the host that only write down what they were told. */
 let folder: string
@@ -161,7 +166,8 @@ describe('faults as shell', () => {
   describe('a registry that loses its images', () => {
     const at = (): string => join(folder, 'images')
     const layer = (name: string): string => join(at(), 'docker/registry/v2/blobs', name)
-    const strike = () => run(injectFaultScript, 'f9', '600', 'lose-images', at(), String(process.getuid?.() ?? 0))
+    const strike = () =>
+      run(injectFaultScript, 'f9', '600', 'lose-images', at(), String(process.getuid?.() ?? 0))
     beforeEach(() => {
       mkdirSync(join(at(), 'docker/registry/v2/repositories/app'), { recursive: true })
       mkdirSync(layer('old'), { recursive: true })

@@ -6,7 +6,9 @@ it('lists images by the documented words, with the flag that an install without 
   const forms = commands.map(({ form }) => form)
   const shown = (product: 'ucp' | 'dtr', extraFlags: readonly string[]): string => {
     const { ucp } = platform()
-    return listImagesCommand({ product, version: '1', image: 'IMAGE' }, ucp && { ...ucp, extraFlags }).join(' ')
+    return listImagesCommand({ product, version: '1', image: 'IMAGE' }, ucp && { ...ucp, extraFlags }).join(
+      ' ',
+    )
   }
   expect(forms).toEqual([
     shown('ucp', ['--swarm-only']).replace('--swarm-only', '[--swarm-only]'),

@@ -115,7 +115,9 @@ describe('images.listed', () => {
     const stderr =
       'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
     expect(releaseImagesFact.parse({ code: 123, stdout: 'listed=3\n', stderr }, args)).toBeUndefined()
-    expect(releaseImagesFact.parse({ code: 0, stdout: 'listed=3\nthere\n', stderr: '' }, args)).toBeUndefined()
+    expect(
+      releaseImagesFact.parse({ code: 0, stdout: 'listed=3\nthere\n', stderr: '' }, args),
+    ).toBeUndefined()
     expect(releaseImagesFact.parse({ code: undefined, stdout: '', stderr: '' }, args)).toBeUndefined()
   })
 })

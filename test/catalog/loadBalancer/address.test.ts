@@ -1,11 +1,24 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { keepalivedFact, holdsAddressFact, resolvedNameFact, networkFact, networkSurveyFact } from '../../../src/catalog/loadBalancer/address/facts.ts'
-import { renderKeepalivedConfig, keepalivedPaths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import {
+  keepalivedFact,
+  holdsAddressFact,
+  resolvedNameFact,
+  networkFact,
+  networkSurveyFact,
+} from '../../../src/catalog/loadBalancer/address/facts.ts'
+import {
+  renderKeepalivedConfig,
+  keepalivedPaths,
+} from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
 import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { activateKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
-import { listAddressHolders, listReachableBalancers, updateAddressHeldSince } from '../../../src/catalog/loadBalancer/address/state.ts'
+import {
+  listAddressHolders,
+  listReachableBalancers,
+  updateAddressHeldSince,
+} from '../../../src/catalog/loadBalancer/address/state.ts'
 import { collectFindings, buildProductSteps } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { loadBalancer } from '../../../src/catalog/loadBalancer/index.ts'
@@ -167,7 +180,10 @@ describe('an address that balancers share', () => {
     const { plan, estate } = await applied(sharing('198.51.100.6'), structuredClone(whole))
     const stops = { exec: { argv: ['systemctl', 'stop', 'keepalived'] }, timeoutSeconds: 60, on: 'lb2' }
     expect(plan.steps.find(({ id }) => id === 'loadBalancer.address@lb1')?.run).toContainEqual(stops)
-    expect([listAddressHolders(estate, IP), listAddressHolders(estate, '198.51.100.6')]).toEqual([[], ['lb1']])
+    expect([listAddressHolders(estate, IP), listAddressHolders(estate, '198.51.100.6')]).toEqual([
+      [],
+      ['lb1'],
+    ])
   })
 
   it('is not left with a host that is no balancer any more', async () => {
@@ -207,7 +223,9 @@ describe('an address that balancers share', () => {
     ])
     const plain = sharing(undefined)
     expect(
-      ofBalancers(buildProductSteps(plain, resetProducts, known).flatMap(one => one.steps.map(({ id }) => id))),
+      ofBalancers(
+        buildProductSteps(plain, resetProducts, known).flatMap(one => one.steps.map(({ id }) => id)),
+      ),
     ).toEqual([])
   })
 })
@@ -220,7 +238,9 @@ describe('what speaks against an address', () => {
   ) => {
     const topology = sharing(address, hosts)
     const changed = { ...topology.loadBalancer, ...more } as Topology['loadBalancer'] & object
-    return addressRules({ ...topology, loadBalancer: changed }).map(({ code, message }) => `${code} ${message}`)
+    return addressRules({ ...topology, loadBalancer: changed }).map(
+      ({ code, message }) => `${code} ${message}`,
+    )
   }
   it('in the playbook', () => {
     expect(codes(IP)).toEqual([])
@@ -317,7 +337,9 @@ it('reads its own configuration back, and knows another', () => {
   const topology = sharing({ ip: IP, routerId: 51 })
   const spec = topology.loadBalancer
   if (spec?.kind !== 'haproxy' || !spec.address) throw new Error('no address')
-  const text = renderKeepalivedConfig('x', spec.address, 'lb1', locateBalancers(spec.address, new Map()), ['dtr'])
+  const text = renderKeepalivedConfig('x', spec.address, 'lb1', locateBalancers(spec.address, new Map()), [
+    'dtr',
+  ])
   expect(keepalivedFact.parse(ended(text), undefined)).toEqual({
     ours: true,
     ip: IP,
@@ -325,7 +347,10 @@ it('reads its own configuration back, and knows another', () => {
     peers: ['lb2'],
     holds: false,
   })
-  expect(keepalivedFact.parse(ended('! Configuration File\n'), undefined)).toMatchObject({ ours: false, peers: [] })
+  expect(keepalivedFact.parse(ended('! Configuration File\n'), undefined)).toMatchObject({
+    ours: false,
+    peers: [],
+  })
   expect(keepalivedFact.parse(ended('', 3), undefined)).toBeNull()
 })
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { drainHostOps, enableHostOps } from '../../../src/catalog/loadBalancer/bracket.ts'
+import { drainHostOps, enableHostOps } from '../../../src/catalog/loadBalancer/drain.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { nginxPaths } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { simulateServerStatus } from '../../../src/catalog/loadBalancer/model.ts'

@@ -9,7 +9,7 @@ import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyCo
 import { findRejectedLine } from '../../../src/catalog/loadBalancer/haproxyReleases.ts'
 import { renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { type ManagedSpec, listPools } from '../../../src/catalog/loadBalancer/pools.ts'
-import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/rendered.ts'
+import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/renderConfig.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { haproxySetStateScript } from '../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
@@ -60,7 +60,9 @@ describe('what HAProxy 2.6 says on its socket', () => {
     )
     expect(parseHaproxyState(recorded.slice(0, recorded.indexOf(',UP,1,1')))).toBeUndefined()
     expect(haproxyFact.parse({ code: 3, stdout: '', stderr: '' }, undefined)).toBeNull()
-    expect(haproxyFact.parse({ code: 127, stdout: '', stderr: 'socat: not found' }, undefined)).toBeUndefined()
+    expect(
+      haproxyFact.parse({ code: 127, stdout: '', stderr: 'socat: not found' }, undefined),
+    ).toBeUndefined()
   })
 })
 

@@ -2,12 +2,18 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { holdsAddressFact } from '../../../src/catalog/loadBalancer/address/facts.ts'
-import { renderKeepalivedConfig, keepalivedPaths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import {
+  renderKeepalivedConfig,
+  keepalivedPaths,
+} from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
 import { renderCheckScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
 import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/rendered.ts'
-import { activateKeepalivedScript, testKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
+import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/renderConfig.ts'
+import {
+  activateKeepalivedScript,
+  testKeepalivedScript,
+} from '../../../src/catalog/loadBalancer/address/scripts.ts'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
@@ -152,7 +158,15 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
       renderKeepalivedConfig('x', address, name, locateBalancers(address, new Map()), ['ucp', 'dtr']),
     )
     // As on a real host it has a parent, which it takes for lost where it does not know it.
-    const tested = on.run(['sh', '-c', 'sh -c "$@"; exit $?', 'x', testKeepalivedScript, 'x', keepalivedPaths.candidate])
+    const tested = on.run([
+      'sh',
+      '-c',
+      'sh -c "$@"; exit $?',
+      'x',
+      testKeepalivedScript,
+      'x',
+      keepalivedPaths.candidate,
+    ])
     expect(tested).toEqual({ code: 0, stdout: '', stderr: '' })
     // Here everybody speaks once a second.
     const script = activateKeepalivedScript.replace('hear "$dev" 3', 'hear "$dev" 1.5')

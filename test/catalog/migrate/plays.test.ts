@@ -47,7 +47,11 @@ describe('over to the open registry', () => {
       line.argv[3] === 'runbook-haproxy-activate'
         ? exit(1, '', 'Job for haproxy.service failed.\n')
         : undefined
-    const { run, events, estate } = await simulateRun(plan, { ...stage, models: [failing, ...stage.models] }, {})
+    const { run, events, estate } = await simulateRun(
+      plan,
+      { ...stage, models: [failing, ...stage.models] },
+      {},
+    )
     expect(run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit' })
     expect(planRollback(plan, run, events).noReturn?.id).toBe('loadBalancer.configure@lb1')
     expect(dtrRefuses(estate)).toBe(true)

@@ -42,7 +42,9 @@ describe('steps of the operating system', () => {
     ])
     const changed = stage()
     changed.estate.hosts.h1.files['/etc/motd'] = { content: 'bye\n', mode: '0644' }
-    expect((await simulateRun(plan, changed, {})).estate.hosts['h1']?.files['/etc/motd']?.content).toBe('hello\n')
+    expect((await simulateRun(plan, changed, {})).estate.hosts['h1']?.files['/etc/motd']?.content).toBe(
+      'hello\n',
+    )
   })
 
   it('start a unit, also at boot', async () => {
@@ -52,7 +54,11 @@ describe('steps of the operating system', () => {
   })
 
   it('say what a unit that is not there answers', async () => {
-    const done = await simulateRun(planOf([startServiceStep(place, { name: 'nginx', title: 'Serve' })]), stage(), {})
+    const done = await simulateRun(
+      planOf([startServiceStep(place, { name: 'nginx', title: 'Serve' })]),
+      stage(),
+      {},
+    )
     expect(done.run.steps.get('os.service@h1:nginx')).toMatchObject({
       state: 'failed',
       failure: { why: 'exit', code: 5 },

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { nodeCountFact, nodesRemovedCheck, raftSnapshotFact } from '../../../src/catalog/docker/refound.ts'
+import {
+  nodeCountFact,
+  nodesRemovedCheck,
+  raftSnapshotFact,
+} from '../../../src/catalog/docker/forceNewCluster.ts'
 import { lastWriteFact, databaseWorksFact } from '../../../src/catalog/dtr/lossFacts.ts'
 import { etcdHealthFact } from '../../../src/catalog/ucp/repair.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
@@ -42,12 +46,16 @@ describe('what recoveries ask', () => {
     const cluster = (SnapshotInterval: number) => ({
       Cluster: { ID: 'c', Spec: { Raft: { SnapshotInterval } } },
     })
-    expect(raftSnapshotFact.parse(info({ ...manager, ...cluster(10_000) }), undefined)).toEqual({ eager: false })
+    expect(raftSnapshotFact.parse(info({ ...manager, ...cluster(10_000) }), undefined)).toEqual({
+      eager: false,
+    })
     expect(raftSnapshotFact.parse(info({ ...manager, ...cluster(1) }), undefined)).toEqual({ eager: true })
     expect(raftSnapshotFact.parse(info({ ...manager, Error: 'no leader' }), undefined)).toBeNull()
     expect(raftSnapshotFact.parse(info({ LocalNodeState: 'inactive' }), undefined)).toBeNull()
     expect(raftSnapshotFact.parse(info(manager), undefined)).toBeUndefined()
-    expect(raftSnapshotFact.parse(exit(1, '', 'Cannot connect to the Docker daemon'), undefined)).toBeUndefined()
+    expect(
+      raftSnapshotFact.parse(exit(1, '', 'Cannot connect to the Docker daemon'), undefined),
+    ).toBeUndefined()
   })
 
   it('docker.listed: names by the whole name', () => {

@@ -88,7 +88,8 @@ it('takes a registry container that has not started for no loss of the storage',
   const { topology } = cluster
   const facts = new Map((await cluster.look(powerOff(), products)).facts)
   const replica = topology.dtr?.replicas[0] ?? expect.fail()
-  const fits = (): readonly string[] => findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  const fits = (): readonly string[] =>
+    findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   const error = 'storage: registry is unhealthy'
   facts.set(factKey(askPing(replica)), { code: 503, healthy: false, database: true, error })
   expect(fits()).toEqual(['storage-loss'])

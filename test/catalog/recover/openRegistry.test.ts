@@ -35,7 +35,9 @@ it('stops at the storage with what hosts were told while it is away, and takes n
   setStore(estate, EXPORT, { ...getStore(estate, EXPORT), down: true })
   const { seen, run } = await recovered(open, estate, openStorageLoss)
   expect(errors(seen)).toEqual([])
-  expect(findMatchingRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([openStorageLoss])
+  expect(findMatchingRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
+    openStorageLoss,
+  ])
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
   expect(failed.map(([id]) => id)).toEqual(['storage.mark@r1', 'storage.mark@r2', 'storage.mark@r3'])
   expect(JSON.stringify(failed)).toContain('Connection refused')

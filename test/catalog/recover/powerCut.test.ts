@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { stoppedEngineFact } from '../../../src/catalog/docker/asleep.ts'
+import { stoppedEngineFact } from '../../../src/catalog/docker/stoppedEngine.ts'
 import { clusterFact } from '../../../src/catalog/dtr/facts.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'

@@ -179,10 +179,13 @@ describe('the last of three managers', () => {
 
 it('counts each manager that is unlocked as one that votes again', async () => {
   const estate: Estate = structuredClone(cluster.stage.estate)
-  for (const host of ['m1', 'm2', 'm3']) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
+  for (const host of ['m1', 'm2', 'm3'])
+    ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
   estate.clockMs += 60_000
   const { plan, facts } = await cluster.look(estate, lockedManagers.products([]))
-  const raft = forecastPlan(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.margins['swarm raft']]))
+  const raft = forecastPlan(plan, facts).flatMap(one =>
+    one.will === 'hold' ? [] : [one.margins['swarm raft']],
+  )
   expect(raft.map(margin => [margin?.up, margin?.members])).toEqual([
     [1, 3],
     [2, 3],

@@ -1,7 +1,17 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { REMOVE_DEAD_NODES_SCRIPT, FORCE_NEW_CLUSTER_SCRIPT, quorumRecoveryCommands } from '../../../src/catalog/docker/refound.ts'
+import {
+  REMOVE_DEAD_NODES_SCRIPT,
+  FORCE_NEW_CLUSTER_SCRIPT,
+  quorumRecoveryCommands,
+} from '../../../src/catalog/docker/forceNewCluster.ts'
 import { lastWriteScript, wipeScript } from '../../../src/catalog/dtr/scripts.ts'
-import { REPAIR_AUTH_STORE_SCRIPT, retryableErrors, CLEAR_MANAGER_SCRIPT, REBUILD_ETCD_SCRIPT, repairCommands } from '../../../src/catalog/ucp/repair.ts'
+import {
+  REPAIR_AUTH_STORE_SCRIPT,
+  retryableErrors,
+  CLEAR_MANAGER_SCRIPT,
+  REBUILD_ETCD_SCRIPT,
+  repairCommands,
+} from '../../../src/catalog/ucp/repair.ts'
 import { type Bench, bench } from '../sh.ts'
 
 /** The shell texts of recoveries, run by this machine's sh with a pretend docker that writes down what it is asked. */
@@ -105,7 +115,10 @@ describe("UCP's databases alone", () => {
   it('etcd: what is known to happen is answered by one restart of the engine', async () => {
     const one = host(etcd)
     await one.sh('mkdir -p $1/kv; touch $1/oci')
-    const { code, stdout } = await one.run(REBUILD_ETCD_SCRIPT, ['docker/ucp-etcd:3.2.6', retryableErrors.etcd])
+    const { code, stdout } = await one.run(REBUILD_ETCD_SCRIPT, [
+      'docker/ucp-etcd:3.2.6',
+      retryableErrors.etcd,
+    ])
     expect({ code, stdout }).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('known to happen') as string,

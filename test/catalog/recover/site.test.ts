@@ -50,7 +50,9 @@ describe('a site that comes back', () => {
       const seen = await cluster.look(estate, siteRejoin.products([]))
       expect(errors(seen)).toEqual([])
       expect(
-        findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(({ name }) => name),
+        findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(
+          ({ name }) => name,
+        ),
       ).toEqual(['site-rejoin'])
       const kinds = seen.plan.steps
         .filter(step => ['ucp.rejoin', 'dtr.join'].includes(step.kind))

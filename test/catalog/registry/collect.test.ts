@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
-import { askStorageMarkers, findMembersBlockingCollection } from '../../../src/catalog/registry/former.ts'
+import {
+  askStorageMarkers,
+  findMembersBlockingCollection,
+} from '../../../src/catalog/registry/formerMembers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { exit } from '../../../src/catalog/os/model.ts'
@@ -44,7 +47,8 @@ it('refuses while a former member may take pushes', () => {
   const topology = playbook('registry-ha')
   const [ask] = askStorageMarkers(topology)
   if (!ask) throw new Error('NFS can be looked into')
-  const seen = (marks: object) => findMembersBlockingCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
+  const seen = (marks: object) =>
+    findMembersBlockingCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
   expect(seen({ r1: 'x', r2: 'x' })).toEqual([])
   expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([{ code: 'RB1052', severity: 'error', message: /'r4'/ }])
 })
@@ -53,13 +57,19 @@ it('has a way back to members that take pushes, wherever it fails', async () => 
   const { plan, stage } = await example('collect registry-ha')
   const failing: CommandModel = line =>
     line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
-  const { run, events, estate } = await simulateRun(plan, { ...stage, models: [failing, ...stage.models] }, {})
+  const { run, events, estate } = await simulateRun(
+    plan,
+    { ...stage, models: [failing, ...stage.models] },
+    {},
+  )
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })
   const back = planRollback(plan, run, events)
   expect(back.noReturn).toBeUndefined()
   const undone = await simulateRun(back.plan, { ...stage, estate }, {})
   for (const host of members)
-    expect(undone.estate.hosts[host]?.files[registryPaths.config]?.content).toContain('readonly: { enabled: false }')
+    expect(undone.estate.hosts[host]?.files[registryPaths.config]?.content).toContain(
+      'readonly: { enabled: false }',
+    )
 })
 
 it('comes through failures of its calls, and leaves no member closed', async () => {

@@ -8,7 +8,7 @@ import { occupyPort } from '../../../src/catalog/os/listener.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { registryPaths, UNIT } from '../../../src/catalog/registry/paths.ts'
 import { FILLER, getLoadedFiles, resolveFolderStore } from '../../../src/catalog/registry/state.ts'
-import { editStepState, readStepState } from '../../../src/catalog/steps/pretend.ts'
+import { editStepState, readStepState } from '../../../src/steps/kinds/simulatedState.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import { planWithoutHosts } from '../../../src/plan/without.ts'
@@ -149,7 +149,11 @@ describe('a rolling change of the registry', () => {
     for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
     if (r3) r3.up = false
     const facts = await look(newSecret, stage)
-    const { estate } = await simulateRun(planWithoutHosts(planOf(newSecret, facts), ['r3'], facts).plan, stage, {})
+    const { estate } = await simulateRun(
+      planWithoutHosts(planOf(newSecret, facts), ['r3'], facts).plan,
+      stage,
+      {},
+    )
     if (estate.hosts['r3']) estate.hosts['r3'].up = true
     expect(inService(estate)).toEqual(['r1', 'r2'])
     expect(inService((await apply(newSecret, estate)).estate)).toEqual(['r1', 'r2', 'r3'])
@@ -173,9 +177,9 @@ describe('a rolling change of the registry', () => {
     expect([failures, getLoadedFiles(estate, 'r3'), inService(estate)]).toEqual([[], undefined, ['r1', 'r2']])
     expect(await findingsOf(fewer, estate, 'RB1054')).toEqual([])
     // Added again, it is a new member, and no lost one.
-    expect(findMatchingRecipes({ topology, facts: await look(topology, stageOf(topology, estate)), lost: [] })).toEqual(
-      [],
-    )
+    expect(
+      findMatchingRecipes({ topology, facts: await look(topology, stageOf(topology, estate)), lost: [] }),
+    ).toEqual([])
   })
 })
 

@@ -89,7 +89,10 @@ describe('reset', () => {
     expect(done.run.outcome).toBe('done')
     expect(done.estate.shared).toEqual(images)
     for (const host of Object.values(done.estate.hosts)) host.jobs = {}
-    expect(getOsState(done.estate, 'r1').services['docker-registry']).toEqual({ active: false, enabled: false })
+    expect(getOsState(done.estate, 'r1').services['docker-registry']).toEqual({
+      active: false,
+      enabled: false,
+    })
     const again = await look(done.estate)
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     const anew = await look(done.estate, products)

@@ -1,6 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { markersFact, askMarkers, storageToolsFact, askStorageTools } from '../../../src/catalog/storage/facts.ts'
+import {
+  markersFact,
+  askMarkers,
+  storageToolsFact,
+  askStorageTools,
+} from '../../../src/catalog/storage/facts.ts'
 import { storageFindings } from '../../../src/catalog/storage/findings.ts'
 import { markerText, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
 import { convergeStorage } from '../../../src/catalog/storage/plays/converge.ts'
@@ -107,7 +112,9 @@ describe('answers', () => {
     const seen = new Map([[factKey(askMarkers(topology, target, 'd1')), { marks: {}, others: ['prod'] }]])
     expect(storageFindings(topology, seen)).toMatchObject([{ code: 'RB0872', severity: 'error' }])
     const accepts = [{ code: 'RB0872', reason: 'read only' }]
-    expect(storageFindings({ ...topology, accepts }, seen)).toMatchObject([{ code: 'RB0872', severity: 'note' }])
+    expect(storageFindings({ ...topology, accepts }, seen)).toMatchObject([
+      { code: 'RB0872', severity: 'note' },
+    ])
   })
 
   it('know which curl signs', () => {

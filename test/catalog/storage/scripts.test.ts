@@ -110,7 +110,10 @@ describe('the shared path', () => {
     expect((await one.run(pathScript, ['write', path, 'prod', 'd2', 'runbook prod d2'])).code).toBe(0)
     expect((await one.run(pathScript, [...put, 'yes'])).code).toBe(0)
     const { stdout } = await one.run(pathScript, ['read', path, 'stage'])
-    expect([parseMarkerListing(stdout), parseOtherClusters(stdout)]).toEqual([{ d1: 'runbook stage d1' }, ['prod']])
+    expect([parseMarkerListing(stdout), parseOtherClusters(stdout)]).toEqual([
+      { d1: 'runbook stage d1' },
+      ['prod'],
+    ])
     one.done()
   })
 })

@@ -75,7 +75,10 @@ describe('an upgrade of engines', () => {
     const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
     expect(JSON.stringify(m1?.run.at(-1))).toContain('"--availability","drain"')
     expect(['m1', 'm2', 'm3'].filter(host => peekEngine(after, host).halted)).toEqual([])
-    expect(['m1', 'm2'].map(host => findNodeOfHost(after, host)?.node.availability)).toEqual(['drain', 'active'])
+    expect(['m1', 'm2'].map(host => findNodeOfHost(after, host)?.node.availability)).toEqual([
+      'drain',
+      'active',
+    ])
     expect(second).toEqual([])
   })
 })

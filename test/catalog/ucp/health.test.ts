@@ -15,7 +15,8 @@ async function afterStop(hosts: readonly string[], names: readonly string[]) {
   for (const host of hosts)
     for (const name of names) {
       const found = listContainersOnHost(estate, host)[name]
-      if (found) ensureEngineState(estate, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
+      if (found)
+        ensureEngineState(estate, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
     }
   const { facts } = await cluster.look(estate, products)
   return assessUcpHealth(cluster.topology, facts)

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { ucpSpecAtVersion, getUcpImageOrganization, findUcpUpgradePath } from '../../../src/catalog/ucp/hops.ts'
+import {
+  ucpSpecAtVersion,
+  getUcpImageOrganization,
+  findUcpUpgradePath,
+} from '../../../src/catalog/ucp/hops.ts'
 import { getPublicRepository } from '../../../src/playbook/images.ts'
 import { platform } from './topology.ts'
 
@@ -7,7 +11,10 @@ describe('the way from one UCP to another', () => {
   it('takes patches freely and every minor', () => {
     expect(findUcpUpgradePath('3.2.5', '3.2.6')).toEqual({ kind: 'hops', versions: ['3.2.6'] })
     expect(findUcpUpgradePath('3.2.6', '3.2.6')).toEqual({ kind: 'hops', versions: [] })
-    expect(findUcpUpgradePath('3.0.4', '3.3.4')).toEqual({ kind: 'hops', versions: ['3.1.15', '3.2.8', '3.3.4'] })
+    expect(findUcpUpgradePath('3.0.4', '3.3.4')).toEqual({
+      kind: 'hops',
+      versions: ['3.1.15', '3.2.8', '3.3.4'],
+    })
   })
 
   it('has no way back, and none through a line nobody knows', () => {
@@ -20,7 +27,10 @@ describe('the way from one UCP to another', () => {
     expect(findUcpUpgradePath('3.8.5', '3.9.7')).toEqual({ kind: 'hops', versions: ['3.8.12', '3.9.7'] })
     expect(findUcpUpgradePath('3.8.11', '3.9.7')).toEqual({ kind: 'hops', versions: ['3.9.7'] })
     expect(findUcpUpgradePath('3.7.2', '3.9.7')).toEqual({ kind: 'hops', versions: ['3.8.12', '3.9.7'] })
-    expect(findUcpUpgradePath('3.8.5', '3.9.7', '3.8.14')).toEqual({ kind: 'hops', versions: ['3.8.14', '3.9.7'] })
+    expect(findUcpUpgradePath('3.8.5', '3.9.7', '3.8.14')).toEqual({
+      kind: 'hops',
+      versions: ['3.8.14', '3.9.7'],
+    })
     expect(findUcpUpgradePath('3.8.5', '3.9.7', '3.9.7')).toEqual({ kind: 'hops', versions: ['3.9.7'] })
   })
 

@@ -4,7 +4,7 @@ import { swarmStateFact } from '../../../src/catalog/docker/swarmFacts.ts'
 import { getSwarmQuorums } from '../../../src/catalog/docker/quorums.ts'
 import { pickPrimaryManager } from '../../../src/catalog/ucp/cluster.ts'
 import { findNodesToRemove } from '../../../src/catalog/ucp/leavers.ts'
-import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/newcomers.ts'
+import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/joinQuorum.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { computeMargins } from '../../../src/plan/quorum.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -62,7 +62,11 @@ describe('a manager that is down for the others, on a host that answers', () => 
   it.each(['locked', 'error'])('is a member without a vote while it is %s, and no newcomer', state => {
     const facts = seen(state)
     expect(pickPrimaryManager(ucp, facts)).toBe('m1')
-    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({ up: 2, members: 3, spare: 0 })
+    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
+      up: 2,
+      members: 3,
+      spare: 0,
+    })
   })
 
   it('is a newcomer where the others do not list it and it is in no swarm, never while it is locked or in error', () => {

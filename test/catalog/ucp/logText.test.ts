@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { FATAL_LINE } from '../../../src/catalog/docker/api.ts'
-import { buildInstallLogLines, formatInstallLog, formatLogLine, formatTerminalLogLine } from '../../../src/catalog/ucp/logText.ts'
+import {
+  buildInstallLogLines,
+  formatInstallLog,
+  formatLogLine,
+  formatTerminalLogLine,
+} from '../../../src/catalog/ucp/logText.ts'
 import { recordedText } from '../os/recorded.ts'
 
 const told = {

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { writeCertificateCommand, getConfigCommand, installCommand } from '../../../src/catalog/ucp/commands.ts'
+import {
+  writeCertificateCommand,
+  getConfigCommand,
+  installCommand,
+} from '../../../src/catalog/ucp/commands.ts'
 import { ucpFacts } from '../../../src/catalog/ucp/facts.ts'
 import { dockerFacts } from '../../../src/catalog/docker/facts.ts'
 import { addReleaseImages } from '../../../src/catalog/images/model.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { askEngine } from '../../../src/catalog/docker/preflight.ts'
-import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/newcomers.ts'
+import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/joinQuorum.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'

@@ -127,6 +127,10 @@ describe('a host whose engine is pending', () => {
     expect(refused).toEqual([['RB0812', 'm2']])
     expect(running).toEqual([])
     expect(recipes).toEqual([])
-    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({ up: 2, members: 3, spare: 0 })
+    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
+      up: 2,
+      members: 3,
+      spare: 0,
+    })
   })
 })

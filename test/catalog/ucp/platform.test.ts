@@ -33,7 +33,9 @@ describe('the platform on the twin', () => {
     const facts = await look(topology, again)
     const plan = planOf(topology, facts)
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
-    expect(collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual([])
+    expect(collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual(
+      [],
+    )
     const second = await simulateRun(plan, again, { guardProbes: true })
     expect(second.events.filter(({ kind }) => kind === 'op-started')).toEqual([])
     const { ucp } = Object.fromEntries(

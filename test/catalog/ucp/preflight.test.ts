@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
-import { addNode, ensureEngineState, findNodeOfHost, startSwarm, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import {
+  addNode,
+  ensureEngineState,
+  findNodeOfHost,
+  startSwarm,
+  findSwarmOfHost,
+} from '../../../src/catalog/docker/estate.ts'
 import { createBareEstate, type BareHostOptions, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import type { Estate } from '../../../src/twin/estate.ts'

@@ -5,7 +5,12 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { RESTORE_CERTIFICATE_SCRIPT, BACKUP_CERTIFICATE_SCRIPT, READ_CERTIFICATE_SCRIPT, ownCertificateFact } from '../../../src/catalog/ucp/ownCertificate.ts'
+import {
+  RESTORE_CERTIFICATE_SCRIPT,
+  BACKUP_CERTIFICATE_SCRIPT,
+  READ_CERTIFICATE_SCRIPT,
+  ownCertificateFact,
+} from '../../../src/catalog/ucp/ownCertificate.ts'
 import { findManagersWithOtherCa } from '../../../src/catalog/ucp/plays/recertify.ts'
 import { checkUcp } from '../../../src/catalog/ucp/preflight.ts'
 import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'

@@ -6,7 +6,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { bench } from '../sh.ts'
-import { LIST_CERTIFICATES_SCRIPT, CONFIG_GET, CONFIG_SET, LICENSE_PUT } from '../../../src/catalog/ucp/scripts.ts'
+import {
+  LIST_CERTIFICATES_SCRIPT,
+  CONFIG_GET,
+  CONFIG_SET,
+  LICENSE_PUT,
+} from '../../../src/catalog/ucp/scripts.ts'
 
 const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0
 const shells = [['sh'], ...(has('dash') ? [['dash']] : []), ...(has('busybox') ? [['busybox', 'sh']] : [])]

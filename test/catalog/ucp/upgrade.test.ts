@@ -233,9 +233,13 @@ describe('an upgrade of UCP', () => {
     ).toEqual(['ucp.config@m1:trust_configuration.require_content_trust', 'ucp.upgrade@m1:3.2.6'])
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(readTomlSetting(getSimulatedUcp(done.estate)?.toml ?? '', 'trust_configuration', 'require_content_trust')).toBe(
-      'false',
-    )
+    expect(
+      readTomlSetting(
+        getSimulatedUcp(done.estate)?.toml ?? '',
+        'trust_configuration',
+        'require_content_trust',
+      ),
+    ).toBe('false')
     const after = await look(off, stageOf(off, done.estate))
     expect(forecastPlan(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })

@@ -1,8 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { dtrUpgradePath } from '../../../src/catalog/dtr/hops.ts'
+import { dtrUpgradePath } from '../../../src/catalog/dtr/upgradePath.ts'
 import { findUcpUpgradePath } from '../../../src/catalog/ucp/hops.ts'
 import { isSequentialOrder, searchUpgradeOrder } from '../../../src/catalog/upgrades/order.ts'
-import { findViolatedRules, compatibilityRules, formatCompatibilityRule, type VersionCombination } from '../../../src/catalog/upgrades/rules.ts'
+import {
+  findViolatedRules,
+  compatibilityRules,
+  formatCompatibilityRule,
+  type VersionCombination,
+} from '../../../src/catalog/upgrades/rules.ts'
 import { compareVersions } from '../../../src/plan/version.ts'
 
 const engines = ['17.06.2', '18.09.9', '19.03.15', '20.10.24', '23.0.15', '25.0.3', '25.0.14', '29.2.1']
@@ -21,7 +26,8 @@ const ucps = [
 ]
 const dtrs = ['2.5.14', '2.6.15', '2.7.8', '2.8.2', '2.9.30', '2.10.4']
 
-const hops = (way: ReturnType<typeof findUcpUpgradePath>): readonly string[] => (way.kind === 'hops' ? way.versions : [])
+const hops = (way: ReturnType<typeof findUcpUpgradePath>): readonly string[] =>
+  way.kind === 'hops' ? way.versions : []
 
 /** As a playbook would ask for it. @param through every engine between the two may be passed */
 function order(from: VersionCombination, to: VersionCombination, through: readonly string[] = []) {
@@ -100,7 +106,8 @@ describe('the order of upgrades', () => {
           let at = from
           for (const move of found.moves) {
             at = { ...at, [move.part]: move.to }
-            if (findViolatedRules(at).length > 0) wrong.push(`${told}; broken: ${findViolatedRules(at).map(formatCompatibilityRule).join()}`)
+            if (findViolatedRules(at).length > 0)
+              wrong.push(`${told}; broken: ${findViolatedRules(at).map(formatCompatibilityRule).join()}`)
           }
           if (parts.some(part => at[part] !== to[part])) wrong.push(`${told} ends elsewhere`)
         }

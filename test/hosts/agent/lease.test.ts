@@ -3,7 +3,12 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
-import { type LeaseAction, type LeaseStatus, parseLease, formatLease } from '../../../src/hosts/agent/lease.ts'
+import {
+  type LeaseAction,
+  type LeaseStatus,
+  parseLease,
+  formatLease,
+} from '../../../src/hosts/agent/lease.ts'
 import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../../../src/hosts/agent/scripts.ts'
 import { createMarkerScanner } from '../../../src/hosts/protocol/scan.ts'
 import { type AgentCall, encodeCall } from '../../../src/hosts/protocol/calls.ts'
@@ -253,7 +258,9 @@ describe.each(SHELLS)('under %s', (_, command) => {
     ]
     const custody: HostLeaseState = { leases: [], audit: [], kept: {} }
     const ageless = (seen: LeaseStatus): object => ({ ...seen, ageSeconds: 0 })
-    expect((await lease(...acts)).map(ageless)).toEqual(acts.map(act => ageless(applyLeaseAction(custody, act, 9))))
+    expect((await lease(...acts)).map(ageless)).toEqual(
+      acts.map(act => ageless(applyLeaseAction(custody, act, 9))),
+    )
   })
 })
 
@@ -266,6 +273,8 @@ test('what a host says about a lease is read back, or refused', () => {
 test.each(['../x/plan.json', 'r/../plan.json', '/etc/passwd', 'r/plan', ''])(
   'keeps nothing under %j',
   path => {
-    expect(() => encodeCall({ call: 'keep', id: 0, act: { verb: 'get', path, offset: 0 } })).toThrow(RangeError)
+    expect(() => encodeCall({ call: 'keep', id: 0, act: { verb: 'get', path, offset: 0 } })).toThrow(
+      RangeError,
+    )
   },
 )

@@ -118,7 +118,10 @@ describe.each(SHELLS)('under %s', (name, command) => {
       if (end % 9 !== 0 && end !== whole.length && whole[end] !== ' ' && whole[end] !== ';') continue
       spawnSync(file, args, {
         input:
-          BASE_SCRIPT + ON_DEMAND_SCRIPTS.join('') + encodeCall({ call: 'hello', nonce: 'abc' }) + whole.slice(0, end),
+          BASE_SCRIPT +
+          ON_DEMAND_SCRIPTS.join('') +
+          encodeCall({ call: 'hello', nonce: 'abc' }) +
+          whole.slice(0, end),
       })
       expect(existsSync(path) || existsSync(`${path}.2`), whole.slice(0, end)).toBe(end === whole.length)
     }

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest'
 import { type AuthAttempt, createAuthSequence } from '../../../src/hosts/login/auth.ts'
 
-const attempt = (method: AuthAttempt['method']): AuthAttempt => ({ method, shown: method, auth: method as never })
+const attempt = (method: AuthAttempt['method']): AuthAttempt => ({
+  method,
+  shown: method,
+  auth: method as never,
+})
 const all = (['publickey', 'password', 'keyboard-interactive'] as const).map(attempt)
 
 /** What is offered to a server that asks again with these methods after each: `partial` where it took what came before. */

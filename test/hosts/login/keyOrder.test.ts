@@ -8,7 +8,9 @@ import { toy } from '../toySession.ts'
 import { failure } from '../twinServers.ts'
 
 const pair = (type: 'ed25519' | 'ecdsa' = 'ed25519'): string =>
-  type === 'ed25519' ? generateKeyPair(ssh2).private : ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 }).private
+  type === 'ed25519'
+    ? generateKeyPair(ssh2).private
+    : ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 }).private
 const parsed = (key: string): ssh2.ParsedKey => ssh2.utils.parseKey(key) as ssh2.ParsedKey
 const hostKey = pair()
 const right = pair()

@@ -70,9 +70,11 @@ test.each([
   const program = join(folder, 'ssh')
   writeFileSync(program, `#!/bin/sh\necho "${said}" >&2\nexit 255\n`)
   chmodSync(program, 0o755)
-  const failed = await resolveRoute(host(), { ...options, config: createSshConfigReader({ program }) }, folder).catch(
-    (error: unknown) => error,
-  )
+  const failed = await resolveRoute(
+    host(),
+    { ...options, config: createSshConfigReader({ program }) },
+    folder,
+  ).catch((error: unknown) => error)
   expect(failed).toMatchObject({
     message: expect.stringContaining(said) as string,
     help: expect.stringContaining(help) as string,

@@ -64,7 +64,12 @@ test('bytes survive, and only printable ASCII, tab and newline stand for themsel
 })
 
 test('a message never has an end before its closing brace, so half of one is a syntax error to any shell', () => {
-  const text = encodeCall({ call: 'probe', id: 1, seconds: 5, line: { argv: ['rm', '-rf', '/a/b'], env: {} } })
+  const text = encodeCall({
+    call: 'probe',
+    id: 1,
+    seconds: 5,
+    line: { argv: ['rm', '-rf', '/a/b'], env: {} },
+  })
   expect(text).toBe('{ rb_probe 1 5 - 0 rm -rf /a/b; }\n')
 })
 

@@ -4,13 +4,16 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { splitPathResults, toCombinablePathQuery } from '../../../src/hosts/protocol/pathAnswers.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
-import { buildPathProbe, type PathQuestion } from '../../../src/plan/pathLook.ts'
+import { buildPathProbe, type PathQuestion } from '../../../src/plan/pathProbe.ts'
 import { localLink, SHELLS } from '../localShell.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-paths-'))
 const names = ['file', 'empty', 'folder', 'link', 'dangling', 'nothing', 'file/below', 'a b', "it's", 'b\\c']
 const questions: readonly PathQuestion[] = ['there', 'path', 'file']
-const line = (asks: PathQuestion, name: string) => ({ argv: buildPathProbe(asks, join(folder, name)), env: {} })
+const line = (asks: PathQuestion, name: string) => ({
+  argv: buildPathProbe(asks, join(folder, name)),
+  env: {},
+})
 
 beforeAll(() => {
   for (const name of ['file', 'a b', "it's", 'b\\c']) writeFileSync(join(folder, name), `${name}\n`)
@@ -42,9 +45,9 @@ it('what is not said for certain is left open', () => {
   const all = questions.map(asked)
   const open = [undefined, undefined, undefined]
   expect(splitPathResults(all, { stdout: '', stderr: '' })).toEqual(open)
-  expect(splitPathResults(all, { stdout: '', stderr: "stat: cannot statx '/x': Permission denied\n" })).toEqual(
-    open,
-  )
+  expect(
+    splitPathResults(all, { stdout: '', stderr: "stat: cannot statx '/x': Permission denied\n" }),
+  ).toEqual(open)
   expect(splitPathResults(all, { stdout: 'regular file|644|root|ro', stderr: '' })).toEqual(open)
   // A file whose text could not be read has no digest, and is no folder.
   expect(splitPathResults(all, { stdout: 'regular file|644|root|root|/x\n', stderr: '' })[2]).toBeUndefined()

@@ -38,7 +38,10 @@ test('arbitrary output between marks survives, however it is cut', () => {
   fc.assert(
     fc.property(fc.array(output, { maxLength: 5 }), fc.integer({ min: 1, max: 40 }), (outputs, size) => {
       const stream = Buffer.concat(
-        outputs.flatMap((bytes, i) => [Buffer.from(bytes), Buffer.from(formatMarker(NONCE, ['e', String(i)]))]),
+        outputs.flatMap((bytes, i) => [
+          Buffer.from(bytes),
+          Buffer.from(formatMarker(NONCE, ['e', String(i)])),
+        ]),
       )
       let at = 0
       const marks = outputs.map((bytes, i) => `${String((at += bytes.length))} e ${String(i)}`)

@@ -12,7 +12,7 @@ import {
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { fileFact, pathFact, existsFact } from '../../../src/catalog/steps/paths.ts'
+import { fileFact, pathFact, existsFact } from '../../../src/steps/kinds/paths.ts'
 import { abortJob } from '../../../src/hosts/protocol/abort.ts'
 import type {
   BatchCheck,

@@ -140,7 +140,9 @@ describe.skipIf(missing !== undefined)('a registry with tokens and an API of its
 describe('a challenge', () => {
   it('is read with commas in its parts', () => {
     expect(
-      parseAuthChallenge('Bearer realm="https://r/auth",service="a, b",scope="repository:team/app:pull,push"'),
+      parseAuthChallenge(
+        'Bearer realm="https://r/auth",service="a, b",scope="repository:team/app:pull,push"',
+      ),
     ).toEqual({
       scheme: 'bearer',
       realm: 'https://r/auth',

@@ -24,7 +24,11 @@ it('gives a plan every finding of validate, once', () => {
     checkPlaybookRules,
   )
   if (!topology || !digest || !findings) throw new Error(JSON.stringify(diagnostics))
-  const seen = addPlaybookFindings(surveyOffline(topology, digest, products), { topology, findings, folder: '.' })
+  const seen = addPlaybookFindings(surveyOffline(topology, digest, products), {
+    topology,
+    findings,
+    folder: '.',
+  })
   const codes = seen.findings.map(({ code }) => code).sort()
   expect(codes).toEqual(diagnostics.map(({ code }) => code).sort())
   expect(codes).toEqual(expect.arrayContaining(['RB0210', 'RB0611', 'RB1017']))

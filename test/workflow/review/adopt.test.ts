@@ -19,7 +19,7 @@ import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
-import { normalizeEstate } from '../../../src/twin/ends.ts'
+import { normalizeEstate } from '../../../src/twin/outcomes.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { apply, contained } from '../../catalog/registry/applied.ts'
 import { canary } from '../../sweep/canary.ts'
@@ -96,7 +96,13 @@ async function adopted(
   const todo = draft.remarks.filter(one => one.todo).map(one => `${one.path.join('.')}: ${one.text}`)
   if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], said }
   const world = make(topology, stage.secret)
-  const seen = await surveyHosts(topology, digest, products, world, openSessions(topology.hosts, world.connect))
+  const seen = await surveyHosts(
+    topology,
+    digest,
+    products,
+    world,
+    openSessions(topology.hosts, world.connect),
+  )
   expect(normalizeEstate(estate) === before).toBe(true)
   return {
     draft,
@@ -250,7 +256,8 @@ describe('adopt', () => {
   it('of a manager that is locked says so, and what to type', async () => {
     const lock = (estate: Estate): void => {
       for (const host of Object.keys(estate.hosts))
-        if (findNodeOfHost(estate, host)) ensureEngineState(estate, host).halted = { state: 'locked', said: 'locked' }
+        if (findNodeOfHost(estate, host))
+          ensureEngineState(estate, host).halted = { state: 'locked', said: 'locked' }
     }
     await expect(adopted('minimal', lock)).rejects.toMatchObject({
       message: expect.stringMatching(/^the swarm on .* is locked/) as string,

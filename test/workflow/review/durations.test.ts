@@ -58,9 +58,14 @@ describe('the estimate', () => {
     // 60 seconds are typical in the catalog; six were seen, three of 6 s and three of 12 s.
     expect(paces).toEqual({ 'group.join': { p50: 0.1, p90: 0.2, steps: 6 } })
     const learnt = { ...report(bare), paces }
-    expect(renderPlanText(learnt)).toMatch(/about 1 min \(slow: 2 min\),\s+3 of the steps by earlier runs here/)
+    expect(renderPlanText(learnt)).toMatch(
+      /about 1 min \(slow: 2 min\),\s+3 of the steps by earlier runs here/,
+    )
     expect(renderPlanText(learnt)).toContain('[node-2, under 1 min, interrupts]')
-    for (const form of [renderPlanMarkdown(learnt, { degree: 0, playbook: 'x' }), renderPlanHtml(learnt, 'x')])
+    for (const form of [
+      renderPlanMarkdown(learnt, { degree: 0, playbook: 'x' }),
+      renderPlanHtml(learnt, 'x'),
+    ])
       expect(form).toContain('3 of the steps by earlier runs here')
     const { estimate } = JSON.parse(renderPlanJson(learnt)) as { estimate: unknown }
     expect(estimate).toMatchObject({ p50Seconds: 43, p90Seconds: 106, learnt: 3 })

@@ -1,9 +1,9 @@
 import { beforeAll, expect, it } from 'vitest'
-import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
+import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { listFileChanges } from '../../../src/views/fileChange.ts'
 import { readCurrentFiles } from '../../../src/workflow/review/presentFiles.ts'
-import { stageOf, step, topologyOf } from '../../catalog/steps/toy.ts'
+import { stageOf, step, topologyOf } from '../../steps/toy.ts'
 
 beforeAll(loadStepTools)
 

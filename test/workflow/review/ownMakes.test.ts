@@ -3,7 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { rehearsePlan, createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import {
+  rehearsePlan,
+  createSimulatedHosts,
+  surveySimulated,
+} from '../../../src/workflow/review/rehearsal.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-makes-'))

@@ -34,7 +34,13 @@ async function reported(estate: Estate, of: Topology = topology): Promise<Status
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
-  return await buildStatusReport(of, await surveyHosts(of, 'x', products, world, sessions), 'site.yml', world, sessions)
+  return await buildStatusReport(
+    of,
+    await surveyHosts(of, 'x', products, world, sessions),
+    'site.yml',
+    world,
+    sessions,
+  )
 }
 
 /** The whole cluster after one of the matrix's changes, some time later: self-reports have grown old by then. */
@@ -212,7 +218,8 @@ describe('reportOf', () => {
       const estate = structuredClone(whole)
       const bare = await built('bare')
       Object.assign(estate.hosts, { m1: structuredClone(bare.hosts['m1']) })
-      for (const host of ['m2', 'm3']) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
+      for (const host of ['m2', 'm3'])
+        ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
       const report = await reported(estate)
       expect(report.drift.filter(({ step }) => step.startsWith('ucp.'))).toEqual([])
       expect(report.recipes).toEqual(['ucp-locked'])

@@ -6,8 +6,17 @@ import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { createSimulatedHosts, createSimulationStage, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
-import { lockHosts, requireUnlocked, identifyController, unlockHosts } from '../../../src/workflow/runs/lock.ts'
+import {
+  createSimulatedHosts,
+  createSimulationStage,
+  surveySimulated,
+} from '../../../src/workflow/review/rehearsal.ts'
+import {
+  lockHosts,
+  requireUnlocked,
+  identifyController,
+  unlockHosts,
+} from '../../../src/workflow/runs/lock.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 
 it('names what goes on with a run, and what goes on with a drill', async () => {
@@ -15,7 +24,11 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   const playbook = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'minimal.yml'), io)
   const { estate } = await createSimulatedHosts(playbook)
   const { plan } = await surveySimulated(playbook, estate)
-  const connect = connectTwin(estate, createSimulationStage(playbook, estate).models, createVirtualClock(estate.clockMs))
+  const connect = connectTwin(
+    estate,
+    createSimulationStage(playbook, estate).models,
+    createVirtualClock(estate.clockMs),
+  )
   const sessions = openSessions(playbook.topology.hosts, connect)
   const left = async (run: string, more: { readonly drill?: true }): Promise<void> => {
     const held = await lockHosts(['m1'], plan, sessions, {

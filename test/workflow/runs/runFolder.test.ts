@@ -143,7 +143,9 @@ describe('runs', () => {
       exit: 'usage',
       message: expect.stringContaining(`cannot save the run in ${runs}`) as string,
     }
-    expect(() => createRunFolder(runs, unwritable, origin, nowMs)).toThrow(expect.objectContaining(refused) as Error)
+    expect(() => createRunFolder(runs, unwritable, origin, nowMs)).toThrow(
+      expect.objectContaining(refused) as Error,
+    )
     expect(readdirSync(runs)).toEqual([])
   })
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { confirmPlan, requireClusterName } from '../../../src/workflow/terminal/consent.ts'
-import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
+import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { Quit } from '../../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 import { bare, half, report } from '../../views/sample.ts'
-import { converting } from '../../catalog/steps/converting.ts'
+import { converting } from '../../steps/converting.ts'
 import { heard } from '../../cli/heard.ts'
 
 /** What is said on stderr when a plan is asked about on a terminal of so many lines. */
@@ -62,7 +62,9 @@ it('asks nothing about a plan in which nothing is to run', async () => {
 
 it('advises to name the cluster by a flag that the command knows', async () => {
   const help = async (args: Parameters<typeof requireClusterName>[2]): Promise<unknown> =>
-    requireClusterName(report(half), 'All goes', args, heard('/').io).catch((error: unknown) => (error as Quit).help)
+    requireClusterName(report(half), 'All goes', args, heard('/').io).catch(
+      (error: unknown) => (error as Quit).help,
+    )
   expect(await help({})).toBe('confirm in advance with --yes-name site')
   // `resume --replan` of a reset or a restore.
   expect(await help({ continues: ['run'] })).toBe('confirm in advance with --yes')

@@ -5,23 +5,37 @@ import { FATAL_LINE } from '../../docker/api.ts'
 import { createUnlockWrapper } from '../../docker/unlock.ts'
 import { engineRestartOutageChecks } from '../../docker/upgrade.ts'
 import { hostHealthChecks } from '../../docker/voters.ts'
-import { withDtrVersion } from '../../dtr/hops.ts'
+import { withDtrVersion } from '../../dtr/upgradePath.ts'
 import { bootstrapperCommand } from '../../dtr/commands.ts'
 import { chooseHealthyManager, replicaMinVersionChecks } from '../../dtr/questions.ts'
 import { pullImageScript } from '../../dtr/scripts.ts'
-import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { storageFolder } from '../../registry/config.ts'
 import { askMember } from '../../registry/facts.ts'
-import { seesLeaderCheck } from '../../swarm/plays/refound.ts'
-import { databasesDownCheck, ucpHealthyCheck, nodeByNameCheck, adminSchedulingCheck } from '../../ucp/cluster.ts'
+import { seesLeaderCheck } from '../../swarm/plays/forceNewCluster.ts'
+import {
+  databasesDownCheck,
+  ucpHealthyCheck,
+  nodeByNameCheck,
+  adminSchedulingCheck,
+} from '../../ucp/cluster.ts'
 import { askBootstrapper, buildLoginBody, installerRunArgs, swarmIdRef } from '../../ucp/commands.ts'
 import { ucpSpecAtVersion } from '../../ucp/hops.ts'
 import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { RegistryBackup } from '../openRegistry.ts'
 import { ARCHIVE_REGISTRY_IMAGES, ARCHIVE_REGISTRY_CONFIG, NFS_CACHE_SECONDS } from '../openScripts.ts'
 import type { BackupContext } from '../plan.ts'
-import { IMAGES, MARK_UPLOADED, ADD_NO_PASSPHRASE_FLAG, PAPERS, SAVE_STDOUT, ARCHIVE_SWARM, SWARM_PAPERS, UCP } from '../scripts.ts'
+import {
+  IMAGES,
+  MARK_UPLOADED,
+  ADD_NO_PASSPHRASE_FLAG,
+  PAPERS,
+  SAVE_STDOUT,
+  ARCHIVE_SWARM,
+  SWARM_PAPERS,
+  UCP,
+} from '../scripts.ts'
 import { archiveFileName, type PartName } from '../set.ts'
 import { ARCHIVE_TIMEOUT_SECONDS, verifyBackupStep } from './verify.ts'
 
@@ -31,7 +45,11 @@ export interface CreateBackupArgs {
 }
 
 /** Returns the backup steps, chained in the manual's order so that no part is older than the part before it. */
-export function buildBackupSteps(backup: BackupContext, args: CreateBackupArgs, after: readonly StepId[]): readonly Step[] {
+export function buildBackupSteps(
+  backup: BackupContext,
+  args: CreateBackupArgs,
+  after: readonly StepId[],
+): readonly Step[] {
   const { registry, open, swarmHost, spec } = backup
   const steps: Step[] = []
   const add = (make: (needs: readonly StepId[]) => Step): void => {
@@ -121,7 +139,11 @@ function acceptsPushesCheck({ spec, host }: RegistryBackup): Check {
   return { ...askMember(spec, host), is: { serves: true, readOnly: false } }
 }
 
-function backUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs, needs: readonly StepId[]): Step {
+function backUpConfigStep(
+  backup: BackupContext,
+  { playbook }: CreateBackupArgs,
+  needs: readonly StepId[],
+): Step {
   const { manager, managers, folder, set, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
   return buildBackupStep(backup, 'papers', manager, needs, {
@@ -170,7 +192,9 @@ function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly 
         : []),
       ...managers
         .filter(other => other !== host)
-        .map(other => (ucp ? ucpHealthyCheck(ucp, other) : nodeByNameCheck(manager, other, { reachability: 'reachable' }))),
+        .map(other =>
+          ucp ? ucpHealthyCheck(ucp, other) : nodeByNameCheck(manager, other, { reachability: 'reachable' }),
+        ),
     ],
     during: engineRestartOutageChecks(topology, host, true),
     run: [
@@ -179,7 +203,9 @@ function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly 
         topology,
         facts,
         host,
-      )([{ exec: { argv: ['sh', '-c', ARCHIVE_SWARM, 'runbook-backup-swarm', folder] }, timeoutSeconds: 1800 }]),
+      )([
+        { exec: { argv: ['sh', '-c', ARCHIVE_SWARM, 'runbook-backup-swarm', folder] }, timeoutSeconds: 1800 },
+      ]),
       { await: recovered, withinSeconds: 900 },
       ...putBackIntoBalancers(topology, facts, host, ['ucp']),
       ...uploadOperations(backup, 'swarm'),
@@ -256,7 +282,11 @@ function backUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly S
 }
 
 /** Backs up DTR's metadata. The archive goes to stdout, so the container needs no TTY and no log driver. */
-function backUpDtrMetadataStep(backup: BackupContext, registry: NonNullable<BackupContext['registry']>, needs: readonly StepId[]): Step {
+function backUpDtrMetadataStep(
+  backup: BackupContext,
+  registry: NonNullable<BackupContext['registry']>,
+  needs: readonly StepId[],
+): Step {
   const { facts, folder } = backup
   const { replica, version } = registry
   const dtr = version === '' ? registry.dtr : withDtrVersion(registry.dtr, version)
@@ -269,7 +299,10 @@ function backUpDtrMetadataStep(backup: BackupContext, registry: NonNullable<Back
   return buildBackupStep(backup, 'dtr', host, needs, {
     kind: 'backup.dtr',
     title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
-    requires: [ucpHealthyCheck(registry.ucp, run.manager), ...replicaMinVersionChecks(registry, replica, dtr.version)],
+    requires: [
+      ucpHealthyCheck(registry.ucp, run.manager),
+      ...replicaMinVersionChecks(registry, replica, dtr.version),
+    ],
     run: [
       {
         exec: { argv: ['sh', '-c', pullImageScript, 'runbook-dtr-image', dtr.image] },
@@ -278,7 +311,10 @@ function backUpDtrMetadataStep(backup: BackupContext, registry: NonNullable<Back
       {
         exec: {
           ...command,
-          argv: [...['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')], ...command.argv],
+          argv: [
+            ...['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')],
+            ...command.argv,
+          ],
         },
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
@@ -290,7 +326,11 @@ function backUpDtrMetadataStep(backup: BackupContext, registry: NonNullable<Back
   })
 }
 
-function backUpDtrImagesStep(backup: BackupContext, registry: NonNullable<BackupContext['registry']>, needs: readonly StepId[]): Step {
+function backUpDtrImagesStep(
+  backup: BackupContext,
+  registry: NonNullable<BackupContext['registry']>,
+  needs: readonly StepId[],
+): Step {
   const { topology, folder } = backup
   const { replica } = registry
   const { storage } = topology
@@ -312,7 +352,11 @@ function backUpDtrImagesStep(backup: BackupContext, registry: NonNullable<Backup
 }
 
 /** Archives the open registry's images from one member while clients keep pushing. */
-function backUpRegistryImagesStep(backup: BackupContext, open: RegistryBackup, needs: readonly StepId[]): Step {
+function backUpRegistryImagesStep(
+  backup: BackupContext,
+  open: RegistryBackup,
+  needs: readonly StepId[],
+): Step {
   const { topology, folder } = backup
   const { storage } = topology
   const seconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
@@ -352,7 +396,14 @@ function takeSnapshotStep(
         },
         {
           exec: {
-            argv: ['sh', '-c', `mkdir -p "$1" && ${MARK_UPLOADED}`, 'runbook-backup-kept', folder, archiveFileName('images')],
+            argv: [
+              'sh',
+              '-c',
+              `mkdir -p "$1" && ${MARK_UPLOADED}`,
+              'runbook-backup-kept',
+              folder,
+              archiveFileName('images'),
+            ],
           },
           timeoutSeconds: 60,
         },

@@ -7,7 +7,7 @@ import type { Context, Play } from '../../product.ts'
 import { storageFolder } from '../../registry/config.ts'
 import { askMember } from '../../registry/facts.ts'
 import { folderScript } from '../../registry/scripts.ts'
-import { getClusterSpec } from '../../swarm/swarmIn.ts'
+import { getClusterSpec } from '../../swarm/clusterSpec.ts'
 import { storedImagesFact } from '../facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../openScripts.ts'
 import { restoreFindings } from '../restoreFindings.ts'
@@ -52,7 +52,11 @@ function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSou
 }
 
 /** Reports why the set's images cannot or will not be restored. */
-export function checkRegistryRestore(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+export function checkRegistryRestore(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): readonly Finding[] {
   const { images, cluster, set, registry, parts } = source.set
   const isAlone = !parts.includes('swarm')
   if (isAlone && (!topology.registry || getClusterSpec(topology)))
@@ -119,7 +123,11 @@ export function withImageRestore(source: RestoreSource, play: Play): Play {
   }
 }
 
-function buildImageRestoreStep({ topology, facts }: Context, source: RestoreSource, needs: readonly StepId[]): Step | undefined {
+function buildImageRestoreStep(
+  { topology, facts }: Context,
+  source: RestoreSource,
+  needs: readonly StepId[],
+): Step | undefined {
   const { images } = source.set
   const common = { ...stepDefaults, section: 'Restore', needs, takes: { p50Seconds: 600, p90Seconds: 7200 } }
   if (images?.kind === 'snapshot')
@@ -131,7 +139,12 @@ function buildImageRestoreStep({ topology, facts }: Context, source: RestoreSour
           kind: 'restore.snapshot',
           title: `Restore the images from snapshot ${source.set.set}`,
           host: images.host,
-          run: [{ exec: { argv: substituteSetName(images.restore, source) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }],
+          run: [
+            {
+              exec: { argv: substituteSetName(images.restore, source) },
+              timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+            },
+          ],
           goal: [],
           opaque: true,
           withinSeconds: 0,
@@ -148,7 +161,9 @@ function buildImageRestoreStep({ topology, facts }: Context, source: RestoreSour
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
     registry.hosts.every(member => lookUpAnswer(askMember(registry, member), facts) === null)
-  const asked = mayHaveSurvived ? factQuery(storedImagesFact, host, { at, set: source.set.set, keepsImages: true }) : question
+  const asked = mayHaveSurvived
+    ? factQuery(storedImagesFact, host, { at, set: source.set.set, keepsImages: true })
+    : question
   const done: Check = { ...asked, is: 'restored' }
   const folder = restoreFolderOf(source)
   const uid = String(topology.registry.uid)

@@ -2,7 +2,13 @@ import type { Check, HostName, Json, Op, Step, StepId } from '../../../plan/step
 import { stepDefaults } from '../../os/steps.ts'
 import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { BackupContext } from '../plan.ts'
-import { type BackupSet, archiveFileName, type PartName, expectedArchiveContents, expectedSetFields } from '../set.ts'
+import {
+  type BackupSet,
+  archiveFileName,
+  type PartName,
+  expectedArchiveContents,
+  expectedSetFields,
+} from '../set.ts'
 
 /** Timeout for operations on archives, which can be many gigabytes. */
 export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600

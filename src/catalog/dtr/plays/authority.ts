@@ -3,7 +3,7 @@ import { replaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { reconfigureCommand } from '../commands.ts'
 import { askLoginManager } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
-import { DTR_SECTION } from './ready.ts'
+import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, rollingReconfigureOps } from './reconfigure.ts'
 
 /** A shared heading keeps these steps together and in order in the printed plan. */
@@ -40,7 +40,11 @@ function usesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
 }
 
 /** Points DTR's logins at `manager` and trusts that manager's CA. An undo returns to `before`. */
-function switchLoginManagerStep(context: DtrContext, manager: HostName, previousManager?: HostName): StepFactory {
+function switchLoginManagerStep(
+  context: DtrContext,
+  manager: HostName,
+  previousManager?: HostName,
+): StepFactory {
   const { donor, wanted, run } = context
   const contextFor = (host: HostName): DtrContext => ({
     ...context,

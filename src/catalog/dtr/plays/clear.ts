@@ -3,10 +3,14 @@ import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askHelper } from '../questions.ts'
 import { removeHelperScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
-import { BOOTSTRAPPER_LANE, DTR_SECTION } from './ready.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 /** Builds the step that removes an exited dtr-phase2 container, whose name would block the next installer run. */
-export function removeHelperStep(_making: DtrContext, replica: Pick<ReplicaSpec, 'host'>, needs: readonly StepId[]): Step {
+export function removeHelperStep(
+  _making: DtrContext,
+  replica: Pick<ReplicaSpec, 'host'>,
+  needs: readonly StepId[],
+): Step {
   return {
     id: `dtr.clear@${replica.host}`,
     kind: 'dtr.clear',

@@ -4,7 +4,7 @@ import type { Check, Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import type { Play } from '../../product.ts'
 import type { BootstrapperContext } from '../commands.ts'
-import { withDtrVersion } from '../hops.ts'
+import { withDtrVersion } from '../upgradePath.ts'
 import { isEngineStopped, type ObservedMember } from '../members.ts'
 import { type DtrChanges, computeDtrChanges } from '../changes.ts'
 import {
@@ -18,7 +18,7 @@ import {
   type DtrTopology,
   asDtrTopology,
 } from '../questions.ts'
-import { installFirstReplicaStep } from './first.ts'
+import { installFirstReplicaStep } from './install.ts'
 import { joinReplicaStep } from './join.ts'
 import { moveLoginsStep } from './login.ts'
 import { planObjectStorage } from './objectStorage.ts'
@@ -26,7 +26,7 @@ import { migrateStorageStep } from './migrate.ts'
 import { planPortChanges, planReconfiguration } from './reconfigure.ts'
 import { planUcpTrustChange } from './authority.ts'
 import { removeHelperStep } from './clear.ts'
-import { allowSelfRecovery } from '../returning.ts'
+import { allowSelfRecovery } from '../selfRecovery.ts'
 import { startReplicaStep } from './start.ts'
 import { destroyStrayStep, removeReplicaStep } from './remove.ts'
 import { planInterleavedUpgrade } from '../../upgrades/climb.ts'
@@ -79,7 +79,8 @@ export const convergeDtr: Play = given => {
     return state === 'running' && (isMember(replica.id, 'failed') || !['told', 'silent'].includes(database))
   })
   for (const host of usedHosts(wanted.topology).sort())
-    if (lookUpAnswer(askHelper({ host }), context.facts)?.left) add([removeHelperStep(made, { host }, needs())])
+    if (lookUpAnswer(askHelper({ host }), context.facts)?.left)
+      add([removeHelperStep(made, { host }, needs())])
   // Health checks need a login, so skip them while logins fail.
   const loginsFail = intent.census.database === 'no-login'
   stopped.forEach((replica, i) => {
@@ -101,7 +102,8 @@ export const convergeDtr: Play = given => {
   if (intent.migrationOrder === 'first') add([migrateStorageStep(withCurrentMembersOnly(now))(needs())])
   for (const stray of intent.strays) add([destroyStrayStep(now, stray, needs())])
   // A donor other than the first replica is an existing member, so it is started and never installed.
-  if (donor !== wanted.dtr.replicas[0] && !stopped.includes(donor)) add([startReplicaStep(made, donor, needs())])
+  if (donor !== wanted.dtr.replicas[0] && !stopped.includes(donor))
+    add([startReplicaStep(made, donor, needs())])
   else if (!stopped.includes(donor) && !intent.idsWithoutStorage.includes(donor.id))
     add([installFirstReplicaStep(made, needs())])
   if (intent.migrationOrder === undefined) add(planObjectStorage(made, needs()))
@@ -124,7 +126,10 @@ export const convergeDtr: Play = given => {
   for (const member of intent.leavers) add([removal(now, member)])
   if (!endsFirst) add(planDtrUpgrade(made, needs(), staying))
   for (const makeStep of [...planReconfiguration(made), ...planUcpTrustChange(made)]) add([makeStep(needs())])
-  return [...steps.map(step => allowSelfRecovery(step, wanted, context.facts)), verifyClusterStep(made, needs())]
+  return [
+    ...steps.map(step => allowSelfRecovery(step, wanted, context.facts)),
+    verifyClusterStep(made, needs()),
+  ]
 }
 
 /** Inputs shared by all builders of DTR steps. */
@@ -175,7 +180,11 @@ function withCurrentMembersOnly(context: DtrContext): DtrContext {
 export function replicaGoal(context: DtrContext, replica: ReplicaSpec): readonly Check[] {
   const { way } = context.intent
   if (way?.kind !== 'hops' || way.versions.length === 0) return replicaUpChecks(context, replica)
-  return replicaMinVersionChecks(context, replica, runningVersionOf(context.intent, replica) ?? context.dtr.version)
+  return replicaMinVersionChecks(
+    context,
+    replica,
+    runningVersionOf(context.intent, replica) ?? context.dtr.version,
+  )
 }
 
 /** Returns a member's version, or the oldest version in the cluster if the member is stopped and unreadable. */

@@ -1,14 +1,27 @@
 import type { Change, Check, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { backInServiceChecks } from '../../docker/inService.ts'
 import { joinCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
 import { curlLoginConfig } from '../facts.ts'
-import { askInterruptedRun, askMember, askReplica, clusterHealthyCheck, healthyOrAbsentCheck, replicaUpChecks } from '../questions.ts'
+import {
+  askInterruptedRun,
+  askMember,
+  askReplica,
+  clusterHealthyCheck,
+  healthyOrAbsentCheck,
+  replicaUpChecks,
+} from '../questions.ts'
 import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../scripts.ts'
 import { type DtrContext, replicaGoal } from './converge.ts'
-import { pullImageIfMissing, nodeReadyCheck, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
+import {
+  pullImageIfMissing,
+  nodeReadyCheck,
+  BOOTSTRAPPER_LANE,
+  bootstrapperPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
 
 /** Builds the step that adds a replica and waits until both it and the donor report a healthy cluster. */
 export function joinReplicaStep(
@@ -35,7 +48,15 @@ export function joinReplicaStep(
   const removeFailedJoin = {
     ...removal,
     argv: [
-      ...['sh', '-c', removeFailedJoinScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id],
+      ...[
+        'sh',
+        '-c',
+        removeFailedJoinScript,
+        'runbook-dtr-anew',
+        marker,
+        String(donor.httpsPort),
+        replica.id,
+      ],
       ...removal.argv,
     ],
     stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
@@ -58,7 +79,12 @@ export function joinReplicaStep(
       { await: [donorHealthyCheck(context, donor)], withinSeconds: 600 },
       pullImageIfMissing(context),
       // Remove the member left by an interrupted join, because an unhealthy member blocks all joins.
-      { exec: removeFailedJoin, on: donor.host, timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE },
+      {
+        exec: removeFailedJoin,
+        on: donor.host,
+        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
+        failsOn: FATAL_LINE,
+      },
       { await: [clusterHealthyCheck(context, donor)], withinSeconds: 600 },
       ...(wipeLeftovers
         ? [
@@ -68,7 +94,11 @@ export function joinReplicaStep(
             },
           ]
         : []),
-      { exec: joinCommand(run, replica, donor), timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE },
+      {
+        exec: joinCommand(run, replica, donor),
+        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
+        failsOn: FATAL_LINE,
+      },
       {
         await: [
           ...replicaUpChecks(context, replica),

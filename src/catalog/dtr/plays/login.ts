@@ -6,7 +6,7 @@ import { curlLoginConfig } from '../facts.ts'
 import { askCluster, askPing, replicaRunState } from '../questions.ts'
 import { ignoreFailureScript, unlessLoginWorksScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
-import { pullImageIfMissing, bootstrapperPreconditions } from './ready.ts'
+import { pullImageIfMissing, bootstrapperPreconditions } from './preconditions.ts'
 import { reconfigureStepDefaults } from './reconfigure.ts'
 
 /** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */

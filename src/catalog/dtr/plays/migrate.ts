@@ -4,7 +4,7 @@ import type { StorageSpec } from '../../../playbook/topology.ts'
 import { formatJsonValue } from '../../os/text.ts'
 import { parseNfsUrl } from '../../storage/target.ts'
 import { nfsMigrationFlags, reconfigureCommand } from '../commands.ts'
-import { compareAllFilesCommand, askCopyComparison, canVerifyCopy } from '../copied.ts'
+import { compareAllFilesCommand, askCopyComparison, canVerifyCopy } from '../copyComparison.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { askImageIntegrity } from '../images.ts'
 import { mountOptionsCheck } from '../mount.ts'
@@ -13,7 +13,12 @@ import { apiScript, switchStorageScript } from '../scripts.ts'
 import type { StorageSettings } from '../settings.ts'
 import type { DtrContext } from './converge.ts'
 import { storageLocationSettings, storageSectionJson } from './objectStorage.ts'
-import { awaitAllReplicasHealthy, prepareReconfigure, reconfigureStepDefaults, rollingReconfigureOps } from './reconfigure.ts'
+import {
+  awaitAllReplicasHealthy,
+  prepareReconfigure,
+  reconfigureStepDefaults,
+  rollingReconfigureOps,
+} from './reconfigure.ts'
 
 /** Timeout for comparing all files. A large registry has a million files. */
 const COMPARE_TIMEOUT_SECONDS = 4 * 3600
@@ -41,7 +46,9 @@ export function migrateStorageStep(context: DtrContext): (needs: readonly StepId
         write(switchStorageScript, ['runbook-dtr-keep', port], { join: [admin, ...section, '\n'] }),
         awaitAllReplicasHealthy(context),
       ]
-    : storageSwitchCommands(context, target, settings?.storage).flatMap(command => rollingReconfigureOps(context, command))
+    : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
+        rollingReconfigureOps(context, command),
+      )
   const allowPushes = write(
     apiScript,
     ['runbook-dtr-api', 'POST', port, '/api/v0/meta/settings', '200 202'],
@@ -54,9 +61,14 @@ export function migrateStorageStep(context: DtrContext): (needs: readonly StepId
     id: `dtr.migrate@${donor.host}`,
     kind: 'dtr.migrate',
     title: `Move the registry to ${target.kind} storage and keep its tags (${copied ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
-    requires: [...reconfigureStepDefaults(context, needs).requires, ...(copied ? [{ ...copied, is: { missing: 0 } }] : [])],
+    requires: [
+      ...reconfigureStepDefaults(context, needs).requires,
+      ...(copied ? [{ ...copied, is: { missing: 0 } }] : []),
+    ],
     run: [
-      ...(compareAll ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }] : []),
+      ...(compareAll
+        ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]
+        : []),
       ...change,
       { await: [images], withinSeconds: 300 },
       ...(isReadOnly ? [allowPushes] : []),
@@ -93,7 +105,10 @@ export function planRemounts(context: DtrContext): readonly ((needs: readonly St
       id: `dtr.reconfigure@${replica.host}:mount`,
       title: `Make replica ${replica.id} on ${replica.host} mount the export with ${storage.options ?? ''}`,
       run: [
-        ...rollingReconfigureOps(context, reconfigureCommand(context.run, replica, nfsMigrationFlags(storage))),
+        ...rollingReconfigureOps(
+          context,
+          reconfigureCommand(context.run, replica, nfsMigrationFlags(storage)),
+        ),
         { await: [images], withinSeconds: 300 },
       ],
       goal: [mounted, images],

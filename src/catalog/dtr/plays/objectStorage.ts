@@ -7,7 +7,7 @@ import { isSameStorageLocation } from '../changes.ts'
 import { askPing, askSettings, clusterHealthyCheck } from '../questions.ts'
 import { apiScript, awaitStableHealthScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
-import { DTR_SECTION } from './ready.ts'
+import { DTR_SECTION } from './preconditions.ts'
 
 type ObjectStorage = Exclude<StorageSpec, { kind: 'local' | 'path' | 'nfs' }>
 
@@ -46,13 +46,17 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
               ...['sh', '-c', apiScript, 'runbook-dtr-api', 'PUT', String(donor.httpsPort), path],
               '200 201 202 204',
             ],
-            stdin: { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), 'data = ', { json: body }, '\n'] },
+            stdin: {
+              join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), 'data = ', { json: body }, '\n'],
+            },
           },
           timeoutSeconds: 120,
         },
         // Wait for stable health, because DTR accepts the settings even if it cannot reach the store.
         {
-          exec: { argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', String(donor.httpsPort)] },
+          exec: {
+            argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', String(donor.httpsPort)],
+          },
           timeoutSeconds: 300,
         },
         { await: [...works, clusterHealthyCheck(context, donor)], withinSeconds: 120 },
@@ -126,7 +130,10 @@ function storageDriverJson(storage: ObjectStorage): readonly Value[] {
     }
     case 'azure': {
       const { accountName, accountKey, container, realm } = storage
-      return ['"azure":', buildJsonBody({ accountname: accountName, accountkey: accountKey, container, realm })]
+      return [
+        '"azure":',
+        buildJsonBody({ accountname: accountName, accountkey: accountKey, container, realm }),
+      ]
     }
     case 'gcs':
       return [

@@ -2,14 +2,19 @@ import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/ste
 import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { backInServiceChecks, waitForPeers } from '../../docker/inService.ts'
-import { steerDtrTraffic } from '../../loadBalancer/steer.ts'
-import { reloadAndEnableOps, reloadedChecks, takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
+import { reloadAndEnableOps, reloadedChecks, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { certificateFlags, reconfigureCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
 import { externalHostName, canMigrateStorage } from '../changes.ts'
 import { askMember, askPing, askSettings, clusterHealthyCheck } from '../questions.ts'
 import { type DtrContext, replicaGoal, withTargetVersion } from './converge.ts'
 import { migrateStorageStep, planRemounts } from './migrate.ts'
-import { pullImageIfMissing, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
+import {
+  pullImageIfMissing,
+  BOOTSTRAPPER_LANE,
+  bootstrapperPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
 
 type StepFactory = (needs: readonly StepId[]) => Step
 
@@ -18,7 +23,9 @@ export function planReconfiguration(context: DtrContext): readonly StepFactory[]
   const { intent } = context
   const upgradedContext = withTargetVersion(context)
   return [
-    ...(intent.changesHostName || intent.changesCertificate ? [setNameAndCertificateStep(upgradedContext)] : []),
+    ...(intent.changesHostName || intent.changesCertificate
+      ? [setNameAndCertificateStep(upgradedContext)]
+      : []),
     ...(intent.migrationOrder === 'last' ? [migrateStorageStep(upgradedContext)] : []),
     ...(intent.changesMountOptions &&
     canMigrateStorage(upgradedContext.dtr.version, upgradedContext.topology.storage)
@@ -118,15 +125,32 @@ export function reconfigureStepDefaults(
 
 /** Waits until all members are healthy, then pulls the installer image. */
 export function prepareReconfigure(context: DtrContext): readonly Op[] {
-  return [{ await: [clusterHealthyCheck(context, context.donor)], withinSeconds: 600 }, pullImageIfMissing(context)]
+  return [
+    { await: [clusterHealthyCheck(context, context.donor)], withinSeconds: 600 },
+    pullImageIfMissing(context),
+  ]
 }
 
 /** Runs a command that restarts each replica in turn, while the load balancer routes clients to the others. */
-export function rollingReconfigureOps(context: DtrContext, command: ReturnType<typeof reconfigureCommand>): readonly Op[] {
+export function rollingReconfigureOps(
+  context: DtrContext,
+  command: ReturnType<typeof reconfigureCommand>,
+): readonly Op[] {
   const { topology, facts, dtr } = context
   const op = execReconfigure(context, command)
-  const steering = steerDtrTraffic(topology, facts, hostRestartedLast(context), reconfigureTimeoutSeconds(dtr.replicas.length) + 1200)
-  return [...prepareReconfigure(context), ...steering.begin, op, awaitAllReplicasHealthy(context), ...steering.end]
+  const steering = steerDtrTraffic(
+    topology,
+    facts,
+    hostRestartedLast(context),
+    reconfigureTimeoutSeconds(dtr.replicas.length) + 1200,
+  )
+  return [
+    ...prepareReconfigure(context),
+    ...steering.begin,
+    op,
+    awaitAllReplicasHealthy(context),
+    ...steering.end,
+  ]
 }
 
 /** Guesses the host that restarts last. The order is undocumented, but the donor probably goes first. */

@@ -2,14 +2,19 @@ import { factQuery } from '../../../plan/fact.ts'
 import type { Check, Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { waitForPeers } from '../../docker/inService.ts'
-import { takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { isEngineStopped, type ObservedMember, type StrayReplica } from '../members.ts'
 import { destroyCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
 import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
 import { askMember, askReplica, healthyOrAbsentCheck } from '../questions.ts'
 import { assertNotMemberScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
-import { pullImageIfMissing, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
+import {
+  pullImageIfMissing,
+  BOOTSTRAPPER_LANE,
+  bootstrapperPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
 
 /** Builds the step that drains a member and removes it. Removing a healthy member requires all others to be healthy. */
 export function removeReplicaStep(
@@ -35,7 +40,10 @@ export function removeReplicaStep(
     section: DTR_SECTION,
     host: donor.host,
     needs,
-    requires: [...bootstrapperPreconditions(context), ...(isHealthy ? staying : [donor.id]).map(healthyCheck)],
+    requires: [
+      ...bootstrapperPreconditions(context),
+      ...(isHealthy ? staying : [donor.id]).map(healthyCheck),
+    ],
     during: [],
     run: [
       ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
@@ -100,7 +108,9 @@ export function destroyStrayStep(context: DtrContext, stray: StrayReplica, needs
 
 /** Returns a check that the host no longer has an incomplete set of the replica's containers. */
 function noIncompleteReplicaChecks({ id, host, state }: ObservedMember): readonly Check[] {
-  return host === undefined || state !== 'half' ? [] : [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
+  return host === undefined || state !== 'half'
+    ? []
+    : [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
 /** Returns a check that the host has no replica left, unless it is unreachable or also holds another replica. */

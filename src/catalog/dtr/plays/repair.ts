@@ -5,7 +5,12 @@ import { askMajority, askDatabaseWorks } from '../lossFacts.ts'
 import { askReplica, clusterHealthyCheck, replicaUpChecks } from '../questions.ts'
 import { type DtrContext, replicaGoal } from './converge.ts'
 import { moveLoginsIfFailing } from './login.ts'
-import { pullImageIfMissing, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
+import {
+  pullImageIfMissing,
+  BOOTSTRAPPER_LANE,
+  bootstrapperPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
 
 /** Builds the step that rebuilds the registry from one survivor. The step refuses if the registry works again. */
 export function emergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
@@ -27,13 +32,23 @@ export function emergencyRepairStep(context: DtrContext, needs: readonly StepId[
     during: [],
     run: [
       pullImageIfMissing(context),
-      { exec: repairCommand(run, survivor), timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE },
+      {
+        exec: repairCommand(run, survivor),
+        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
+        failsOn: FATAL_LINE,
+      },
       // The UCP manager that verifies DTR's logins may have been lost too.
       { await: [{ ...askMajority(survivor), is: { seen: true } }], withinSeconds: 600 },
       moveLoginsIfFailing(context, survivor),
-      { await: [...replicaUpChecks(context, survivor), clusterHealthyCheck(context, survivor)], withinSeconds: 600 },
+      {
+        await: [...replicaUpChecks(context, survivor), clusterHealthyCheck(context, survivor)],
+        withinSeconds: 600,
+      },
     ],
-    goal: [...replicaGoal(context, survivor), { ...askDatabaseWorks(context, survivor), is: { works: true } }],
+    goal: [
+      ...replicaGoal(context, survivor),
+      { ...askDatabaseWorks(context, survivor), is: { works: true } },
+    ],
     withinSeconds: 300,
     risk: 'irreversible',
     // Safe to repeat: the preconditions are rechecked, and a second repair drops no more data.

@@ -2,7 +2,7 @@ import type { Check, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askPing } from '../questions.ts'
 import { restartScript } from '../scripts.ts'
-import { BOOTSTRAPPER_LANE, DTR_SECTION } from './ready.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 /** Builds the step that restarts a replica which stays unhealthy after a storage outage. */
 export function restartReplicaStep(replica: ReplicaSpec, needs: readonly StepId[]): Step {

@@ -3,7 +3,7 @@ import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askReplica } from '../questions.ts'
 import { startScript } from '../scripts.ts'
 import { type DtrContext, replicaGoal } from './converge.ts'
-import { BOOTSTRAPPER_LANE, DTR_SECTION } from './ready.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 export function startReplicaStep(
   context: DtrContext,
@@ -19,7 +19,10 @@ export function startReplicaStep(
 }
 
 /** Builds the step that starts a replica's containers without waiting for its health. */
-export function startContainersStep(replica: Pick<ReplicaSpec, 'id' | 'host'>, needs: readonly StepId[]): Step {
+export function startContainersStep(
+  replica: Pick<ReplicaSpec, 'id' | 'host'>,
+  needs: readonly StepId[],
+): Step {
   return {
     id: `dtr.start@${replica.host}`,
     kind: 'dtr.start',

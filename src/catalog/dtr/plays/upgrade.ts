@@ -1,15 +1,26 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { steerDtrTraffic } from '../../loadBalancer/steer.ts'
+import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
 import { contentTrustOffCheck } from '../../ucp/trust.ts'
 import { maxWaitSeconds, BOOTSTRAPPER_TIMEOUT_SECONDS, upgradeCommand } from '../commands.ts'
 import { noSurroundingHops, type SurroundingHops, minorVersionOf } from '../../hops.ts'
 import { blobLinksDoneCheck } from '../blobLinks.ts'
-import { withDtrVersion } from '../hops.ts'
-import { askMember, askPing, clusterHealthyCheck, replicaUpChecks, replicaMinVersionChecks } from '../questions.ts'
+import { withDtrVersion } from '../upgradePath.ts'
+import {
+  askMember,
+  askPing,
+  clusterHealthyCheck,
+  replicaUpChecks,
+  replicaMinVersionChecks,
+} from '../questions.ts'
 import type { DtrContext } from './converge.ts'
 import { hostRestartedLast } from './reconfigure.ts'
-import { pullImageIfMissing, BOOTSTRAPPER_LANE, bootstrapperPreconditions, DTR_SECTION } from './ready.ts'
+import {
+  pullImageIfMissing,
+  BOOTSTRAPPER_LANE,
+  bootstrapperPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
 
 /** Timeout for the job that relinks blobs in a large registry. */
 const BLOB_RELINK_TIMEOUT_SECONDS = 6 * 3600
@@ -57,10 +68,17 @@ function upgradeStep(
   const stepContext: DtrContext = { ...context, dtr, run: { ...context.run, dtr } }
   const count = dtr.replicas.length
   const upgradedChecks = dtr.replicas.flatMap(replica =>
-    hopNumber === hopCount ? replicaUpChecks(stepContext, replica) : replicaMinVersionChecks(stepContext, replica, version),
+    hopNumber === hopCount
+      ? replicaUpChecks(stepContext, replica)
+      : replicaMinVersionChecks(stepContext, replica, version),
   )
   const limitSeconds = (BOOTSTRAPPER_TIMEOUT_SECONDS + maxWaitSeconds(dtr)) * count
-  const steering = steerDtrTraffic(context.topology, context.facts, hostRestartedLast(stepContext), limitSeconds + 600 * count)
+  const steering = steerDtrTraffic(
+    context.topology,
+    context.facts,
+    hostRestartedLast(stepContext),
+    limitSeconds + 600 * count,
+  )
   const hops = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
   return {
     id: `dtr.upgrade@${donor.host}:${version}`,

@@ -1,7 +1,7 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { clusterHealthyCheck } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
-import { DTR_SECTION } from './ready.ts'
+import { DTR_SECTION } from './preconditions.ts'
 
 /** Builds the final step, which waits until exactly the playbook's replicas are healthy members. */
 export function verifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {

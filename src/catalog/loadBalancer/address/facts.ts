@@ -4,7 +4,12 @@ import type { HostName, Json } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
 import { getProperty, textArg } from '../../os/text.ts'
 import type { NetworkAttachment } from './keepalivedConfig.ts'
-import { listAddressesScript, readKeepalivedScript, surveyNetworkScript, resolveNameScript } from './scripts.ts'
+import {
+  listAddressesScript,
+  readKeepalivedScript,
+  surveyNetworkScript,
+  resolveNameScript,
+} from './scripts.ts'
 
 const interfaceArg = (args: Json | undefined): string => {
   const name = getProperty(args, 'interface')
@@ -110,7 +115,11 @@ export const networkSurveyFact: Fact<NetworkSurvey> = {
   scope: 'cluster',
   volatile: true,
   probe: args => ({
-    argv: [...['sh', '-c', surveyNetworkScript, 'runbook-address-look'], textArg(args, 'ip'), interfaceArg(args)],
+    argv: [
+      ...['sh', '-c', surveyNetworkScript, 'runbook-address-look'],
+      textArg(args, 'ip'),
+      interfaceArg(args),
+    ],
   }),
   parse(exit) {
     if (exit.code !== 0) return undefined
@@ -144,9 +153,18 @@ export const resolvedNameFact: Fact<readonly string[]> = {
   },
 }
 
-export const sharedAddressFacts: readonly Fact[] = [networkFact, holdsAddressFact, keepalivedFact, networkSurveyFact, resolvedNameFact]
+export const sharedAddressFacts: readonly Fact[] = [
+  networkFact,
+  holdsAddressFact,
+  keepalivedFact,
+  networkSurveyFact,
+  resolvedNameFact,
+]
 
-export function askNetwork({ ip, interface: name }: AddressSpec, host: HostName): Question<NetworkAttachment> {
+export function askNetwork(
+  { ip, interface: name }: AddressSpec,
+  host: HostName,
+): Question<NetworkAttachment> {
   return factQuery(networkFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 

@@ -5,7 +5,13 @@ import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { findUndeliveredAddress, undeliveredPage } from './delivery.ts'
 import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
-import { listFormerBalancers, listFrontends, locateBalancers, type SharedAddressSpec, hasSharedAddress } from './plan.ts'
+import {
+  listFormerBalancers,
+  listFrontends,
+  locateBalancers,
+  type SharedAddressSpec,
+  hasSharedAddress,
+} from './plan.ts'
 
 export const addressFindingPages: readonly RulePage[] = [
   {

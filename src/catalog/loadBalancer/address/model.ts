@@ -35,7 +35,8 @@ export const sharedAddressModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-keepalived-test')
     return exit(getOsState(estate, host).packages['keepalived'] ? 0 : 127)
   if (program === 'sysctl' && args.at(-1) === keepalivedPaths.bind) return exit(0)
-  if (scriptName === 'runbook-address-activate') return { tookMs: 4_000, finish: now => simulateActivate(now, host) }
+  if (scriptName === 'runbook-address-activate')
+    return { tookMs: 4_000, finish: now => simulateActivate(now, host) }
   if (scriptName === 'runbook-address-gone') {
     for (const path of Object.values(keepalivedPaths)) Reflect.deleteProperty(files, path)
     Object.assign(getOsState(estate, host).services['keepalived'] ?? {}, { active: false, enabled: false })

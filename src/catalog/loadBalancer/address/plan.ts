@@ -9,7 +9,12 @@ import type { ManagedSpec } from '../pools.ts'
 import { renderCheckScript } from './checks.ts'
 import { askDelivery, undeliveredPage } from './delivery.ts'
 import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
-import { renderKeepalivedConfig, keepalivedPaths, type NetworkAttachment, renderUnitOrder } from './keepalivedConfig.ts'
+import {
+  renderKeepalivedConfig,
+  keepalivedPaths,
+  type NetworkAttachment,
+  renderUnitOrder,
+} from './keepalivedConfig.ts'
 import { activateKeepalivedScript, removeKeepalivedScript, testKeepalivedScript } from './scripts.ts'
 
 /** A managed balancer with a shared (virtual) IP address. */
@@ -37,7 +42,9 @@ export function addressQuestions(spec: SharedAddressSpec): readonly FactRef[] {
       askNetworkSurvey(address, host),
       askDelivery(spec, host),
     ]),
-    ...hosts.slice(0, 1).flatMap(host => listFrontends(spec).map(({ name }) => askResolvedName(address, host, name))),
+    ...hosts
+      .slice(0, 1)
+      .flatMap(host => listFrontends(spec).map(({ name }) => askResolvedName(address, host, name))),
   ]
 }
 
@@ -102,9 +109,17 @@ export function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Fa
  * Adds the keepalived steps to the balancers' steps and chains them one host at a time. With `--prune`, also removes keepalived from hosts
  * that no longer share the address.
  */
-export function addSharedAddressSteps(context: Context, spec: ManagedSpec, steps: readonly Step[]): readonly Step[] {
+export function addSharedAddressSteps(
+  context: Context,
+  spec: ManagedSpec,
+  steps: readonly Step[],
+): readonly Step[] {
   const { topology, facts, after } = context
-  if (!hasSharedAddress(spec)) return [...steps, ...(topology.prune ? removeAddressSteps(listKeepalivedHosts(spec.hosts, facts), after) : [])]
+  if (!hasSharedAddress(spec))
+    return [
+      ...steps,
+      ...(topology.prune ? removeAddressSteps(listKeepalivedHosts(spec.hosts, facts), after) : []),
+    ]
   const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
   const removals = removeAddressSteps(former, after)
   const order = planUpdateOrder(spec, facts)
@@ -121,7 +136,10 @@ export function addSharedAddressSteps(context: Context, spec: ManagedSpec, steps
 }
 
 /** Returns hosts that keepalived's configuration still lists as peers but that are no longer balancers in the playbook. */
-export function listFormerBalancers({ address, hosts }: SharedAddressSpec, facts: Facts): readonly HostName[] {
+export function listFormerBalancers(
+  { address, hosts }: SharedAddressSpec,
+  facts: Facts,
+): readonly HostName[] {
   const peers = hosts.flatMap(host => {
     const config = lookUpAnswer(askKeepalived(host), facts)
     return config?.ours ? config.peers : []
@@ -157,7 +175,9 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
         ...step.run,
       ]
     : step.run
-  const goal = isBound ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(text), '0644')] : step.goal
+  const goal = isBound
+    ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(text), '0644')]
+    : step.goal
   const movesFirst = step.risk === 'interrupts' && lookUpAnswer(askKeepalived(host), facts)?.ours === true
   const keepalivedOp = (verb: string): Op => ({
     exec: { argv: ['systemctl', verb, 'keepalived'] },
@@ -166,7 +186,12 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
   return { ...step, goal, run: movesFirst ? [keepalivedOp('stop'), ...run, keepalivedOp('start')] : run }
 }
 
-function configureKeepalivedStep({ topology, facts }: Context, spec: SharedAddressSpec, host: HostName, order: UpdateOrder): Step {
+function configureKeepalivedStep(
+  { topology, facts }: Context,
+  spec: SharedAddressSpec,
+  host: HostName,
+  order: UpdateOrder,
+): Step {
   const { address } = spec
   const places = locateBalancers(address, facts)
   const text = renderKeepalivedConfig(
@@ -199,7 +224,12 @@ function configureKeepalivedStep({ topology, facts }: Context, spec: SharedAddre
     run: [
       ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
       { write: keepalivedPaths.candidate, content: text, mode: '0644', replaces: keepalivedPaths.config },
-      { exec: { argv: ['sh', '-c', testKeepalivedScript, 'runbook-keepalived-test', keepalivedPaths.candidate] }, timeoutSeconds: 30 },
+      {
+        exec: {
+          argv: ['sh', '-c', testKeepalivedScript, 'runbook-keepalived-test', keepalivedPaths.candidate],
+        },
+        timeoutSeconds: 30,
+      },
       ...(isFirst
         ? order.stop.map(on => ({
             exec: { argv: ['systemctl', 'stop', 'keepalived'] },
@@ -207,7 +237,10 @@ function configureKeepalivedStep({ topology, facts }: Context, spec: SharedAddre
             on,
           }))
         : []),
-      { exec: { argv: ['sh', '-c', activateKeepalivedScript, 'runbook-address-activate', ...args] }, timeoutSeconds: 120 },
+      {
+        exec: { argv: ['sh', '-c', activateKeepalivedScript, 'runbook-address-activate', ...args] },
+        timeoutSeconds: 120,
+      },
       ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],
     goal: [
@@ -233,7 +266,9 @@ export function removeAddressSteps(hosts: readonly HostName[], needs: readonly s
     section: 'Load balancer',
     host,
     needs: i === 0 ? needs : [idOf(hosts[i - 1] ?? '')],
-    run: [{ exec: { argv: ['sh', '-c', removeKeepalivedScript, 'runbook-address-gone'] }, timeoutSeconds: 120 }],
+    run: [
+      { exec: { argv: ['sh', '-c', removeKeepalivedScript, 'runbook-address-gone'] }, timeoutSeconds: 120 },
+    ],
     goal: [
       { fact: 'os.file', host, args: { path: keepalivedPaths.config }, is: null },
       { fact: 'os.service', host, args: { name: 'keepalived' }, is: { active: false } },

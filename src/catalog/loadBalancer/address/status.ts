@@ -8,7 +8,10 @@ import type { SharedAddressSpec } from './plan.ts'
 export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
   const { address, hosts } = spec
   const item = `load balancer: ${address.ip}`
-  const answers = hosts.map(host => ({ host, holds: lookUpAnswer(askHoldsAddress(address, host), facts)?.holds }))
+  const answers = hosts.map(host => ({
+    host,
+    holds: lookUpAnswer(askHoldsAddress(address, host), facts)?.holds,
+  }))
   const holders = answers.filter(({ holds }) => holds).map(({ host }) => host)
   const unknownHosts = answers.filter(({ holds }) => holds === undefined).map(({ host }) => host)
   if (holders.length > 1)

@@ -6,5 +6,7 @@ import { planManagedBalancer } from './managed.ts'
 export const convergeBalancer: Play = context => {
   const { loadBalancer } = context.topology
   if (!loadBalancer) return []
-  return loadBalancer.kind === 'external' ? planExternalBalancer(context, loadBalancer) : planManagedBalancer(context, loadBalancer)
+  return loadBalancer.kind === 'external'
+    ? planExternalBalancer(context, loadBalancer)
+    : planManagedBalancer(context, loadBalancer)
 }

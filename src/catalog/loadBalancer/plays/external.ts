@@ -11,7 +11,12 @@ export function planExternalBalancer(context: Context, spec: ExternalSpec): read
     .flatMap(pool => pool.servers.map(server => addMemberStep(context, spec, pool, server)))
 }
 
-function addMemberStep(context: Context, spec: ExternalSpec, { product }: Pool, server: Pool['servers'][number]): Step {
+function addMemberStep(
+  context: Context,
+  spec: ExternalSpec,
+  { product }: Pool,
+  server: Pool['servers'][number],
+): Step {
   return {
     ...stepDefaults,
     id: `loadBalancer.add-${product}@${spec.host}:${server.host}`,
@@ -22,7 +27,14 @@ function addMemberStep(context: Context, spec: ExternalSpec, { product }: Pool, 
     needs: context.after,
     run: [
       {
-        exec: { argv: labelExternalCommand('add', product, server.host, fillPlaceholders(spec.add, { product, ...server })) },
+        exec: {
+          argv: labelExternalCommand(
+            'add',
+            product,
+            server.host,
+            fillPlaceholders(spec.add, { product, ...server }),
+          ),
+        },
         timeoutSeconds: 120,
       },
     ],
@@ -32,7 +44,14 @@ function addMemberStep(context: Context, spec: ExternalSpec, { product }: Pool, 
     undo: {
       run: [
         {
-          exec: { argv: labelExternalCommand('remove', product, server.host, fillPlaceholders(spec.remove, { product, ...server })) },
+          exec: {
+            argv: labelExternalCommand(
+              'remove',
+              product,
+              server.host,
+              fillPlaceholders(spec.remove, { product, ...server }),
+            ),
+          },
           timeoutSeconds: 120,
         },
       ],

@@ -6,7 +6,7 @@ import { installPackagesScript } from '../../storage/packages.ts'
 import { addSharedAddressSteps } from '../address/plan.ts'
 import { askBalancer, findReplacedProgram, serversInStateCheck } from '../facts.ts'
 import { type ManagedSpec, type Pool, listPools } from '../pools.ts'
-import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from '../rendered.ts'
+import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from '../renderConfig.ts'
 import { replaceServiceScript } from '../scripts.ts'
 import type { RuntimeApi } from '../program.ts'
 import { programs } from '../programs.ts'
@@ -15,7 +15,10 @@ const section = 'Load balancer'
 
 /** Plans installing and configuring each balancer host, and then the shared address. */
 export function planManagedBalancer(context: Context, spec: ManagedSpec): readonly Step[] {
-  const steps = spec.hosts.flatMap(host => [installBalancerStep(context, spec, host), configureBalancerStep(context, spec, host)])
+  const steps = spec.hosts.flatMap(host => [
+    installBalancerStep(context, spec, host),
+    configureBalancerStep(context, spec, host),
+  ])
   return addSharedAddressSteps(context, spec, steps)
 }
 
@@ -33,7 +36,12 @@ function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName
     section,
     host,
     needs: context.after,
-    run: [{ exec: { argv: ['sh', '-c', installPackagesScript, 'runbook-install', ...names] }, timeoutSeconds: 900 }],
+    run: [
+      {
+        exec: { argv: ['sh', '-c', installPackagesScript, 'runbook-install', ...names] },
+        timeoutSeconds: 900,
+      },
+    ],
     goal: wanted.map(name => ({ fact: 'os.package', host, args: { name }, is: {} })),
     withinSeconds: 10,
     takes: { p50Seconds: 15, p90Seconds: 90 },
@@ -44,7 +52,11 @@ function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName
  * Returns operations that write, test and load a configuration.
  * @param replacedService a balancer service that holds the ports and must stop first
  */
-export function activateConfigOps(rendering: RenderedConfig, on?: HostName, replacedService?: string): readonly Op[] {
+export function activateConfigOps(
+  rendering: RenderedConfig,
+  on?: HostName,
+  replacedService?: string,
+): readonly Op[] {
   const target = on === undefined ? {} : { on }
   const script = programs[rendering.service].activateScript
   const activateCommand = ['sh', '-c', script, `runbook-${rendering.service}-activate`]

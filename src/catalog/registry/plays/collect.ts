@@ -2,14 +2,14 @@ import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.t
 import type { RegistrySpec } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { buildFileContentCheck } from '../../steps/paths.ts'
+import { buildFileContentCheck } from '../../../steps/kinds/paths.ts'
 import { configFile } from '../config.ts'
 import { askMember } from '../facts.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { balancerOpsFor, otherMemberServesChecks, rolloutOrder } from '../rollout.ts'
 import { collectInContainerScript, collectScript } from '../scripts.ts'
 import { dockerRunArgs } from '../unit.ts'
-import { restartFinishedCheck } from '../wanted.ts'
+import { restartFinishedCheck } from '../desiredState.ts'
 import { COVERED_WITHIN_SECONDS, memberStep, withMemberDrained, restartAndAwait } from './member.ts'
 
 const section = 'Garbage collection'
@@ -32,7 +32,11 @@ export const planGarbageCollection: Play = context => {
 }
 
 /** Returns steps that make the members writable again, one at a time. */
-export function allowPushesSteps(context: Context, spec: RegistrySpec, after: readonly StepId[]): readonly Step[] {
+export function allowPushesSteps(
+  context: Context,
+  spec: RegistrySpec,
+  after: readonly StepId[],
+): readonly Step[] {
   let needs = after
   return spec.hosts.map((host, i) => {
     const step: Step = {
@@ -52,7 +56,12 @@ export function readOnlyCheck(spec: RegistrySpec, host: HostName): Check {
 }
 
 /** Builds the step that restarts a member in read-only mode. */
-export function refusePushesStep(context: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
+export function refusePushesStep(
+  context: Context,
+  spec: RegistrySpec,
+  host: HostName,
+  needs: readonly StepId[],
+): Step {
   const { topology, facts } = context
   const order = rolloutOrder(topology, spec, facts)
   const restart = (isReadOnly: boolean): Change => {
@@ -83,7 +92,12 @@ export function refusePushesStep(context: Context, spec: RegistrySpec, host: Hos
   }
 }
 
-function collectGarbageStep({ topology }: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
+function collectGarbageStep(
+  { topology }: Context,
+  spec: RegistrySpec,
+  host: HostName,
+  needs: readonly StepId[],
+): Step {
   const name = 'runbook-registry-collect'
   return {
     ...stepDefaults,

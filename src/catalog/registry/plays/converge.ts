@@ -24,7 +24,9 @@ export const convergeRegistry: Play = context => {
   if (!registry) return []
   const prepared = [
     ...registry.hosts.flatMap(host => mountSteps(context, host)),
-    ...registry.hosts.map(host => pullImageStep(context, registry, host) ?? installPackageStep(context, registry, host)),
+    ...registry.hosts.map(
+      host => pullImageStep(context, registry, host) ?? installPackageStep(context, registry, host),
+    ),
   ]
   const order = rolloutOrder(topology, registry, facts)
   let needs: readonly StepId[] = prepared.map(step => step.id)

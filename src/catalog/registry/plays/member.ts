@@ -2,7 +2,7 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../dtr/facts.ts'
-import { inServiceChecks } from '../../loadBalancer/bracket.ts'
+import { inServiceChecks } from '../../loadBalancer/drain.ts'
 import type { BalancerOps } from '../../loadBalancer/rolling.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
@@ -27,7 +27,7 @@ import {
   startScript,
   unmountScript,
 } from '../scripts.ts'
-import { memberReadyCheck, memberChecks, memberFiles } from '../wanted.ts'
+import { memberReadyCheck, memberChecks, memberFiles } from '../desiredState.ts'
 
 /** A member's position in a rolling change. */
 export interface MemberTurn {
@@ -52,9 +52,11 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: MemberTur
   const current = order.find(member => member.host === host)
   const balancers = balancerOpsFor(topology, spec, facts, order, host)
   const isMirror = spec.mirrorOf !== undefined
-  const seesPrevious = previous === undefined || isMirror ? [] : [seesTestImageCheck(topology, spec, host, previous)]
+  const seesPrevious =
+    previous === undefined || isMirror ? [] : [seesTestImageCheck(topology, spec, host, previous)]
   const remount = findOutdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
-  const otherMemberChecks = current?.state === 'serving' ? otherMemberServesChecks(topology, spec, facts, order, host) : []
+  const otherMemberChecks =
+    current?.state === 'serving' ? otherMemberServesChecks(topology, spec, facts, order, host) : []
   const interruptsClients =
     current?.state === 'serving' && (otherMemberChecks.length === 0 || isIncompatible(spec, current))
   return {
@@ -89,7 +91,9 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: MemberTur
       ...(remount ? remount.goal : []),
       ...memberChecks(topology, spec, host),
       ...seesPrevious,
-      ...(current?.state === 'done' ? inServiceChecks(topology, facts, host, ['registry']) : balancers.inService),
+      ...(current?.state === 'done'
+        ? inServiceChecks(topology, facts, host, ['registry'])
+        : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
     ...(interruptsClients && { risk: 'interrupts' }),
@@ -151,7 +155,10 @@ function pushTestImage(topology: Topology, spec: RegistrySpec, host: HostName): 
   const { tokenServer } = spec
   const tester = chooseTestAccount(spec)
   const args = [String(spec.port), schemeOf(spec), tag, config, configDigest, manifest]
-  const options = { stdin: tester ? curlLoginConfig(tester.username, tester.password) : '', timeoutSeconds: 120 }
+  const options = {
+    stdin: tester ? curlLoginConfig(tester.username, tester.password) : '',
+    timeoutSeconds: 120,
+  }
   return tokenServer
     ? scriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
     : scriptOp(pushScript, 'push', args, options)

@@ -1,10 +1,10 @@
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
-import { takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
 import { storageFolder } from '../config.ts'
-import { askBelongs, hostsToPrune, markedFormerMembers } from '../former.ts'
+import { askBelongs, hostsToPrune, markedFormerMembers } from '../formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { removeScript, scriptOp } from '../scripts.ts'
 

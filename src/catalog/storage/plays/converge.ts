@@ -36,7 +36,10 @@ export const convergeStorage: Play = context => {
 }
 
 /** False if the storage is S3 and a host's curl is known to be too old to sign requests. */
-export function canTestStorage({ topology, facts }: Pick<Context, 'topology' | 'facts'>, target: DirectStorage): boolean {
+export function canTestStorage(
+  { topology, facts }: Pick<Context, 'topology' | 'facts'>,
+  target: DirectStorage,
+): boolean {
   if (target.kind !== 's3') return true
   return !replicaHosts(topology).some(host => {
     const tools = lookUpAnswer(askStorageTools(host), facts)
@@ -65,7 +68,12 @@ function installNfsClientStep(context: Context, host: HostName): Step {
   }
 }
 
-function writeMarkerStep(context: Context, target: DirectStorage, host: HostName, needs: readonly string[]): Step {
+function writeMarkerStep(
+  context: Context,
+  target: DirectStorage,
+  host: HostName,
+  needs: readonly string[],
+): Step {
   const { name, accepts } = context.topology
   const isShared = accepts?.some(({ code }) => code === 'RB0872') === true
   return {
@@ -85,7 +93,12 @@ function writeMarkerStep(context: Context, target: DirectStorage, host: HostName
   }
 }
 
-function verifyMarkersStep(context: Context, target: DirectStorage, host: HostName, needs: readonly string[]): Step {
+function verifyMarkersStep(
+  context: Context,
+  target: DirectStorage,
+  host: HostName,
+  needs: readonly string[],
+): Step {
   const goal = [seesMarkersCheck(context.topology, target, host, replicaHosts(context.topology))]
   return {
     ...stepDefaults,

@@ -7,11 +7,22 @@ import { nodeIdRef } from '../../docker/swarmFacts.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../docker/unlock.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
-import { pickPrimaryManager, swarmManagerChecks, swarmWorkerChecks, nodeByNameCheck } from '../../ucp/cluster.ts'
+import {
+  pickPrimaryManager,
+  swarmManagerChecks,
+  swarmWorkerChecks,
+  nodeByNameCheck,
+} from '../../ucp/cluster.ts'
 import { askSwarmSettings, SWARM_DEFAULTS } from '../facts.ts'
 import { markIfAlreadyMember } from '../returning.ts'
 import { removeDeadNodes } from './depart.ts'
-import { cancelStuckJoinFirst, joinSwarmStep, SWARM_LISTEN_ADDRESS, withoutUnavailableNodes, buildNodeRequestFields } from './join.ts'
+import {
+  cancelStuckJoinFirst,
+  joinSwarmStep,
+  SWARM_LISTEN_ADDRESS,
+  withoutUnavailableNodes,
+  buildNodeRequestFields,
+} from './join.ts'
 import { demoteToWorkerStep, mapNodesByHostname, promoteWorkerStep } from './roles.ts'
 
 const MANAGERS = 'Swarm managers'
@@ -36,7 +47,9 @@ export const convergeSwarm: Play = ({ topology, facts, after }) => {
   for (const host of spec.managers.filter(manager => manager !== first)) {
     const member = members.get(host)
     entries.push(
-      member?.role === 'worker' ? promoteWorkerStep(member, first, last()) : joinManagerStep(topology, host, first, last()),
+      member?.role === 'worker'
+        ? promoteWorkerStep(member, first, last())
+        : joinManagerStep(topology, host, first, last()),
     )
   }
   const managed = last()
@@ -48,12 +61,24 @@ export const convergeSwarm: Play = ({ topology, facts, after }) => {
   const isFormer = (host: HostName): boolean => members.get(host)?.role === 'manager'
   for (const host of spec.workers.filter(host => !isFormer(host)))
     entries.push(joinWorkerStep(topology, host, first, managed))
-  return [...removalSteps, ...entries, ...configureNodeSteps(spec, first, entries, members), ...settings].map(step =>
-    markIfAlreadyMember(hasStuckJoin(facts, step.host) ? cancelStuckJoinFirst(step) : step, topology, spec, first, facts),
+  return [...removalSteps, ...entries, ...configureNodeSteps(spec, first, entries, members), ...settings].map(
+    step =>
+      markIfAlreadyMember(
+        hasStuckJoin(facts, step.host) ? cancelStuckJoinFirst(step) : step,
+        topology,
+        spec,
+        first,
+        facts,
+      ),
   )
 }
 
-function joinManagerStep(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
+function joinManagerStep(
+  topology: Topology,
+  host: HostName,
+  primary: HostName,
+  needs: readonly StepId[],
+): Step {
   return joinSwarmStep(topology, [host, 'manager'], primary, needs, {
     title: `Join ${host} as a manager`,
     section: MANAGERS,
@@ -63,7 +88,12 @@ function joinManagerStep(topology: Topology, host: HostName, primary: HostName, 
   })
 }
 
-function joinWorkerStep(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
+function joinWorkerStep(
+  topology: Topology,
+  host: HostName,
+  primary: HostName,
+  needs: readonly StepId[],
+): Step {
   return joinSwarmStep(topology, [host, 'worker'], primary, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
@@ -92,7 +122,10 @@ function initSwarmStep(topology: Topology, spec: SwarmSpec, host: HostName, need
     section: MANAGERS,
     host,
     needs,
-    requires: [engineRunningCheck(topology.docker, host), { fact: 'docker.swarm', host, is: { state: 'inactive' } }],
+    requires: [
+      engineRunningCheck(topology.docker, host),
+      { fact: 'docker.swarm', host, is: { state: 'inactive' } },
+    ],
     goal: swarmManagerChecks(host, host),
     run: [postToEngineApi('/swarm/init', JSON.stringify(body), { timeoutSeconds: 60 })],
     withinSeconds: 180,

@@ -6,7 +6,7 @@ import type { Play } from '../../product.ts'
 import { pickPrimaryManager } from '../../ucp/cluster.ts'
 import { type NodeToRemove, findNodesToRemove } from '../../ucp/leavers.ts'
 import { CLEANUP_SCRIPT } from '../../ucp/scripts.ts'
-import { getClusterSectionName, getClusterSpec } from '../swarmIn.ts'
+import { getClusterSectionName, getClusterSpec } from '../clusterSpec.ts'
 
 const SECTION = 'Nodes that leave'
 const LOST = 'Nodes that are lost'
@@ -57,7 +57,13 @@ export const removeLiveNodes: Play = ({ topology, facts, after }) => {
 
 function createRemovalContext(topology: Topology, facts: Facts): RemovalContext | undefined {
   const spec = getClusterSpec(topology)
-  return spec && { product: getClusterSectionName(topology), through: pickPrimaryManager(spec, facts), others: spec.managers }
+  return (
+    spec && {
+      product: getClusterSectionName(topology),
+      through: pickPrimaryManager(spec, facts),
+      others: spec.managers,
+    }
+  )
 }
 
 /** Builds the steps and makes each step depend on the previous step. */
@@ -140,7 +146,11 @@ export function demoteNodeStep(
   }
 }
 
-function drainNodeStep({ product, through }: RemovalContext, { id, name }: NodeToRemove, needs: readonly StepId[]): Step {
+function drainNodeStep(
+  { product, through }: RemovalContext,
+  { id, name }: NodeToRemove,
+  needs: readonly StepId[],
+): Step {
   const tasks: Check = { fact: 'docker.tasks', host: through, args: { id }, is: { running: 0 } }
   return {
     ...stepDefaults,
@@ -242,7 +252,10 @@ function forceRemoveNodeStep(
     section,
     host: through,
     needs,
-    requires: [managerHasQuorumCheck(through), ...(manager || alive ? [nodeDutyCheck(through, id, { manager: false })] : [])],
+    requires: [
+      managerHasQuorumCheck(through),
+      ...(manager || alive ? [nodeDutyCheck(through, id, { manager: false })] : []),
+    ],
     goal: [nodeByIdCheck(through, id, null)],
     run: [{ exec: { argv: ['docker', 'node', 'rm', '--force', id] }, timeoutSeconds: 60 }],
     withinSeconds: 60,

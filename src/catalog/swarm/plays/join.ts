@@ -4,13 +4,13 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { getSwarmOutage, findManagersWithQuorum } from '../../docker/preflight.ts'
-import { removeDeadNodesOp } from '../../docker/refound.ts'
+import { removeDeadNodesOp } from '../../docker/forceNewCluster.ts'
 import { nodeIdRef, joinTokenRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { isIpAddress } from '../../ucp/address.ts'
 import { nodeByNameCheck } from '../../ucp/cluster.ts'
 import { getDataPathInterface } from '../../ucp/networkRules.ts'
-import { type ClusterSpec, getClusterSectionName } from '../swarmIn.ts'
+import { type ClusterSpec, getClusterSectionName } from '../clusterSpec.ts'
 
 export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 
@@ -20,9 +20,13 @@ type Role = 'manager' | 'worker'
  * Returns the spec without locked, failed or pending nodes. Returns undefined if such managers exist and no leader is
  * visible, because initialising a swarm then would create a second swarm.
  */
-export function withoutUnavailableNodes<Spec extends ClusterSpec>(spec: Spec, facts: Facts): Spec | undefined {
+export function withoutUnavailableNodes<Spec extends ClusterSpec>(
+  spec: Spec,
+  facts: Facts,
+): Spec | undefined {
   const isAvailable = (host: HostName): boolean => getSwarmOutage(facts, host) === undefined
-  if (findManagersWithQuorum(spec.managers, facts).length === 0 && !spec.managers.every(isAvailable)) return undefined
+  if (findManagersWithQuorum(spec.managers, facts).length === 0 && !spec.managers.every(isAvailable))
+    return undefined
   return { ...spec, managers: spec.managers.filter(isAvailable), workers: spec.workers.filter(isAvailable) }
 }
 

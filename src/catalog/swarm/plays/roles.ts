@@ -4,18 +4,24 @@ import type { Node } from '../../docker/nodeState.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { swarmManagerChecks, swarmWorkerChecks } from '../../ucp/cluster.ts'
 import { isDifferentNode, listSwarmNodes } from '../../ucp/leavers.ts'
-import type { ClusterSpec } from '../swarmIn.ts'
+import type { ClusterSpec } from '../clusterSpec.ts'
 import { demoteNodeStep, nodeByIdCheck, managerHasQuorumCheck } from './depart.ts'
 
 const SECTION = 'Swarm managers'
 
 /** Returns the swarm's nodes by hostname, without the stale entries of rebuilt hosts. */
 export function mapNodesByHostname(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
-  const current = listSwarmNodes(spec, facts).filter(({ hostname, id }) => !isDifferentNode(facts, hostname, id))
+  const current = listSwarmNodes(spec, facts).filter(
+    ({ hostname, id }) => !isDifferentNode(facts, hostname, id),
+  )
   return new Map(current.map(node => [node.hostname, node]))
 }
 
-export function promoteWorkerStep({ hostname: host, id }: Node, primary: HostName, needs: readonly StepId[]): Step {
+export function promoteWorkerStep(
+  { hostname: host, id }: Node,
+  primary: HostName,
+  needs: readonly StepId[],
+): Step {
   const roleChangeOp = (verb: 'promote' | 'demote') =>
     ({ exec: { argv: ['docker', 'node', verb, id] }, on: primary, timeoutSeconds: 60 }) as const
   return {
@@ -27,7 +33,10 @@ export function promoteWorkerStep({ hostname: host, id }: Node, primary: HostNam
     host,
     needs,
     // Allow a minute, because the node's engine may have just been started.
-    requires: [managerHasQuorumCheck(primary), { ...nodeByIdCheck(primary, id, { state: 'ready' }), withinSeconds: 60 }],
+    requires: [
+      managerHasQuorumCheck(primary),
+      { ...nodeByIdCheck(primary, id, { state: 'ready' }), withinSeconds: 60 },
+    ],
     goal: swarmManagerChecks(host, primary),
     run: [roleChangeOp('promote')],
     withinSeconds: 300,

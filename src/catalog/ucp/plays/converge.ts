@@ -7,7 +7,12 @@ import { hasStuckJoin, getSwarmField } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
 import { removeDeadNodes } from '../../swarm/plays/depart.ts'
-import { cancelStuckJoinFirst, isJoinStep, joinSwarmStep, withoutUnavailableNodes } from '../../swarm/plays/join.ts'
+import {
+  cancelStuckJoinFirst,
+  isJoinStep,
+  joinSwarmStep,
+  withoutUnavailableNodes,
+} from '../../swarm/plays/join.ts'
 import { markIfAlreadyMember } from '../../swarm/returning.ts'
 import { replaceCertificateSteps, isUcpInstalled } from './recertify.ts'
 import { setUcpConfigSteps, addCertificateNameSteps, disableContentTrustSteps } from './settings.ts'
@@ -89,7 +94,9 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
     last = join.id
   }
   // Workers need only the first manager to join [docker/docs: ee/ucp/admin/install/index.md].
-  const workers = ucp.workers.map(host => joinWorkerStep(topology, ucp, host, first, [founded, ...images(host)]))
+  const workers = ucp.workers.map(host =>
+    joinWorkerStep(topology, ucp, host, first, [founded, ...images(host)]),
+  )
   steps.push(...workers)
   const joined = [...(last === founded && workers.length > 0 ? [] : [last]), ...workers.map(step => step.id)]
   const license = ucp.license ? [ensureLicenseStep(ucp, ucp.license, first, joined, facts)] : []
@@ -97,7 +104,11 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
   const settled = license.length > 0 ? license.map(step => step.id) : joined
   const scheduling = topology.dtr ? [enableAdminSchedulingStep(ucp, first, settled)] : []
   const set = scheduling.length > 0 ? scheduling.map(step => step.id) : settled
-  steps.push(...scheduling, ...addCertificateNameSteps(ucp, facts, first, set), ...replaceCertificateSteps(topology, ucp, facts, set))
+  steps.push(
+    ...scheduling,
+    ...addCertificateNameSteps(ucp, facts, first, set),
+    ...replaceCertificateSteps(topology, ucp, facts, set),
+  )
   const done = new Set(trust.map(step => step.id))
   steps.push(
     ...setUcpConfigSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
@@ -111,7 +122,15 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
   }
   return steps
     .map(besideOthers)
-    .map(step => markIfAlreadyMember(isStuck(step.host) ? cancelStuckJoinFirst(step) : step, topology, ucp, first, facts))
+    .map(step =>
+      markIfAlreadyMember(
+        isStuck(step.host) ? cancelStuckJoinFirst(step) : step,
+        topology,
+        ucp,
+        first,
+        facts,
+      ),
+    )
 }
 
 function copyCertificatesStep(
@@ -131,7 +150,10 @@ function copyCertificatesStep(
     goal: [{ fact: 'ucp.certificates', host, is: { ca: ca.sha256, cert: cert.sha256, key: true } }],
     run: [
       { exec: writeCertificateCommand('ca.pem', { file: ca.file, sha256: ca.sha256 }), timeoutSeconds: 60 },
-      { exec: writeCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }), timeoutSeconds: 60 },
+      {
+        exec: writeCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }),
+        timeoutSeconds: 60,
+      },
       { exec: writeCertificateCommand('key.pem', key), timeoutSeconds: 60 },
     ],
     withinSeconds: 5,
@@ -243,7 +265,12 @@ function ensureLicenseStep(
     run:
       lookUpAnswer(askUcpNode(host), facts) === null
         ? []
-        : [{ exec: uploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 }), timeoutSeconds: 120 }],
+        : [
+            {
+              exec: uploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 }),
+              timeoutSeconds: 120,
+            },
+          ],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }

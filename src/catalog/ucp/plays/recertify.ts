@@ -3,11 +3,17 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { backInServiceChecks, waitForPeers } from '../../docker/inService.ts'
-import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/bracket.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { ucpHealthyCheck } from '../cluster.ts'
 import { writeCertificateCommand } from '../commands.ts'
-import { askOwnCertificate, restoreCertificateCommand, certificateServedCheck, backupCertificateCommand, restartControllerCommand } from '../ownCertificate.ts'
+import {
+  askOwnCertificate,
+  restoreCertificateCommand,
+  certificateServedCheck,
+  backupCertificateCommand,
+  restartControllerCommand,
+} from '../ownCertificate.ts'
 import { getUcpVersion } from '../facts.ts'
 
 /** True if UCP is installed on at least one of the playbook's managers. */

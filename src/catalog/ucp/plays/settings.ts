@@ -37,7 +37,10 @@ export function setUcpConfigSteps(
         requires: [ucpHealthyCheck(ucp, primary)],
         goal: [{ ...askUcpConfig(ucp, primary, section), is: { login: 'ok', settings: { [key]: value } } }],
         run: [
-          { exec: setConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp), timeoutSeconds: 120 },
+          {
+            exec: setConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp),
+            timeoutSeconds: 120,
+          },
         ],
         withinSeconds: 60,
         takes: { p50Seconds: 3, p90Seconds: 15 },

@@ -5,8 +5,20 @@ import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { noSurroundingHops, type SurroundingHops, type UpgradePath } from '../../hops.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { askEngine } from '../../docker/preflight.ts'
-import { databasesDownCheck, databasesRunningCheck, ucpHealthyCheck, nodeByNameCheck, ucpVersionCheck } from '../cluster.ts'
-import { runInstallerOp, askBootstrapper, releaseWorkerCommand, upgradeCommand, getWorkerBatchSize } from '../commands.ts'
+import {
+  databasesDownCheck,
+  databasesRunningCheck,
+  ucpHealthyCheck,
+  nodeByNameCheck,
+  ucpVersionCheck,
+} from '../cluster.ts'
+import {
+  runInstallerOp,
+  askBootstrapper,
+  releaseWorkerCommand,
+  upgradeCommand,
+  getWorkerBatchSize,
+} from '../commands.ts'
 import { ucpSpecAtVersion, findUcpUpgradePath } from '../hops.ts'
 import { listSwarmNodes, findUnlistedVoters } from '../leavers.ts'
 import { contentTrustOffCheck } from '../trust.ts'
@@ -18,7 +30,9 @@ export function getOldestUcpVersion(ucp: UcpSpec, facts: Facts): string | undefi
 }
 
 function listUcpVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
-  return [...ucp.managers, ...ucp.workers].flatMap(host => getUcpVersion(host, facts) ?? []).sort(compareVersions)
+  return [...ucp.managers, ...ucp.workers]
+    .flatMap(host => getUcpVersion(host, facts) ?? [])
+    .sort(compareVersions)
 }
 
 /** Returns the upgrade path to the playbook's version, or undefined if UCP is not installed. */
@@ -82,7 +96,8 @@ export function upgradeUcpSteps(
   const route = planUcpUpgradePath(ucp, facts)
   if (route?.kind !== 'hops') return []
   const stoppedManagers = route.versions.length === 0 ? [] : findStoppedManagers(topology, ucp, facts)
-  const steps: Step[] = stoppedManagers.length === 0 ? [] : [waitForManagersStep(ucp, primary, stoppedManagers, after)]
+  const steps: Step[] =
+    stoppedManagers.length === 0 ? [] : [waitForManagersStep(ucp, primary, stoppedManagers, after)]
   // Managers that the playbook does not name also count towards quorum.
   const voters = ucp.managers.length + findUnlistedVoters(topology, facts).length
   let from = getOldestUcpVersion(ucp, facts) ?? ''
@@ -107,7 +122,11 @@ export function upgradeUcpSteps(
 }
 
 /** Splits the workers into upgrade batches, DTR hosts last. Empty if UCP upgrades the workers itself. */
-function splitWorkersIntoBatches({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly (readonly HostName[])[] {
+function splitWorkersIntoBatches(
+  { dtr }: Topology,
+  ucp: UcpSpec,
+  facts: Facts,
+): readonly (readonly HostName[])[] {
   const size = getWorkerBatchSize(ucp)
   if (size === undefined) return []
   const hasReplica = (host: HostName): boolean =>

@@ -1,7 +1,13 @@
 import type { Bytes } from '../../../run/store.ts'
 import { rechunk } from '../../../run/transfer.ts'
 import type { RawStore } from './raw.ts'
-import { rootCauseMessage, type S3Access, type S3Answer, createS3Client, createS3Error } from './s3Requests.ts'
+import {
+  rootCauseMessage,
+  type S3Access,
+  type S3Answer,
+  createS3Client,
+  createS3Error,
+} from './s3Requests.ts'
 
 export interface S3Options extends S3Access {
   readonly endpoint: string
@@ -58,7 +64,11 @@ export function openS3Store(options: S3Options): RawStore {
       let continuation = ''
       do {
         const xml = await list(`delimiter=%2F&prefix=${encodeURIComponent(prefix)}${continuation}`)
-        folders.push(...readXmlElements(xml, 'CommonPrefixes').flatMap(element => readXmlElement(element, 'Prefix') ?? []))
+        folders.push(
+          ...readXmlElements(xml, 'CommonPrefixes').flatMap(
+            element => readXmlElement(element, 'Prefix') ?? [],
+          ),
+        )
         const token = readXmlElement(xml, 'NextContinuationToken')
         continuation = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
       } while (continuation !== '')
@@ -92,11 +102,16 @@ async function uploadObject(
   const uploadPart = async (body: Uint8Array): Promise<void> => {
     if (uploadId === '') {
       uploadId =
-        readXmlElement(requireSuccess(await ask({ method: 'POST', url: `${url}?uploads=` }), failure).text, 'UploadId') ?? ''
+        readXmlElement(
+          requireSuccess(await ask({ method: 'POST', url: `${url}?uploads=` }), failure).text,
+          'UploadId',
+        ) ?? ''
       if (uploadId === '') throw createS3Error(failure, 'no upload was begun')
     }
     const partUrl = `${url}?partNumber=${String(etags.length + 1)}&uploadId=${encodeURIComponent(uploadId)}`
-    etags.push(requireSuccess(await ask({ method: 'PUT', url: partUrl, body }), failure).headers.get('etag') ?? '')
+    etags.push(
+      requireSuccess(await ask({ method: 'PUT', url: partUrl, body }), failure).headers.get('etag') ?? '',
+    )
   }
   const uploadUrl = (): string => `${url}?uploadId=${encodeURIComponent(uploadId)}`
   try {
@@ -123,7 +138,10 @@ async function uploadObject(
     }
     // S3 can respond with status 200 and then report an error in the body.
     if (requireSuccess(completed, failure).text.includes('<Error>'))
-      throw createS3Error(failure, readXmlElement(completed.text, 'Message') ?? 'the parts were not put together')
+      throw createS3Error(
+        failure,
+        readXmlElement(completed.text, 'Message') ?? 'the parts were not put together',
+      )
   } catch (error) {
     if (uploadId !== '') await ask({ method: 'DELETE', url: uploadUrl() }).catch(() => undefined)
     throw error

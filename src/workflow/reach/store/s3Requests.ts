@@ -83,20 +83,28 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ...acces
     let mayBeDone = false
     const waitMs = hasAnswered ? WAIT_MS : FIRST_WAIT_MS
     try {
-      const answer = await sendWithRetries(clock, { isRepeatable: true, waitMs, isPassing: isTransientError }, async () => {
-        try {
-          const response = await attempt()
-          if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
-          return response
-        } catch (error) {
-          if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
-          throw error
-        }
-      })
+      const answer = await sendWithRetries(
+        clock,
+        { isRepeatable: true, waitMs, isPassing: isTransientError },
+        async () => {
+          try {
+            const response = await attempt()
+            if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
+            return response
+          } catch (error) {
+            if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
+            throw error
+          }
+        },
+      )
       hasAnswered ||= answer.status < 400
       return Object.assign(answer, { mayBeDone })
     } catch (error) {
-      throw createS3Error(`${request.method} ${request.url} was not answered`, rootCauseMessage(error), mayBeDone)
+      throw createS3Error(
+        `${request.method} ${request.url} was not answered`,
+        rootCauseMessage(error),
+        mayBeDone,
+      )
     }
   }
   return {

@@ -1,4 +1,9 @@
-import { type BackupSet, archiveFileName, type PartName, parseBackupSet } from '../../../catalog/backup/set.ts'
+import {
+  type BackupSet,
+  archiveFileName,
+  type PartName,
+  parseBackupSet,
+} from '../../../catalog/backup/set.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { readRecord, type Store, type StoredRecord } from '../../../run/store.ts'
 

@@ -49,8 +49,8 @@ it.skipIf(!hasGpg)(
     await expect(all(decryptOpenPgp(of(made.stdout), 'another phrase'))).rejects.toThrow(
       'could not be decrypted',
     )
-    await expect(all(decryptOpenPgp(of(made.stdout.subarray(0, 1000)), 'long enough phrase'))).rejects.toThrow(
-      'could not be decrypted',
-    )
+    await expect(
+      all(decryptOpenPgp(of(made.stdout.subarray(0, 1000)), 'long enough phrase')),
+    ).rejects.toThrow('could not be decrypted')
   },
 )

@@ -1,0 +1,131 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Command, HostName, Op } from '../../plan/step.ts'
+import { getProperty, parseJson, textArg } from '../os/text.ts'
+import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
+
+/** Docker commands used to recover from quorum loss, with sources. A test compares the scripts with this list. */
+export const quorumRecoveryCommands = [
+  {
+    name: 'force-new-cluster',
+    form: 'docker swarm init --force-new-cluster --advertise-addr ADDRESS:2377',
+    source: 'docker/docs engine/swarm/admin_guide.md, ee/admin/disaster-recovery.md',
+    versions: 'all engines with swarm mode',
+  },
+  {
+    name: 'snapshot',
+    form: 'docker swarm update --snapshot-interval 1; docker network create --driver overlay NAME; docker network rm NAME; docker swarm update --snapshot-interval OLD',
+    source:
+      'dockerpac/dr, 6: "force a new Swarm snapshot to happen"; in no manual. The log that still has the old managers is thereby left behind',
+    versions: 'seen with engines of UCP 3.2 and 3.3',
+  },
+  {
+    name: 'node rm',
+    form: 'docker node rm --force NODE, of nodes that are not ready',
+    source: 'docker/docs ee/admin/disaster-recovery.md, dockerpac/dr, 6',
+    versions: 'all engines with swarm mode',
+  },
+] as const
+
+/**
+ * Runs `--force-new-cluster` on address $1 if no leader appears within 15 s. The output contains a join token and is
+ * discarded. Then forces a Raft snapshot, so that a restart does not replay the old manager list.
+ */
+export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
+leads() { docker node ls >/dev/null 2>&1; }
+i=0
+until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
+if ! leads; then
+  docker swarm init --force-new-cluster --advertise-addr "$1:2377" >/dev/null || exit
+  i=0
+  until leads; do i=$((i+1)); [ "$i" -lt 120 ] || { echo 'no leader two minutes after --force-new-cluster' >&2; exit 1; }; sleep 1; done
+fi
+old=$(docker info --format '{{.Swarm.Cluster.Spec.Raft.SnapshotInterval}}') || exit
+[ "$old" -gt 1 ] 2>/dev/null || old=10000
+docker swarm update --snapshot-interval 1 >/dev/null || exit
+docker network rm runbook-temporary >/dev/null 2>&1
+docker network create --driver overlay runbook-temporary >/dev/null && docker network rm runbook-temporary >/dev/null
+made=$?
+docker swarm update --snapshot-interval "$old" >/dev/null && exit "$made"`
+
+/** Stops Docker and its socket unit, which would otherwise restart Docker on the next request. */
+export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null
+exec systemctl stop docker`
+
+/** Leaves a stale swarm, unless the swarm still has a leader after 60 s (a lost quorum is noticed late). */
+export const LEAVE_STALE_SWARM_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
+i=0
+while docker node ls >/dev/null 2>&1; do
+  i=$((i+1))
+  [ "$i" -lt 13 ] || { echo 'this host is a manager of a swarm that has a leader: nothing is cleared'; exit 0; }
+  sleep 5
+done
+[ "$state" = inactive ] || docker swarm leave --force || exit`
+
+/** Removes every node with hostname $1 that is not ready. Runs on a manager. */
+export const REMOVE_DEAD_NODES_SCRIPT = `list=$(docker node ls --format '{{.ID}} {{.Hostname}} {{.Status}}') || exit
+printf '%s\\n' "$list" | while read -r id name state; do
+  [ "$name" = "$1" ] || continue
+  [ "$state" != Ready ] || continue
+  docker node rm --force "$id" || exit
+done`
+
+/** Detects a snapshot interval of 1, which an interrupted quorum recovery can leave behind. */
+export const raftSnapshotFact: Fact<{ readonly eager: boolean }> = {
+  name: 'docker.raft',
+  about:
+    'Whether managers write a snapshot after every change: null on a host that is not a manager or sees no leader, else {eager}.',
+  scope: 'cluster',
+  probe: () => swarmStateFact.probe(undefined),
+  parse(exit) {
+    const parsed = swarmStateFact.parse(exit, undefined)
+    if (parsed === undefined) return undefined
+    if (!parsed?.manager || !parsed.quorum) return null
+    const cluster = getProperty(parseJson(exit.stdout), 'Cluster')
+    const interval = getProperty(getProperty(getProperty(cluster, 'Spec'), 'Raft'), 'SnapshotInterval')
+    return typeof interval === 'number' ? { eager: interval <= 1 } : undefined
+  },
+}
+
+export const nodeCountFact: Fact<{ readonly count: number }> = {
+  name: 'docker.listed',
+  about:
+    'How many nodes a manager lists whose hostnames match args {pattern}, a regular expression: null on a host that is not a manager, else {count}.',
+  scope: 'cluster',
+  probe: () => nodeListFact.probe(undefined),
+  parse(exit, args) {
+    const parsed = nodeListFact.parse(exit, undefined)
+    const wanted = new RegExp(textArg(args, 'pattern'))
+    return parsed && { count: parsed.filter(node => wanted.test(node.hostname)).length }
+  },
+}
+
+/** Checks with a single query that the manager lists none of the given hostnames. */
+export function nodesRemovedCheck(manager: HostName, names: readonly HostName[]): Check {
+  const pattern = `^(${names.map(name => name.replaceAll('.', String.raw`\.`)).join('|')})$`
+  return { fact: nodeCountFact.name, host: manager, args: { pattern }, is: { count: 0 } }
+}
+
+export function forceNewClusterCommand(address: string): Command {
+  return { argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address] }
+}
+
+export function leaveStaleSwarmCommand(): Command {
+  return { argv: ['sh', '-c', LEAVE_STALE_SWARM_SCRIPT, 'runbook-docker-leave-old'] }
+}
+
+export function stopEngineOp(host: HostName): Op {
+  return {
+    exec: { argv: ['sh', '-c', STOP_ENGINE_SCRIPT, 'runbook-docker-halt'] },
+    on: host,
+    timeoutSeconds: 180,
+  }
+}
+
+/** Removes the nodes with this hostname that are not ready from the swarm's node list. */
+export function removeDeadNodesOp(manager: HostName, name: HostName): Op {
+  return {
+    exec: { argv: ['sh', '-c', REMOVE_DEAD_NODES_SCRIPT, 'runbook-docker-forget', name] },
+    on: manager,
+    timeoutSeconds: 120,
+  }
+}

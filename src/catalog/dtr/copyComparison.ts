@@ -1,0 +1,108 @@
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import type { Command } from '../../plan/step.ts'
+import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
+import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
+import { findDirectStorage } from '../storage/target.ts'
+import type { StorageSettings } from './settings.ts'
+
+/** Checks that the operator copied all images to a new path or NFS export, by comparing file names and sizes. */
+
+/** Awk program that counts missing files. Input lines: `n SIZE NAME` (new storage), then `o SIZE NAME` (old). */
+const COUNT_MISSING_AWK = `$1 == "n" { have[$3] = $2; next }
+$1 == "unread" { unread = 1; next }
+{ looked++; if (have[$3] != $2) { missing++; if (first == "") first = $3 } }
+END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n", looked, missing, first }`
+
+/**
+ * Compares the old storage with the new one. An NFS export is mounted read-only in a private mount namespace.
+ * Arguments: LIMIT (a number or 'all'), ID, then 'path' PATH or 'nfs' SERVER EXPORT OPTIONS.
+ * Exits with 3 if the new folder is missing and with 32 if the mount fails.
+ */
+export const compareStorageScript = `most=$1 id=$2; shift 2
+old=$(docker inspect --format '{{range .Mounts}}{{if eq .Destination "/storage"}}{{.Source}}{{end}}{{end}}' "dtr-registry-$id") || exit
+[ -n "$old" ] || { echo "dtr-registry-$id has nothing at /storage" >&2; exit 1; }
+limit=; [ "$most" = all ] || limit='timeout -s KILL 20'
+apart=; [ "$1" != nfs ] || apart='unshare --mount'
+exec $limit $apart sh -c '
+set -u
+sum=$1 most=$2 old=$3 kind=$4 new=$5
+cd "$old" || exit 1
+if [ "$kind" = nfs ]; then
+  mount --make-rprivate / && mount -t nfs -o "\${7:+$7,}ro" "$new:$6" /mnt || exit 32
+  new=/mnt
+fi
+[ -d "$new" ] || exit 3
+names() {
+  # A name that nothing has makes the look at sizes fail, too.
+  { find . -type f ! -name ".runbook-*" ! -path "*/_uploads/*" || echo "?"; } | if [ "$most" = all ]; then cat; else head -n "$most"; fi
+}
+{
+  names | (cd "$new" && xargs -r stat -c "n %s %n" 2>/dev/null)
+  names | xargs -r stat -c "o %s %n" || echo unread
+} | awk "$sum"' "$0" ${shellQuote(COUNT_MISSING_AWK)} "$most" "$old" "$@"`
+
+function shellQuote(text: string): string {
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`
+}
+
+/** Number of files to compare while planning. All files are compared right before the switch. */
+const SAMPLE_SIZE = 500
+
+/** Numbers of checked and missing files with the first missing name, or a failure to mount the new storage. */
+export type CopyComparison =
+  | { readonly looked: number; readonly missing: number; readonly first: string }
+  | { readonly mounted: false; readonly missing?: never }
+
+export const copyComparisonFact: Fact<CopyComparison> = {
+  name: 'dtr.copied',
+  about:
+    "Whether the registry's files are also in another storage, with the same size, args {id, target}: null if its folder does not exist, {mounted: false}, else {looked, missing, first}: how many files were checked, how many are missing there, and one of these.",
+  scope: 'cluster',
+  probe: args =>
+    compareStorageCommand(SAMPLE_SIZE, textArg(args, 'id'), getProperty(args, 'target') as readonly string[]),
+  parse(exit) {
+    if (exit.code === 3) return null
+    // The mount failed. The plan may still install the NFS client, so this is not an error yet.
+    if (exit.code === 32) return { mounted: false }
+    const result = parseKeyValueLines(exit.stdout)
+    if (exit.code !== 0 || result.get('end') !== '1') return undefined
+    return {
+      looked: Number(result.get('looked')),
+      missing: Number(result.get('missing')),
+      first: result.get('first') ?? '',
+    }
+  },
+}
+
+function compareStorageCommand(limit: number | 'all', id: string, target: readonly string[]): Command {
+  return { argv: ['sh', '-c', compareStorageScript, 'runbook-dtr-copied', String(limit), id, ...target] }
+}
+
+/** Returns the query that compares both storages; undefined unless `to` is a path or NFS export. */
+export function askCopyComparison(
+  storage: StorageSpec,
+  { host, id }: ReplicaSpec,
+): Question<CopyComparison> | undefined {
+  const target = storageTargetArgs(storage)
+  return target && factQuery(copyComparisonFact, host, { id, target })
+}
+
+/** True if the copy can be verified: both storages are folders, and the comparison returned a result. */
+export function canVerifyCopy(
+  currentStorage: StorageSettings | undefined,
+  result: CopyComparison | null | undefined,
+): boolean {
+  return result !== undefined && ['local', 'path', 'nfs'].includes(currentStorage?.kind ?? '')
+}
+
+/** Builds the command that compares every file instead of a sample. */
+export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {
+  const target = storageTargetArgs(storage)
+  return target && compareStorageCommand('all', replica.id, target)
+}
+
+function storageTargetArgs(storage: StorageSpec): readonly string[] | undefined {
+  const target = findDirectStorage(storage)
+  if (target?.kind === 'path') return ['path', target.path]
+  return target?.kind === 'nfs' ? ['nfs', target.server, target.export, target.options] : undefined
+}

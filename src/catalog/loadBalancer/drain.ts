@@ -1,0 +1,299 @@
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { Check, HostName, Op } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  askBalancer,
+  askExternalMembers,
+  fillPlaceholders,
+  memberListedCheck,
+  labelExternalCommand,
+  serversInStateCheck,
+} from './facts.ts'
+import { activateConfigOps } from './plays/managed.ts'
+import { type ExternalSpec, isMainPool, type ManagedSpec, type Pool, listPools } from './pools.ts'
+import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
+import type { RuntimeApi } from './program.ts'
+import { findRuntimeApi, programs } from './programs.ts'
+
+/**
+ * Returns operations that drain a host from every pool of the playbook: through the balancer's runtime API, by reloading with the server
+ * marked down, or with the external balancer's `remove` command. Open connections continue.
+ */
+export function drainHostOps(topology: Topology, host: HostName): readonly Op[] {
+  return switchHostOps(topology, host, 'out')
+}
+
+export function isPoolMember(topology: Topology, host: HostName): boolean {
+  return listPoolsOfHost(topology, host).length > 0
+}
+
+function listPoolsOfHost(topology: Topology, host: HostName): readonly Pool[] {
+  return listPools(topology).filter(pool => pool.servers.some(server => server.host === host))
+}
+
+/** Returns checks that the host is drained. Empty if the balancer does not report server states. */
+export function hostDrainedChecks(topology: Topology, host: HostName): readonly Check[] {
+  const spec = topology.loadBalancer
+  const runtime = spec && findRuntimeApi(spec)
+  if (!runtime || spec.kind === 'external') return []
+  const hostPools = listPoolsOfHost(topology, host)
+  return spec.hosts.map(on => serversInStateCheck(runtime, on, hostPools, 'drain', host))
+}
+
+/** Returns operations that re-enable a drained host and, if the balancer reports server states, wait until the host is up. */
+export function enableHostOps(topology: Topology, host: HostName): readonly Op[] {
+  return switchHostOps(topology, host, 'in')
+}
+
+function switchHostOps(topology: Topology, host: HostName, direction: 'in' | 'out'): readonly Op[] {
+  const spec = topology.loadBalancer
+  const hostPools = listPoolsOfHost(topology, host)
+  if (!spec || hostPools.length === 0) return []
+  if (spec.kind === 'external') {
+    return hostPools.filter(isMainPool).flatMap(pool => switchExternalMemberOps(spec, pool, host, direction))
+  }
+  const { runtime } = programs[spec.kind]
+  return spec.hosts.flatMap((on): readonly Op[] => {
+    if (!runtime)
+      return activateConfigOps(renderBalancerConfig(topology, spec, direction === 'out' ? [host] : []), on)
+    const servers = hostPools.map(pool => `${pool.name}/${host}`)
+    const state = direction === 'out' ? 'drain' : 'ready'
+    return [
+      { ...runtime.setState(state, servers), on },
+      {
+        await: [serversInStateCheck(runtime, on, hostPools, direction === 'out' ? 'drain' : 'up', host)],
+        withinSeconds: direction === 'out' ? 10 : 120,
+      },
+    ]
+  })
+}
+
+function switchExternalMemberOps(
+  spec: ExternalSpec,
+  pool: Pool,
+  host: HostName,
+  direction: 'in' | 'out',
+): readonly Op[] {
+  const server = pool.servers.find(candidate => candidate.host === host)
+  if (!server) return []
+  const op = externalCommandOp(
+    spec,
+    direction === 'in' ? 'add' : 'remove',
+    { product: pool.product, ...server },
+    host,
+  )
+  return direction === 'in'
+    ? [op, { await: [memberListedCheck(spec, pool.product, host)], withinSeconds: 60 }]
+    : [op]
+}
+
+type PoolProduct = Pool['product']
+
+/**
+ * Returns operations that drain a host from the running balancers and wait for its transfers to finish. Uses the observed pools, so it also
+ * works for a host that the playbook no longer lists.
+ */
+export function takeOutOfBalancers(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  products: readonly PoolProduct[] = ['dtr'],
+): readonly Op[] {
+  const spec = topology.loadBalancer
+  if (spec === undefined) return []
+  if (spec.kind === 'external')
+    return listExternalMemberships(topology, spec, facts, host, products).map(member =>
+      externalCommandOp(spec, 'remove', member, host),
+    )
+  const { runtime } = programs[spec.kind]
+  return spec.hosts.flatMap((on): readonly Op[] => {
+    if (!runtime)
+      return isPresumedMember(topology, spec, facts, on, host, products)
+        ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), on)
+        : []
+    const servers = listServersOfHost(runtime, facts, on, host, products)
+    if (servers.length === 0) return []
+    return [
+      { ...runtime.setState('drain', servers), on },
+      { ...runtime.waitUntilIdle(servers, TRANSFERS_SECONDS), on },
+    ]
+  })
+}
+
+/** Returns operations that undo `takeOutOfBalancers` and wait until the host gets clients again. */
+export function putBackIntoBalancers(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  products: readonly PoolProduct[] = ['dtr'],
+): readonly Op[] {
+  const spec = topology.loadBalancer
+  if (spec === undefined) return []
+  if (spec.kind === 'external')
+    return listExternalMemberships(topology, spec, facts, host, products).flatMap((member): readonly Op[] => [
+      externalCommandOp(spec, 'add', member, host),
+      { await: [memberListedCheck(spec, member.product, host)], withinSeconds: 60 },
+    ])
+  const { runtime } = programs[spec.kind]
+  return spec.hosts.flatMap((on): readonly Op[] => {
+    if (!runtime)
+      return isPresumedMember(topology, spec, facts, on, host, products)
+        ? activateConfigOps(renderBalancerConfig(topology, spec), on)
+        : []
+    const servers = listServersOfHost(runtime, facts, on, host, products)
+    if (servers.length === 0) return []
+    // Do not wait for servers that were already down before the drain.
+    const serverStates = lookUpAnswer(factQuery(runtime.fact, on), facts)?.servers
+    const up = servers
+      .map(server => server.split('/')[0] ?? '')
+      .filter(pool => serverStates?.[pool]?.[host] !== 'down')
+    const expected = Object.fromEntries(up.map(pool => [pool, { [host]: 'up' }]))
+    const servesAgain: Check = { ...factQuery(runtime.fact, on), is: { servers: expected } }
+    return [
+      { ...runtime.setState('ready', servers), on },
+      ...(up.length === 0 ? [] : [{ await: [servesAgain], withinSeconds: 120 }]),
+    ]
+  })
+}
+
+/**
+ * Returns checks that the running balancers send clients to a host. A step that drains a host needs them in its goal, or `resume` would count
+ * the step as done while the host is still drained. Empty if the balancer does not report server states.
+ */
+export function inServiceChecks(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  products: readonly PoolProduct[] = ['dtr'],
+): readonly Check[] {
+  const spec = topology.loadBalancer
+  if (spec === undefined) return []
+  if (spec.kind === 'external')
+    return products
+      .filter(product => Object.keys(lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}).length > 0)
+      .map(product => memberListedCheck(spec, product, host))
+  const { runtime } = programs[spec.kind]
+  if (!runtime) return []
+  return spec.hosts.flatMap((on): readonly Check[] => {
+    const names = listServersOfHost(runtime, facts, on, host, products)
+      .map(server => server.split('/')[0] ?? '')
+      .filter(pool => !isBalancerCutOff(runtime, spec.hosts, facts, on, pool))
+    const servers = Object.fromEntries(names.map(pool => [pool, { [host]: 'up' }]))
+    return names.length === 0 ? [] : [{ ...factQuery(runtime.fact, on), is: { servers } }]
+  })
+}
+
+/** True if this balancer reaches no server of the pool while another balancer does. Waiting for a server to come up there is pointless. */
+export function isBalancerCutOff(
+  runtime: RuntimeApi,
+  balancers: readonly HostName[],
+  facts: Facts,
+  on: HostName,
+  pool: string,
+): boolean {
+  const reachesAny = (balancer: HostName): boolean =>
+    Object.values(lookUpAnswer(factQuery(runtime.fact, balancer), facts)?.servers[pool] ?? {}).includes('up')
+  return !reachesAny(on) && balancers.some(reachesAny)
+}
+
+/** Returns `pool/host` for each pool of the running balancer that has the host. Sorted, so that live and saved facts give the same plan. */
+function listServersOfHost(
+  runtime: RuntimeApi,
+  facts: Facts,
+  on: HostName,
+  host: HostName,
+  products: readonly PoolProduct[],
+): readonly string[] {
+  return Object.entries(lookUpAnswer(factQuery(runtime.fact, on), facts)?.servers ?? {})
+    .filter(
+      ([pool, states]) => products.some(product => pool.startsWith(product)) && states[host] !== undefined,
+    )
+    .map(([pool]) => `${pool}/${host}`)
+    .sort()
+}
+
+/** For balancers that do not report their servers: true if the balancer is running and the playbook suggests that it serves the host. */
+function isPresumedMember(
+  topology: Topology,
+  spec: ManagedSpec,
+  facts: Facts,
+  on: HostName,
+  host: HostName,
+  products: readonly PoolProduct[],
+): boolean {
+  if (!lookUpAnswer(askBalancer(spec.kind, on), facts)) return false
+  if (products.every(product => product === 'dtr')) return topology.loadBalancer?.dtr !== undefined
+  return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
+}
+
+interface ExternalMember {
+  readonly product: PoolProduct
+  readonly address: string
+  readonly port: number
+}
+
+/** Returns the entries that the external balancer currently lists for a host. */
+function listExternalMemberships(
+  topology: Topology,
+  spec: ExternalSpec,
+  facts: Facts,
+  host: HostName,
+  products: readonly PoolProduct[],
+): readonly ExternalMember[] {
+  const address = topology.hosts[host]?.address ?? host
+  return products
+    .filter(product => lookUpAnswer(askExternalMembers(spec, product), facts)?.[host])
+    .map(product => ({ product, address, port: findServerPort(topology, product, host) }))
+}
+
+export function externalCommandOp(
+  spec: ExternalSpec,
+  verb: 'add' | 'remove',
+  member: ExternalMember,
+  host: HostName,
+): Op {
+  const args = fillPlaceholders(spec[verb], { ...member, host })
+  return {
+    exec: { argv: labelExternalCommand(verb, member.product, host, args) },
+    timeoutSeconds: 120,
+    on: spec.host,
+  }
+}
+
+/** Returns operations that load the topology's pools into the running balancers and re-enable the host. */
+export function reloadAndEnableOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
+  const spec = topology.loadBalancer
+  if (!spec?.dtr) return []
+  if (spec.kind === 'external') return enableHostOps(topology, host)
+  const { runtime } = programs[spec.kind]
+  return spec.hosts.flatMap((on): readonly Op[] => {
+    if (!lookUpAnswer(askBalancer(spec.kind, on), facts)) return []
+    const reload = activateConfigOps(renderBalancerConfig(topology, spec), on)
+    if (!runtime) return reload
+    const hostPools = listPoolsOfHost(topology, host)
+    const servers = hostPools.map(pool => `${pool.name}/${host}`)
+    return [
+      ...reload,
+      { ...runtime.setState('ready', servers), on },
+      { await: [serversInStateCheck(runtime, on, hostPools, 'up', host)], withinSeconds: 120 },
+    ]
+  })
+}
+
+/** Returns checks that the running balancers have loaded the topology's configuration. */
+export function reloadedChecks(topology: Topology, facts: Facts): readonly Check[] {
+  const spec = topology.loadBalancer
+  if (!spec?.dtr || spec.kind === 'external') return []
+  return spec.hosts
+    .filter(on => lookUpAnswer(askBalancer(spec.kind, on), facts))
+    .flatMap(on => configLoadedChecks(on, spec, renderBalancerConfig(topology, spec)))
+}
+
+/** Time allowed for open transfers to finish before a replica is stopped. */
+const TRANSFERS_SECONDS = 120
+
+function findServerPort({ dtr, registry, ucp }: Topology, product: PoolProduct, host: HostName): number {
+  if (product === 'registry') return registry?.port ?? 443
+  if (product === 'ucp') return ucp?.controllerPort ?? 443
+  return dtr?.replicas.find(replica => replica.host === host)?.httpsPort ?? 443
+}

@@ -1,0 +1,57 @@
+import { createHash } from 'node:crypto'
+import type { Check, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { needsStickyClients } from '../storage/lookupCache.ts'
+import { askBalancer } from './facts.ts'
+import { type ManagedSpec, type Pool, listPools } from './pools.ts'
+import { serviceRunningCheck } from '../os/steps.ts'
+import type { ConfigText } from './program.ts'
+import { type ProgramName, programs } from './programs.ts'
+
+/** A balancer's configuration file, with the paths and the command needed to install it. */
+export interface RenderedConfig extends ConfigText {
+  readonly service: ProgramName
+  readonly config: string
+  readonly candidate: string
+  /** Command that tests the candidate file. */
+  readonly test: readonly string[]
+}
+
+/**
+ * Renders the configuration of the playbook's balancer.
+ * @param down hosts to mark as down, for programs that cannot drain servers at run time
+ * @param allPools replaces the playbook's pools during a rolling change
+ */
+export function renderBalancerConfig(
+  topology: Topology,
+  spec: ManagedSpec,
+  down: readonly HostName[] = [],
+  allPools: readonly Pool[] = listPools(topology),
+): RenderedConfig {
+  const sticky = needsStickyClients(topology)
+  const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
+  const program = programs[spec.kind]
+  const { config, candidate } = program.paths
+  const hasSharedAddress = spec.address !== undefined
+  return {
+    service: spec.kind,
+    ...program.renderConfig({ cluster: topology.name, pools: balanced, down, hasSharedAddress }),
+    config,
+    candidate,
+    test: [...program.testCommand, candidate],
+  }
+}
+
+/** Returns checks that the file is in place, the service is running and enabled, and the process has loaded this configuration. */
+export function configLoadedChecks(
+  host: HostName,
+  spec: ManagedSpec,
+  rendering: RenderedConfig,
+): readonly Check[] {
+  const sha256 = createHash('sha256').update(rendering.text).digest('hex')
+  return [
+    { fact: 'os.file', host, args: { path: rendering.config }, is: { kind: 'file', sha256 } },
+    serviceRunningCheck(host, rendering.service),
+    { ...askBalancer(spec.kind, host), is: { description: rendering.description } },
+  ]
+}

@@ -1,0 +1,92 @@
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import { parseFactKey } from '../../plan/factChanges.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../index.ts'
+import type { RecipePart } from './products.ts'
+import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
+import { askNodes } from '../docker/swarmFacts.ts'
+
+/** Finding codes that a recovery ignores: upgrades, settings and members missing from the playbook. */
+const IGNORED_FINDING_CODES = [
+  ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
+  ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
+  // A locked, failed or reconnecting node must not block a registry repair.
+  ...['RB0810', 'RB0811', 'RB0812'],
+  // Recipes check for stopped Docker Engines themselves (RB0863), and some must leave them stopped.
+  ...['RB1101', 'RB1102'],
+  // Findings about storage and settings. The step that writes the storage marker still refuses unknown hosts.
+  ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
+  // A lost member must not be reported as a former member.
+  'RB1054',
+]
+
+/** Marks lost hosts as down in the node lists. Swarm still reports a dead node as ready for about 15 seconds. */
+function markLostNodesDown(facts: Facts, lost: readonly HostName[]): Facts {
+  if (lost.length === 0) return facts
+  return new Map(
+    [...facts].map(([key, value]) => {
+      const { question, host } = parseFactKey(key)
+      const nodes = question === 'docker.nodes' && lookUpAnswer(askNodes(host), facts)
+      if (!nodes) return [key, value]
+      return [key, nodes.map(node => (lost.includes(node.hostname) ? { ...node, state: 'down' } : node))]
+    }),
+  )
+}
+
+/** Reuses the steps of `runbook apply`, limited to the given step kinds and to the hosts that are not lost. */
+export function reuseApplySteps(
+  kinds: { readonly [product: string]: readonly string[] },
+  lost: readonly HostName[],
+  narrow: (topology: Topology, facts: Facts) => Topology = topology => topology,
+): readonly RecipePart[] {
+  const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lost)
+  const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
+    narrow(withRunningUcpVersion(withoutLost(topology), facts), facts)
+  return products.flatMap((product): readonly RecipePart[] => {
+    const allowedKinds = kinds[product.name]
+    if (!allowedKinds) return []
+    const isWanted = (topology: Topology): boolean => product.wanted(topology)
+    // Prefer the 'present' play, which starts an outdated Docker Engine without upgrading it.
+    const play = product.plays['present'] ?? product.plays.converge
+    return [
+      {
+        of: product.name,
+        asks: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
+        play: context => {
+          const topology = effectiveTopology(context.topology, context.facts)
+          const facts = markLostNodesDown(context.facts, lost)
+          return isWanted(topology)
+            ? filterStepsByKind(play({ ...context, topology, facts }), allowedKinds)
+            : []
+        },
+        quorums: (topology, facts) =>
+          isWanted(withoutLost(topology)) ? product.quorums(effectiveTopology(topology, facts), facts) : [],
+        findings: (topology, facts): readonly Finding[] =>
+          isWanted(withoutLost(topology))
+            ? product
+                .findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lost))
+                .filter(({ code }) => !IGNORED_FINDING_CODES.includes(code))
+            : [],
+      },
+    ]
+  })
+}
+
+/** Step kinds that prepare a bare host for joining the cluster. */
+export const hostSetupKinds = {
+  os: [],
+  docker: ['docker.install', 'docker.start'],
+  images: ['images.pull', 'images.load'],
+} as const
+/** Step kinds that restore the registry's membership. */
+export const registryMembershipKinds = [
+  'dtr.clear',
+  'dtr.start',
+  'dtr.login',
+  'dtr.remove',
+  'dtr.destroy',
+  'dtr.join',
+  'dtr.whole',
+] as const

@@ -1,0 +1,60 @@
+import type { Check, HostName, Value } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { serviceRunningCheck } from '../os/steps.ts'
+import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
+import { configFile, registrySecrets } from './config.ts'
+import { askMember, seesTestImageCheck, usersMatchCheck } from './facts.ts'
+import { registryPaths, UNIT } from './paths.ts'
+import { renderUnit } from './unit.ts'
+
+export interface MemberFile {
+  readonly path: string
+  readonly mode: string
+  readonly content: Value
+}
+
+/** The files of a member, in the order in which they are written. */
+export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostName): readonly MemberFile[] {
+  const { certificates, tokenServer: { rootCertBundle, jwks } = {}, image } = spec
+  return [
+    ...(certificates === undefined
+      ? []
+      : [
+          { path: registryPaths.certificate, mode: '0644', content: certificates.cert },
+          { path: registryPaths.key, mode: '0600', content: certificates.key },
+        ]),
+    ...(rootCertBundle
+      ? [{ path: registryPaths.tokenCertificates, mode: '0644', content: rootCertBundle }]
+      : []),
+    ...(jwks ? [{ path: registryPaths.tokenKeys, mode: '0644', content: jwks }] : []),
+    ...(image === undefined
+      ? [{ path: registryPaths.secrets, mode: '0600', content: registrySecrets(topology, spec) }]
+      : []),
+    configFile(topology, spec),
+    { path: registryPaths.unit, mode: '0644', content: renderUnit(topology, spec, host) },
+  ]
+}
+
+/** Builds a check that the member runs the wanted version with its current files and accepts pushes. */
+export function memberReadyCheck(spec: RegistrySpec, host: HostName): Check {
+  return { ...askMember(spec, host), is: { asWanted: true, loaded: true, readOnly: false, serves: true } }
+}
+
+/** Builds a check that the member's last restart was not interrupted. */
+export function restartFinishedCheck(host: HostName): Check {
+  return { fact: 'os.file', host, args: { path: registryPaths.unfinished }, is: null }
+}
+
+/** Returns checks that a member matches the playbook, regardless of balancers and other members. */
+export function memberChecks(topology: Topology, spec: RegistrySpec, host: HostName): readonly Check[] {
+  return [
+    ...memberFiles(topology, spec, host).map(({ path, mode, content }) =>
+      buildFileContentCheck({ path, mode }, content, host),
+    ),
+    ...(spec.users === undefined ? [] : [usersMatchCheck(host, spec.users)]),
+    serviceRunningCheck(host, UNIT),
+    memberReadyCheck(spec, host),
+    ...(spec.mirrorOf === undefined ? [seesTestImageCheck(topology, spec, host, host)] : []),
+    restartFinishedCheck(host),
+  ]
+}

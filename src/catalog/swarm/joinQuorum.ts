@@ -1,0 +1,68 @@
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { classifyNodeState } from '../docker/nodeState.ts'
+import { askEngine, getSwarmOutage, describeSwarmRecovery } from '../docker/preflight.ts'
+import { findNodesToRemove, listSwarmNodes } from '../ucp/leavers.ts'
+import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
+
+/**
+ * Reports a manager join that would endanger quorum because another manager is down. A joining manager counts as a
+ * voter before it is up, so a failed join would lose the quorum permanently.
+ */
+export function checkJoinKeepsQuorum(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
+  const deadIds = findNodesToRemove(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
+  const voters = listSwarmNodes(spec, facts).filter(
+    node => node.role === 'manager' && !deadIds.includes(node.id),
+  )
+  const names = voters.map(node => node.hostname)
+  const joining = spec.managers.find(
+    host => !names.includes(host) && getSwarmOutage(facts, host) === undefined,
+  )
+  if (joining === undefined) return []
+  // A reachable, unlocked manager listed before the joining host is restored by an earlier step.
+  const comesBack = (name: HostName): boolean =>
+    spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
+    lookUpAnswer(askEngine(topology, name), facts) !== undefined &&
+    getSwarmOutage(facts, name) === undefined
+  const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
+    voters
+      .filter(node => classifyNodeState(node) === state)
+      .map(node => node.hostname)
+      .filter(name => !comesBack(name))
+  const [down, unknown] = [managersInState('down'), managersInState('unknown')]
+  const up = voters.length - down.length - unknown.length
+  const needed = Math.floor((voters.length + 1) / 2) + 1
+  if (down.length + unknown.length === 0 || up >= needed) return []
+  const reason = [
+    ...(down.length > 0 ? [`${down.join(', ')} ${down.length === 1 ? 'is' : 'are'} down`] : []),
+    ...(unknown.length > 0
+      ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
+      : []),
+  ].join(' and ')
+  const gone = down.filter(name => getSwarmOutage(facts, name) === undefined)
+  const listed = gone.join(', ')
+  return [
+    {
+      code: 'RB0827',
+      severity: 'error',
+      message: `${joining} is to join as a manager while ${reason}: until it is up, ${up} of ${voters.length + 1} managers would be there, and ${needed} are needed`,
+      path: [getClusterSectionName(topology), 'managers'],
+      host: joining,
+      help: [
+        ...describeSwarmRecovery(facts, down, getClusterSectionName(topology)),
+        ...(unknown.length > 0 ? ['the node states should be known within a minute: try again then'] : []),
+        ...(gone.length > 0
+          ? [
+              `bring ${listed} back first; where that is impossible, write 'absent: {nodes: [${listed}]}': ${joining} then joins after the dead managers are removed`,
+            ]
+          : []),
+      ].join('; '),
+    },
+  ]
+}

@@ -1,0 +1,163 @@
+import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { FATAL_LINE } from '../../docker/api.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
+import {
+  removeDeadNodesOp,
+  leaveStaleSwarmCommand,
+  nodesRemovedCheck,
+  forceNewClusterCommand,
+} from '../../docker/forceNewCluster.ts'
+import { stepDefaults, enableAndStartOps } from '../../os/steps.ts'
+import { ucpHealthyCheck, nodeByNameCheck } from '../../ucp/cluster.ts'
+import { clearManagerCommand } from '../../ucp/repair.ts'
+import { getClusterSectionName } from '../clusterSpec.ts'
+import { joinSwarmOp } from './join.ts'
+
+export const SURVIVOR_SECTION = 'One manager alone'
+const REJOIN_SECTION = 'Managers that come back'
+
+/** The surviving manager from which the swarm is rebuilt. */
+export interface SurvivingManager {
+  readonly topology: Topology
+  readonly host: HostName
+}
+
+export const seesLeaderCheck = (host: HostName): Check => ({
+  fact: 'docker.swarm',
+  host,
+  is: { state: 'active', manager: true, quorum: true },
+})
+
+/** Makes a host leave its stale swarm and removes UCP's leftovers. Does nothing if that swarm has a leader. */
+export function leaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
+  return {
+    exec: ucp ? clearManagerCommand() : leaveStaleSwarmCommand(),
+    timeoutSeconds: 600,
+    failsOn: FATAL_LINE,
+  }
+}
+
+/** Rebuilds the swarm from one manager. Other running managers lack a quorum and are wiped later. */
+export function forceNewClusterStep({ topology, host }: SurvivingManager, needs: readonly StepId[]): Step {
+  return {
+    ...stepDefaults,
+    id: `docker.refound@${host}`,
+    kind: 'docker.refound',
+    title: `Re-create the swarm with ${host} as its only manager`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    // The script itself checks for a leader, since a single check could hit an election. The state is not checked,
+    // because a manager restarted alone is "pending". Later steps need UCP's database containers.
+    requires: [
+      { fact: 'docker.swarm', host, is: { manager: true } },
+      ...(topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []).map(name => ({
+        fact: 'docker.container',
+        host,
+        args: { name },
+        is: {},
+      })),
+    ],
+    run: [{ exec: forceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
+    goal: [seesLeaderCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
+    withinSeconds: 120,
+    risk: 'irreversible',
+    takes: { p50Seconds: 30, p90Seconds: 180 },
+  }
+}
+
+export function removeLostManagersStep(
+  { topology, host }: SurvivingManager,
+  lostManagers: readonly HostName[],
+  needs: readonly StepId[],
+): Step {
+  const section = getClusterSectionName(topology)
+  return {
+    ...stepDefaults,
+    id: `${section}.forget@${host}`,
+    kind: `${section}.forget`,
+    title: `Remove ${lostManagers.join(', ')} from the swarm's list of nodes; clear each disk before it joins again`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    requires: [seesLeaderCheck(host)],
+    run: lostManagers.map(name => removeDeadNodesOp(host, name)),
+    goal: [nodesRemovedCheck(host, lostManagers)],
+    withinSeconds: 60,
+    risk: 'irreversible',
+    takes: { p50Seconds: 5, p90Seconds: 30 },
+  }
+}
+
+/**
+ * Wipes the old swarm from a former manager and joins it again. This is a single step so that only one former manager
+ * runs at a time: two of them could revive the old swarm.
+ */
+export function rejoinManagerStep(
+  { topology, host: primary }: SurvivingManager,
+  host: HostName,
+  needs: readonly StepId[],
+): Step {
+  const { ucp } = topology
+  const section = getClusterSectionName(topology)
+  const startOps = enableAndStartOps('docker', 300)
+  const healthChecks = (manager: HostName): readonly Check[] => (ucp ? [ucpHealthyCheck(ucp, manager)] : [])
+  return {
+    ...stepDefaults,
+    id: `${section}.rejoin@${host}`,
+    kind: `${section}.rejoin`,
+    title: `Remove the old swarm from ${host}, join it as a manager and wait until ${ucp ? 'its UCP is healthy' : 'the others reach it'}`,
+    section: REJOIN_SECTION,
+    host,
+    needs,
+    requires: [seesLeaderCheck(primary), ...healthChecks(primary)],
+    run: [
+      ...startOps,
+      { await: [engineRunningCheck(topology.docker, host)], withinSeconds: 120 },
+      leaveStaleSwarmOp(topology),
+      removeDeadNodesOp(primary, host),
+      joinSwarmOp(topology, host, primary, 'manager'),
+    ],
+    // These checks can all be evaluated while the host's engine is still stopped.
+    goal: [
+      engineRunningCheck(topology.docker, host),
+      nodeByNameCheck(primary, host, {
+        role: 'manager',
+        state: 'ready',
+        reachability: 'reachable',
+        doubles: 0,
+      }),
+      ...healthChecks(host),
+    ],
+    // When resuming after a timeout, a host that has joined but is slow to become healthy is not wiped again.
+    ...(ucp && { mayFollow: { checks: healthChecks(host), hosts: [host] } }),
+    // A join can take five minutes, even after the engine has reported a timeout.
+    withinSeconds: 900,
+    risk: 'irreversible',
+    takes: { p50Seconds: 180, p90Seconds: 600 },
+  }
+}
+
+/** Waits for the workers, which keep their membership and reconnect to the surviving manager. */
+export function waitForWorkersStep(
+  { topology, host }: SurvivingManager,
+  workers: readonly HostName[],
+  needs: readonly StepId[],
+): Step {
+  const section = getClusterSectionName(topology)
+  const goal = workers.map(name => nodeByNameCheck(host, name, { role: 'worker', state: 'ready' }))
+  return {
+    ...stepDefaults,
+    id: `${section}.nodesBack@${host}`,
+    kind: `${section}.nodesBack`,
+    title: `Wait until ${workers.length === 1 ? '1 worker is' : `${workers.length} workers are`} ready again`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    run: [{ await: goal, withinSeconds: 600 }],
+    goal,
+    withinSeconds: 10,
+    takes: { p50Seconds: 10, p90Seconds: 300 },
+  }
+}

@@ -1,0 +1,80 @@
+import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { UcpSpec } from '../../../playbook/topology.ts'
+import { engineRunningCheck } from '../../docker/engine.ts'
+import { unlockKeyRef, withSwarmUnlock } from '../../docker/unlock.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import {
+  type SurvivingManager,
+  SURVIVOR_SECTION,
+  seesLeaderCheck,
+} from '../../swarm/plays/forceNewCluster.ts'
+import { databasesRunningCheck, ucpHealthyCheck } from '../cluster.ts'
+import { nodeAddressRef, repairAuthStoreCommand, rebuildEtcdCommand } from '../repair.ts'
+
+/** The surviving manager on which UCP's databases are repaired. */
+export interface DatabaseRepairContext extends SurvivingManager {
+  readonly ucp: UcpSpec
+  /** Repository prefix of the running UCP images, e.g. 'docker'. */
+  readonly repository: string
+  readonly version: string
+}
+
+const etcdHealthyCheck = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
+
+/** Rebuilds UCP's etcd as a single-member cluster after quorum loss. */
+export function rebuildEtcdStep(
+  { host, repository, version }: DatabaseRepairContext,
+  needs: readonly StepId[],
+): Step {
+  return {
+    ...stepDefaults,
+    id: `ucp.etcd@${host}`,
+    kind: 'ucp.etcd',
+    title: `Make UCP's etcd on ${host} a cluster of one`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    requires: [seesLeaderCheck(host), { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} }],
+    run: [
+      {
+        exec: rebuildEtcdCommand(`${repository}/ucp-etcd:${version}`, unlockKeyRef(host)),
+        timeoutSeconds: 900,
+      },
+    ],
+    goal: [etcdHealthyCheck(host)],
+    withinSeconds: 300,
+    risk: 'irreversible',
+    takes: { p50Seconds: 60, p90Seconds: 300 },
+  }
+}
+
+/** Reduces UCP's auth store to one replica, then restarts Docker so that all UCP containers reconnect. */
+export function repairAuthStoreStep(alone: DatabaseRepairContext, needs: readonly StepId[]): Step {
+  const { topology, ucp, host, repository, version } = alone
+  return {
+    ...stepDefaults,
+    id: `ucp.authStore@${host}`,
+    kind: 'ucp.authStore',
+    title: `Make UCP's auth store on ${host} the only replica, and restart the engine`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    requires: [seesLeaderCheck(host), etcdHealthyCheck(host)],
+    run: [
+      {
+        exec: repairAuthStoreCommand(`${repository}/ucp-auth:${version}`, nodeAddressRef(host)),
+        timeoutSeconds: 600,
+      },
+      // Always try to unlock: without a leader, the autolock setting was unknown at planning time.
+      {
+        exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, unlockKeyRef(host)),
+        timeoutSeconds: 420,
+      },
+      { await: [engineRunningCheck(topology.docker, host), seesLeaderCheck(host)], withinSeconds: 300 },
+    ],
+    goal: [ucpHealthyCheck(ucp, host), databasesRunningCheck(host), etcdHealthyCheck(host)],
+    withinSeconds: 900,
+    risk: 'irreversible',
+    takes: { p50Seconds: 120, p90Seconds: 600 },
+  }
+}

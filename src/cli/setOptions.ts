@@ -1,0 +1,40 @@
+import { COMMANDS_WITH_SET } from '../workflow/terminal/setValues.ts'
+import { Quit } from '../workflow/terminal/exit.ts'
+
+/** Commands for which `--set NAME` without `=` names a backup set. */
+const BACKUP_SET_COMMANDS = ['backup', 'restore']
+
+/** Returns the command or `drill` subcommand in the arguments, if it reads a playbook. */
+function findPlaybookCommand(argv: readonly string[]): string | undefined {
+  const at = argv.findIndex(word => word === 'drill' || COMMANDS_WITH_SET.includes(word))
+  const verb = argv[at] === 'drill' ? `drill ${argv[at + 1] ?? ''}` : (argv[at] ?? '')
+  return COMMANDS_WITH_SET.includes(verb) ? verb : undefined
+}
+
+/**
+ * Extracts all `--set NAME=VALUE` options before parsing, because the parser keeps only the last value of a flag.
+ * Leaves the arguments unchanged for commands without `--set`.
+ */
+export function extractSetOptions(argv: readonly string[]): {
+  readonly words: readonly string[]
+  readonly set: readonly string[]
+} {
+  const verb = findPlaybookCommand(argv)
+  if (verb === undefined) return { words: argv, set: [] }
+  const [words, set]: [string[], string[]] = [[], []]
+  for (let i = 0; i < argv.length; i++) {
+    const word = argv[i] ?? ''
+    if (word === '--') return { words: [...words, ...argv.slice(i)], set }
+    const isJoined = word.startsWith('--set=')
+    const value = isJoined ? word.slice('--set='.length) : word === '--set' ? argv[i + 1] : undefined
+    if (value === undefined || (!value.includes('=') && BACKUP_SET_COMMANDS.includes(verb))) {
+      words.push(word)
+      continue
+    }
+    if (!/^[A-Za-z_]\w*=/.test(value))
+      throw new Quit('usage', `--set cannot be '${value}'`, 'a name and its value: --set release=r4')
+    set.push(value)
+    if (!isJoined) i += 1
+  }
+  return { words, set }
+}

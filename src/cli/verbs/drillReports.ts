@@ -1,0 +1,176 @@
+import { readdirSync, statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { drillModes } from '../../plan/drill.ts'
+import { computeDrillState } from '../../drills/engine/state.ts'
+import { renderDrillSummary } from '../../drills/report/formats.ts'
+import { formatSeconds } from '../../drills/report/content.ts'
+import { alignColumns } from '../../views/layout.ts'
+import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
+import { loadValidDrill } from '../../drills/load.ts'
+import { daysSinceLastCompleted, buildReportsForHosts } from '../../drills/overdue.ts'
+import {
+  renderSavedDrill,
+  type ReportFormat,
+  buildSavedDrillReport,
+  writeReports,
+} from '../../drills/reports.ts'
+import { signReport, verifyReport } from '../../drills/sign.ts'
+import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
+import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import type { Io } from '../../workflow/terminal/io.ts'
+
+interface DrillsDirArgs {
+  readonly drillsDir: string
+}
+
+/** Prints a drill's progress and the faults that its journal records as active. */
+export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, io: Io): number {
+  const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  const state = computeDrillState(past.events)
+  if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
+  io.out(`${at.id} (${record.drill.mode}): ${state.ended ?? 'not ended'}\n`)
+  for (const { id, title } of record.drill.phases)
+    io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
+  for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
+  // If the process was killed during a fault phase, faults may be active without a journal entry.
+  const last = past.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
+  const isInFaultPhase =
+    last?.kind === 'phase-started' &&
+    record.drill.phases.some(({ id, kind }) => id === last.phase && kind === 'fault')
+  if (isInFaultPhase) io.out(`  fault on: perhaps, ${last.phase} has not come to its end\n`)
+  const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
+  const isAborted = past.events.some(({ kind }) => kind === 'aborted')
+  const mayBeOn = state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
+  const next = [
+    ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
+    ...(mayBeOn ? [`runbook drill stop ${record.file}`] : []),
+  ]
+  if (!isSimulated) for (const command of next) io.err(`next: ${command}\n`)
+  return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
+}
+
+export interface DrillReportArgs extends DrillsDirArgs {
+  readonly drill?: string
+  readonly format: ReportFormat | 'text' | 'in-toto'
+  readonly sign: boolean
+  readonly key?: string
+  readonly verify?: string
+}
+
+/** Prints, signs or verifies the report of a drill. */
+export function drillReportVerb(args: DrillReportArgs, io: Io): number {
+  const kept = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  if (kept.past.events.length === 0)
+    throw new Quit(
+      'usage',
+      `there is nothing to report: ${kept.at.journal} has no whole record`,
+      `runbook drill status ${kept.at.id} says what to do next`,
+    )
+  if (args.verify !== undefined) return verifyReport(kept.at, args.verify, io)
+  if (args.sign) {
+    if (args.key === undefined)
+      throw new Quit('usage', 'name the SSH key to sign with: --key ~/.ssh/id_ed25519')
+    writeReports(kept.at, io)
+    return signReport(kept.at, args.key, io)
+  }
+  if (args.format === 'in-toto') {
+    if (args.key === undefined) throw new Quit('usage', 'name the private key to sign with: --key drill.pem')
+    const statement = buildInTotoStatement(buildSavedDrillReport(kept), renderSavedDrill(kept, 'json'))
+    io.out(signDsseEnvelope(statement, resolve(io.cwd, args.key)))
+    return exits.ok
+  }
+  io.out(
+    args.format === 'text'
+      ? renderDrillSummary(buildSavedDrillReport(kept), io.outPaint)
+      : renderSavedDrill(kept, args.format),
+  )
+  return exits.ok
+}
+
+/** Lists past drills, oldest first, with the trend of their recovery times. */
+export function drillHistory(
+  args: DrillsDirArgs & { readonly json: boolean; readonly name?: string },
+  io: Io,
+): number {
+  const all = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
+    .filter(({ record }) => args.name === undefined || record.drill.name === args.name)
+    .map(buildSavedDrillReport)
+  if (args.json) {
+    const drills = all.map(({ id, name, mode, outcome, passed, startedAt, figures }) => ({
+      ...{ id, name, mode, outcome, passed, startedAt, figures },
+    }))
+    io.out(`${JSON.stringify({ format: 'runbook.drill-history/1', drills }, null, 1)}\n`)
+    return exits.ok
+  }
+  if (all.length === 0) {
+    io.out(`no drill${args.name === undefined ? '' : ` '${args.name}'`} was carried out here yet\n`)
+    return exits.ok
+  }
+  const rto = (report: (typeof all)[number], service: string): number | null =>
+    report.figures.services.find(entry => entry.service === service)?.rtoSeconds ?? null
+  const rows = all.map(report => {
+    const before = all.findLast(
+      other =>
+        other.name === report.name &&
+        other.mode === report.mode &&
+        other.id < report.id &&
+        other.outcome === 'done',
+    )
+    const lost = report.figures.losses.reduce((sum, loss) => sum + loss.lost.length, 0)
+    return [
+      report.id,
+      report.mode,
+      report.outcome,
+      report.passed === null ? 'not told' : report.passed ? 'passed' : 'MISSED',
+      `${formatSeconds(rto(report, 'pull'))}${formatTrend(rto(report, 'pull'), before && rto(before, 'pull'))}`,
+      `${formatSeconds(rto(report, 'push'))}${formatTrend(rto(report, 'push'), before && rto(before, 'push'))}`,
+      `${formatSeconds(report.figures.workSeconds)}${formatTrend(report.figures.workSeconds, before?.figures.workSeconds)}`,
+      String(lost),
+    ]
+  })
+  const head = ['drill', 'mode', 'outcome', 'objectives', 'pull', 'push', 'work', 'lost']
+  io.out(`${alignColumns([head, ...rows]).join('\n')}\n`)
+  return exits.ok
+}
+
+function formatTrend(now: number | null, before: number | null | undefined): string {
+  if (now === null || before === null || before === undefined || now === before) return ''
+  return now > before ? ` (+${formatSeconds(now - before)})` : ` (-${formatSeconds(before - now)})`
+}
+
+/** Checks that each drill was completed within its configured interval. Exits with 18 if any drill is overdue. */
+export async function drillCheck(
+  args: DrillsDirArgs & { readonly file: string; readonly count?: string },
+  io: Io,
+): Promise<number> {
+  const path = resolve(io.cwd, args.file)
+  const files = statSync(path, { throwIfNoEntry: false })?.isDirectory()
+    ? readdirSync(path)
+        .filter(name => /\.ya?ml$/.test(name))
+        .map(name => join(args.file, name))
+        .sort()
+    : [args.file]
+  if (files.length === 0)
+    throw new Quit('usage', `there is no drill in ${args.file}`, 'name a drill, or a folder of them (*.yml)')
+  const counted = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
+  const unknown = counted.find(mode => !drillModes.some(known => known === mode))
+  if (unknown !== undefined)
+    throw new Quit('usage', `--count: there is no mode '${unknown}'`, `modes: ${drillModes.join(', ')}`)
+  const drills = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
+  let late = 0
+  for (const file of files) {
+    const { drill, playbook } = await loadValidDrill(file, io)
+    if (drill.cadenceDays === undefined) {
+      io.out(`${drill.name}: no cadence\n`)
+      continue
+    }
+    const reports = buildReportsForHosts(playbook.topology.hosts, drills)
+    const days = daysSinceLastCompleted(drill.name, reports, counted, io.clock.now())
+    const isLate = days === undefined || days > drill.cadenceDays
+    if (isLate) late += 1
+    const when =
+      days === undefined ? `never carried out (${counted.join(' or ')})` : `${Math.floor(days)} days ago`
+    io.out(`${drill.name}: ${when}, every ${drill.cadenceDays} days: ${isLate ? 'OVERDUE' : 'in time'}\n`)
+  }
+  return late > 0 ? exits.unsteady : exits.ok
+}

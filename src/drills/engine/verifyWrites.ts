@@ -1,0 +1,26 @@
+import { type CanaryContext, runCanaryOnce } from './canaries.ts'
+import type { DrillState } from './state.ts'
+
+const MAX_PARALLEL_CHECKS = 4
+
+/** Checks whether each write that the registry acknowledged still exists. Skips writes that were already checked. */
+export async function verifyCanaryWrites(
+  context: CanaryContext,
+  { written, found }: DrillState,
+): Promise<void> {
+  const { canaries, record } = context
+  const unchecked = written.filter(write => !found.has(`${write.service} ${write.tag}`))
+  const queue = unchecked.values()
+  const checkQueued = async (): Promise<void> => {
+    for (const { service, tag, digest } of queue) {
+      const line = service === 'push' ? canaries.find(tag, digest) : canaries.findMetadata(tag)
+      let result = await runCanaryOnce(line, context)
+      // Retry twice after an error, but not after a definite "absent" from the registry.
+      for (let retry = 0; retry < 2 && result?.ok !== true && result?.detail !== 'absent'; retry += 1)
+        result = await runCanaryOnce(line, context)
+      const there = result?.ok === true ? true : result?.detail === 'absent' ? false : null
+      record({ kind: 'found', service, tag, there })
+    }
+  }
+  await Promise.all(Array.from({ length: MAX_PARALLEL_CHECKS }, checkQueued))
+}

@@ -1,0 +1,152 @@
+import type { Shortcoming } from '../../plan/drill.ts'
+import type { Json } from '../../plan/step.ts'
+import type { DrillReport, ReportPhase } from './report.ts'
+import { formatDuration } from '../../views/layout.ts'
+
+export function formatSeconds(seconds: number | null | undefined): string {
+  return seconds === null || seconds === undefined
+    ? 'not known'
+    : seconds < 1
+      ? `${seconds} s`
+      : formatDuration(seconds)
+}
+
+export const formatObjectiveStatus = (met: boolean | null): string =>
+  met === null ? 'not told' : met ? 'met' : 'MISSED'
+
+/** Describes each drill mode in the terms that auditors use. */
+export const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
+  tabletop: 'tabletop: no host was touched',
+  readiness: 'readiness check: nothing was broken',
+  rehearse: 'rehearsal on pretended hosts, in pretended time',
+  isolated: 'functional, on hosts that may be thrown away',
+  live: 'full, on the cluster itself',
+}
+
+export function describeDrillResult(report: DrillReport): string {
+  if (report.outcome !== 'done')
+    return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
+  if (report.objectives.length === 0) return 'carried out, without objectives'
+  return report.passed === null
+    ? report.faults.some(fault => fault.early)
+      ? 'carried out; the recovery was not what ended the fault'
+      : 'carried out; an objective could not be told'
+    : report.passed
+      ? 'carried out, every objective met'
+      : 'carried out, objectives missed'
+}
+
+/** Lists the drill's milestones, labelled T0 to T7, and skips any that did not happen. */
+export function listMilestones({
+  figures,
+}: DrillReport): readonly { readonly name: string; readonly what: string; readonly at: string }[] {
+  const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
+  const lastBack = figures.services
+    .flatMap(service => service.backAt ?? [])
+    .sort()
+    .at(-1)
+  return (
+    [
+      ['T0', 'fault', figures.faultAt],
+      ['T1', 'first failed try', firstFailed],
+      ['T2', 'noticed', figures.detectedAt],
+      ['T3', 'declared', figures.declaredAt],
+      ['T4', 'recovery began', figures.recoveryAt],
+      ['T5', 'every service back', lastBack],
+      ['T6', 'full redundancy', figures.fullAt],
+      ['T7', 'failback done', figures.failbackAt],
+    ] as const
+  ).flatMap(([name, what, at]) => (at === undefined ? [] : [{ name, what, at }]))
+}
+
+/** Returns one table row per measurement: name, value and explanation. */
+export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
+  return [
+    ...figures.services.map(service => {
+      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} could not be told` : ''}; outage ${formatSeconds(service.outageSeconds)} in all`
+      return [
+        `RTO ${service.service}`,
+        service.rtoSeconds === 0 ? 'no outage' : formatSeconds(service.rtoSeconds),
+        failed,
+      ] as const
+    }),
+    ...figures.losses.map(loss => {
+      const value =
+        loss.rpoSeconds === 0 && loss.lost.length === 0
+          ? 'nothing lost'
+          : `${loss.atLeast ? 'at least ' : ''}${formatSeconds(loss.rpoSeconds)}`
+      const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} could not be told` : ''}`
+      return [`RPO ${loss.of}`, value, counts] as const
+    }),
+    ['detection', formatSeconds(figures.detectionSeconds), 'T2 - T0'],
+    ['decision', formatSeconds(figures.decisionSeconds), 'T3 - T2'],
+    ['work', formatSeconds(figures.workSeconds), 'T5 (or T6, when nothing was out) - T4'],
+    ['without spare', formatSeconds(figures.withoutSpareSeconds), 'T6 - T5 (or T0, when nothing was out)'],
+    ['redundancy', formatSeconds(figures.redundancySeconds), 'T6 - T0'],
+  ]
+}
+
+/** Returns table rows for the drill file's optional `analysis` and `suppliers` fields. */
+export function buildBackgroundRows({
+  analysis,
+  suppliers = [],
+}: DrillReport): readonly (readonly [string, string])[] {
+  return [
+    ...(analysis === undefined ? [] : [['analysis', analysis] as const]),
+    ...(suppliers.length === 0 ? [] : [['suppliers', suppliers.join(', ')] as const]),
+  ]
+}
+
+type Table = readonly [head: readonly string[], rows: readonly (readonly string[])[]]
+
+export function buildShortcomingTable(shortcomings: readonly Shortcoming[]): Table {
+  return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
+}
+
+const formatElapsed = (seconds: number | undefined): string =>
+  seconds === undefined ? '' : formatSeconds(seconds)
+
+export function formatAnswer(answer: Json | undefined): string | undefined {
+  return answer === undefined || typeof answer === 'string' ? answer : JSON.stringify(answer)
+}
+
+export function buildPhaseCells({ id, title, plannedSeconds, seconds }: ReportPhase): readonly string[] {
+  return [
+    id,
+    title,
+    plannedSeconds === undefined ? '' : formatDuration(plannedSeconds),
+    formatElapsed(seconds),
+  ]
+}
+
+export function buildStepTable({ phases }: DrillReport): Table {
+  const rows = phases.flatMap(phase =>
+    phase.steps.map(step => [phase.id, step.title, step.host, step.state, formatElapsed(step.seconds)]),
+  )
+  return [['phase', 'step', 'host', 'state', 'took'], rows]
+}
+
+export function buildFaultTable({ faults }: DrillReport, unknownLabel: string): Table {
+  const rows = faults.map(({ fault, host, on, undone = unknownLabel, by = '' }) => [
+    fault,
+    host,
+    on,
+    undone,
+    by,
+  ])
+  return [['fault', 'host', 'on', 'undone', 'by'], rows]
+}
+
+export function buildGroupTable({ groups: { before, after } }: DrillReport): Table {
+  const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
+  return [['group', 'before', 'after'], rows]
+}
+
+export function buildGuardTable({ guards }: DrillReport, failedLabel: string): Table {
+  const rows = guards.map(({ guard, ok, detail }) => [
+    guard,
+    ok === null ? 'not told' : ok ? 'ok' : failedLabel,
+    detail,
+  ])
+  return [['guard', '', ''], rows]
+}

@@ -1,0 +1,136 @@
+import { buildCanaries } from '../catalog/faults/canaries.ts'
+import { compilePlan } from '../catalog/compile.ts'
+import { products } from '../catalog/index.ts'
+import { localUserName } from '../hosts/login/localUser.ts'
+import type { Phase } from '../plan/drill.ts'
+import { listPlanQueries } from '../plan/refs.ts'
+import type { HostName, Plan, Quorum } from '../plan/step.ts'
+import type { DrillOutcome } from '../run/drillEvent.ts'
+import { runDrill } from './engine/runDrill.ts'
+import type { DrillContext, PhasePlan } from './engine/context.ts'
+import type { Event } from '../run/event.ts'
+import { createRedact } from '../run/redact.ts'
+import { openSessions, type Sessions, type World } from '../run/world.ts'
+import type { Store } from '../run/store.ts'
+import { createSimulatedStore } from '../twin/store.ts'
+import { createVirtualClock } from '../twin/clock.ts'
+import type { Estate } from '../twin/estate.ts'
+import { connectTwin } from '../twin/connect.ts'
+import { Quit } from '../workflow/terminal/exit.ts'
+import type { Io } from '../workflow/terminal/io.ts'
+import type { ValidPlaybook } from '../workflow/reach/load.ts'
+import { createSimulatedHosts, createSimulationStage } from '../workflow/review/rehearsal.ts'
+import { type Answers, getAnswer } from './answers.ts'
+import type { ValidDrill } from './load.ts'
+import { buildPhasePlan, buildUndoPlan } from './phasePlan.ts'
+
+/** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
+export interface DrillSegment {
+  readonly of: ValidDrill
+  readonly id: string
+  readonly answers: Answers
+  readonly past: readonly Event[]
+  readonly emit: (event: Event) => void
+  readonly signal: AbortSignal
+  readonly io: Io
+  /** Hosts that no other run has locked since this drill last held them. */
+  readonly continued?: ReadonlySet<HostName>
+  /** Returns the saved plan of a phase that has already started. */
+  readonly kept: (phase: string) => Plan | undefined
+  readonly keep: (phase: string, planned: PhasePlan) => void
+}
+
+/** Interval between cluster health checks. Each check queries every member. */
+const WATCH_SECONDS = { pretended: 15, real: 10 } as const
+const MAX_SLEEP_MS = { pretended: 3_600_000, real: 1_000 } as const
+const MAX_PARALLEL_STEPS = 10
+
+/** Runs a drill over sessions that the caller has already opened. */
+export async function runDrillSegment(
+  job: DrillSegment,
+  world: World,
+  sessions: Sessions,
+  time: 'real' | 'pretended' = 'real',
+): Promise<DrillOutcome> {
+  const { of, id, io, kept, keep } = job
+  const { drill, playbook, identity } = of
+  const canaries = buildCanaries(playbook.topology, drill.canaries.from)
+  if (canaries === undefined)
+    throw new Quit('invalid', `${playbook.topology.name} has no registry for the drill to test`)
+  const stage: DrillContext = {
+    id,
+    drill,
+    identity,
+    by: localUserName(),
+    world,
+    sessions,
+    canaries,
+    quorums: listWatchedQuorums(playbook),
+    past: job.past,
+    emit: job.emit,
+    signal: job.signal,
+    ...(job.continued && { continued: job.continued }),
+    width: MAX_PARALLEL_STEPS,
+    watchSeconds: WATCH_SECONDS[time],
+    napMs: MAX_SLEEP_MS[time],
+    planOf: async (phase: Phase, run: string): Promise<PhasePlan> => {
+      const savedPlan = kept(phase.id)
+      const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
+      const planned = await (hasStarted && savedPlan !== undefined
+        ? resumePhasePlan(savedPlan, phase, of, id, world, sessions)
+        : buildPhasePlan(playbook, drill, id, phase, world, sessions))
+      keep(phase.id, planned)
+      return planned
+    },
+    undoPlan: (faults, by) => buildUndoPlan(playbook, faults, by),
+    answer: phase => getAnswer(phase, drill, job.answers, io),
+    isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
+  }
+  return runDrill(stage)
+}
+
+/** Lists the quorums with the members that the playbook declares, regardless of current membership. */
+function listWatchedQuorums({ topology, digest }: ValidPlaybook): readonly Quorum[] {
+  return [
+    ...compilePlan(topology, digest, products, new Map()).quorums,
+    ...products.flatMap(product => (product.wanted(topology) ? (product.alike?.(topology) ?? []) : [])),
+  ]
+}
+
+/** A phase that has already started continues with its saved plan, even if the hosts have changed since. */
+async function resumePhasePlan(
+  plan: Plan,
+  phase: Phase,
+  { playbook, drill }: ValidDrill,
+  id: string,
+  world: World,
+  sessions: Sessions,
+): Promise<PhasePlan> {
+  const observed = { facts: new Map(), refs: listPlanQueries(plan) }
+  const faults =
+    phase.kind === 'fault' ? (await buildPhasePlan(playbook, drill, id, phase, world, sessions)).faults : []
+  return { plan, observed, faults }
+}
+
+function isBusinessHours(now: Date): boolean {
+  return now.getDay() >= 1 && now.getDay() <= 5 && now.getHours() >= 9 && now.getHours() < 17
+}
+
+/** Builds the environment for a drill on simulated hosts, in virtual time. */
+export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
+  const { models, facts, secret, file } = createSimulationStage(playbook, estate)
+  const clock = createVirtualClock(estate.clockMs)
+  const connect = connectTwin(estate, models, clock)
+  const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
+  const openStore = (): Store => createSimulatedStore(estate)
+  const { hosts } = playbook.topology
+  return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
+}
+
+/** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
+export async function rehearseDrill(job: DrillSegment): Promise<DrillOutcome> {
+  const { playbook } = job.of
+  const { estate } = await createSimulatedHosts(playbook, playbook)
+  const world = createSimulatedWorld(playbook, estate)
+  return runDrillSegment(job, world, openSessions(world.hosts, world.connect), 'pretended')
+}

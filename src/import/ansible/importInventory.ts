@@ -1,0 +1,225 @@
+import { canonicalJson } from '../../plan/canonical.ts'
+import type { Json } from '../../plan/step.ts'
+import type { Remark } from '../../playbook/draft.ts'
+import type { HostSpec, Playbook } from '../../playbook/schema.gen.ts'
+import type { ImportResult } from '../launchpad.ts'
+import {
+  reportCopied,
+  reportChanged,
+  reportDropped,
+  type Outcome,
+  type ImportReportEntry,
+} from '../outcome.ts'
+import { type VarsFiles, resolveHostVariables, computeGroupOrder } from './precedence.ts'
+import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
+import { convertInventoryValue } from './inventoryValues.ts'
+
+type VariableMap = { [name: string]: Json }
+
+/** Converts an Ansible inventory with its `group_vars` and `host_vars`. Secrets are never copied or printed. */
+export function importInventory(
+  inventory: Inventory,
+  varsFiles: VarsFiles,
+  { name, head }: { readonly name: string; readonly head: readonly string[] },
+): ImportResult {
+  const order = computeGroupOrder(inventory)
+  const report: ImportReportEntry[] = []
+  const remarks: Remark[] = []
+  const addToReport = (
+    at: string,
+    { line, file }: Pick<InventoryValue, 'line' | 'file'>,
+    outcome: Outcome,
+  ): void => void report.push({ line, at, ...outcome, ...(file !== undefined && { file }) })
+
+  const effective = new Map(
+    [...inventory.hosts.keys()].map(host => [host, resolveHostVariables(host, inventory, varsFiles, order)]),
+  )
+  const winners = new Set([...effective.values()].flatMap(values => [...values.values()]))
+  /** Caches converted values, so that each value is reported only once. */
+  const converted = new Map<InventoryValue, Json | undefined>()
+  const valuesOf = (at: string, ...layers: readonly (InventoryValues | undefined)[]): VariableMap => {
+    const values: VariableMap = {}
+    for (const [key, variable] of layers.flatMap(layer => [...(layer ?? [])])) {
+      if (key.startsWith('ansible_')) continue
+      if (!converted.has(variable)) converted.set(variable, writtenOf(key, variable, at))
+      const value = converted.get(variable)
+      if (value === undefined) Reflect.deleteProperty(values, key)
+      else values[key] = value
+    }
+    return values
+  }
+  const writtenOf = (key: string, variable: InventoryValue, at: string): Json | undefined => {
+    const place = `${at}.${key}`
+    if (!winners.has(variable)) {
+      addToReport(place, variable, reportDropped('another value wins on every host'))
+      return undefined
+    }
+    const { value, lost } = convertInventoryValue(key, variable.value)
+    for (const { path, why } of lost) {
+      addToReport([at, ...path].join('.'), variable, reportDropped(why))
+      remarks.push({ path: splitVarsPath(at), text: `${path.join('.')}: ${why}`, todo: true })
+    }
+    if (value === undefined) return undefined
+    const isSame = canonicalJson(value) === canonicalJson(variable.value)
+    addToReport(
+      place,
+      variable,
+      lost.length > 0
+        ? reportChanged('without what is named above')
+        : isSame
+          ? reportCopied(place)
+          : reportChanged('expressions in our words'),
+    )
+    return value
+  }
+
+  const vars = valuesOf('vars', inventory.groups.get('all')?.vars, varsFiles.groups.get('all'))
+  const roles = new Map<string, VariableMap>()
+  const hosts: { [name: string]: HostSpec } = {}
+  for (const [host, effectiveVars] of effective) {
+    const at = effectiveVars.get('ansible_host') ?? { line: 1 }
+    const connection = toOptionalString(effectiveVars.get('ansible_connection')?.value) ?? 'ssh'
+    if (!['ssh', 'smart', 'paramiko', 'paramiko_ssh'].includes(connection)) {
+      addToReport(
+        `hosts.${host}`,
+        at,
+        reportDropped(`runbook reaches hosts over SSH, not by '${connection}'`),
+      )
+      continue
+    }
+    const groups = order.groupsOf(host).filter(group => group !== 'ungrouped')
+    for (const group of groups)
+      if (!roles.has(group))
+        roles.set(
+          group,
+          valuesOf(
+            `roles.${toRoleName(group)}.vars`,
+            inventory.groups.get(group)?.vars,
+            varsFiles.groups.get(group),
+          ),
+        )
+    const hostVars = valuesOf(`hosts.${host}.vars`, inventory.hosts.get(host), varsFiles.hosts.get(host))
+    const settled = resolveGroupConflicts(groups, roles, hostVars, effectiveVars, converted)
+    if (settled.length > 0) {
+      const names = settled.map(([key]) => key).join(', ')
+      remarks.push({
+        path: ['hosts', host],
+        text: `${names}: its groups do not agree, and this is the value that wins in Ansible`,
+      })
+    }
+    const values = { ...hostVars, ...Object.fromEntries(settled) }
+    hosts[host] = {
+      ...convertConnection(host, effectiveVars, remarks),
+      ...(groups.length > 0 && { roles: groups.map(toRoleName) }),
+      ...(Object.keys(values).length > 0 && { vars: values }),
+    }
+    addToReport(`hosts.${host}`, at, reportCopied(`hosts.${host}`))
+  }
+  const ssh = findCommonLogin(hosts)
+  const named = [...roles].filter(([, values]) => Object.keys(values).length > 0)
+  const playbook = {
+    runbook: 1,
+    name,
+    ...(ssh !== undefined && { ssh }),
+    hosts: ssh === undefined ? hosts : omitCommonLogin(hosts, ssh),
+    ...(named.length > 0 && {
+      roles: Object.fromEntries(named.map(([group, values]) => [toRoleName(group), { vars: values }])),
+    }),
+    ...(Object.keys(vars).length > 0 && { vars }),
+    steps: [],
+  } as Playbook
+  remarks.push({ path: ['steps'], text: 'write what shall be so on these hosts', todo: true })
+  return { draft: { playbook, remarks, head }, said: report }
+}
+
+/** Finds variables that must be set on the host itself, because its roles alone would not give the value Ansible uses. */
+function resolveGroupConflicts(
+  groups: readonly string[],
+  roles: ReadonlyMap<string, VariableMap>,
+  hostVars: VariableMap,
+  effectiveVars: ReadonlyMap<string, InventoryValue>,
+  converted: ReadonlyMap<InventoryValue, Json | undefined>,
+): readonly (readonly [string, Json])[] {
+  const names = new Set(groups.flatMap(group => Object.keys(roles.get(group) ?? {})))
+  return [...names].flatMap(name => {
+    const wanted = effectiveVars.get(name)
+    const value = wanted && converted.get(wanted)
+    if (value === undefined || Object.hasOwn(hostVars, name)) return []
+    const groupsAgree = groups.every(group => {
+      const values = roles.get(group) ?? {}
+      return !Object.hasOwn(values, name) || canonicalJson(values[name] ?? null) === canonicalJson(value)
+    })
+    return groupsAgree ? [] : [[name, value] as const]
+  })
+}
+
+type Login = Pick<HostSpec, 'user' | 'sudo'>
+
+/** Returns the most frequent combination of user and sudo mode, provided that every host has a user. */
+function findCommonLogin(hosts: { readonly [name: string]: HostSpec }): Login | undefined {
+  const logins = Object.values(hosts).map(({ user, sudo }) => ({ user, sudo }))
+  if (logins.some(({ user }) => user === undefined)) return undefined
+  const counts = new Map<string, number>()
+  for (const login of logins) counts.set(JSON.stringify(login), (counts.get(JSON.stringify(login)) ?? 0) + 1)
+  const [mostFrequent] = [...counts].sort(([, a], [, b]) => b - a)
+  return mostFrequent === undefined ? undefined : (JSON.parse(mostFrequent[0]) as Login)
+}
+
+function omitCommonLogin(hosts: { readonly [name: string]: HostSpec }, login: Login): typeof hosts {
+  return Object.fromEntries(
+    Object.entries(hosts).map(([name, { address, user, sudo, ...host }]) => [
+      name,
+      {
+        address,
+        ...(user !== undefined && user !== login.user && { user }),
+        ...(sudo !== undefined && sudo !== login.sudo && { sudo }),
+        ...host,
+      },
+    ]),
+  )
+}
+
+/** Splits a path such as 'hosts.web1.example.com.vars' without splitting the host name at its dots. */
+function splitVarsPath(at: string): readonly string[] {
+  const [, host] = /^hosts\.(.*)\.vars$/.exec(at) ?? []
+  return host === undefined ? at.split('.') : ['hosts', host, 'vars']
+}
+
+/** Also accepts numbers, because YAML parses a user name such as 7 as a number. */
+function toOptionalString(value: Json | undefined): string | undefined {
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
+}
+
+export function toRoleName(group: string): string {
+  const name = group.replaceAll(/[^A-Za-z0-9_-]/g, '-')
+  return /^[A-Za-z]/.test(name) ? name : `g${name}`
+}
+
+/** Converts connection variables such as `ansible_host` and `ansible_user` to a host entry. */
+function convertConnection(
+  host: string,
+  effectiveVars: ReadonlyMap<string, InventoryValue>,
+  remarks: Remark[],
+): HostSpec {
+  const firstDefined = (...names: readonly string[]): Json | undefined =>
+    names.map(name => effectiveVars.get(name)?.value).find(value => value !== undefined && value !== null)
+  const user = toOptionalString(firstDefined('ansible_user', 'ansible_ssh_user'))
+  const port = Number(firstDefined('ansible_port', 'ansible_ssh_port') ?? 22)
+  const key = toOptionalString(firstDefined('ansible_ssh_private_key_file', 'ansible_private_key_file'))
+  const isRoot = user === undefined || user === 'root'
+  const todo = (text: string): void => void remarks.push({ path: ['hosts', host], text, todo: true })
+  if (firstDefined('ansible_password', 'ansible_ssh_pass') !== undefined)
+    todo('it is logged in to by password: name it, as in password: env:SSH_PASSWORD')
+  const hasPassword =
+    firstDefined('ansible_become_password', 'ansible_become_pass', 'ansible_sudo_pass') !== undefined
+  if (hasPassword) todo('sudo asks for a password: name it, as in sudoPassword: env:SUDO_PASSWORD')
+  if (firstDefined('ansible_ssh_common_args', 'ansible_ssh_extra_args') !== undefined)
+    todo('options for ssh belong into ~/.ssh/config, which is read; a host to go through is its `jump`')
+  return {
+    address: toOptionalString(firstDefined('ansible_host', 'ansible_ssh_host')) ?? host,
+    ...(user !== undefined && user !== 'root' && { user }),
+    ...(!isRoot && { sudo: hasPassword ? ('password' as const) : ('nopasswd' as const) }),
+    ...(port !== 22 && port > 0 && { port }),
+    ...(key !== undefined && { identityFile: key }),
+  }
+}

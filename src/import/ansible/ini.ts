@@ -1,0 +1,107 @@
+import type { Json } from '../../plan/step.ts'
+import type { ParseError } from '../leaves.ts'
+import { splitWordsBeforeComment } from '../shellWords.ts'
+import {
+  emptyInventory,
+  expandHostPattern,
+  getOrCreateGroup,
+  getOrCreateHost,
+  type Inventory,
+  type InventoryValues,
+} from './inventory.ts'
+import { parseVarsFile } from './yamlValues.ts'
+
+const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/
+
+/** Format reference: "ansible.builtin.ini inventory" on docs.ansible.com. */
+export function parseIniInventory(text: string): Inventory | ParseError {
+  const inventory = emptyInventory()
+  let section = 'ungrouped'
+  let sectionKind = 'hosts'
+  for (const [i, raw] of text.split(/\r?\n/).entries()) {
+    const line = i + 1
+    const content = raw.trim()
+    if (content === '' || content.startsWith('#') || content.startsWith(';')) continue
+    const head = SECTION.exec(content)
+    if (head !== null) {
+      section = head[1] ?? ''
+      sectionKind = head[2] ?? 'hosts'
+      if (!['hosts', 'children', 'vars'].includes(sectionKind))
+        return {
+          line,
+          message: `[${section}:${sectionKind}] is not a valid section: only :children and :vars are allowed`,
+        }
+      getOrCreateGroup(inventory, section)
+      continue
+    }
+    if (/^\[.*\]$/.test(content)) return { line, message: `'${content}' is not a valid section header` }
+    const error =
+      sectionKind === 'vars'
+        ? parseVariableLine(content, line, getOrCreateGroup(inventory, section).vars)
+        : sectionKind === 'children'
+          ? parseChildLine(content, section, inventory)
+          : parseHostLine(content, line, section, inventory)
+    if (error !== undefined) return { line, message: error }
+  }
+  return inventory
+}
+
+function parseChildLine(content: string, parent: string, inventory: Inventory): string | undefined {
+  const [, name] = /^([^\s#]+)\s*(?:#.*)?$/.exec(content) ?? []
+  if (name === undefined) return `'${content}' is not a valid group name`
+  getOrCreateGroup(inventory, name)
+  getOrCreateGroup(inventory, parent).children.add(name)
+  return undefined
+}
+
+function parseVariableLine(content: string, line: number, vars: InventoryValues): string | undefined {
+  const equalsAt = content.indexOf('=')
+  if (equalsAt < 0) return `'${content}' does not have the form NAME=VALUE`
+  vars.set(content.slice(0, equalsAt).trim(), {
+    value: parsePythonLiteral(content.slice(equalsAt + 1).trim()),
+    line,
+  })
+  return undefined
+}
+
+function parseHostLine(
+  content: string,
+  line: number,
+  section: string,
+  inventory: Inventory,
+): string | undefined {
+  const pieces = splitWordsBeforeComment(content)
+  if (pieces === undefined) return 'a quote is not closed'
+  const [pattern = '', ...settings] = pieces
+  const [, bare = pattern, port] = /^([^:[\]]*(?:\[[^\]]*\][^:[\]]*)*):(\d+)$/.exec(pattern) ?? []
+  const names = expandHostPattern(bare)
+  if (names === undefined) return `'${bare}' is not a valid host range`
+  const malformed = settings.find(setting => !/^[^=]+=/.test(setting))
+  if (malformed !== undefined) return `'${malformed}' does not have the form NAME=VALUE`
+  for (const name of names) {
+    const vars = getOrCreateHost(inventory, name)
+    getOrCreateGroup(inventory, section).hosts.add(name)
+    if (port !== undefined) vars.set('ansible_port', { value: Number(port), line })
+    for (const setting of settings) {
+      const equalsAt = setting.indexOf('=')
+      vars.set(setting.slice(0, equalsAt), { value: parsePythonLiteral(setting.slice(equalsAt + 1)), line })
+    }
+  }
+  return undefined
+}
+
+/** Like Ansible, falls back to the plain string if the text is not a valid Python literal. */
+function parsePythonLiteral(text: string): Json {
+  if (text === 'True') return true
+  if (text === 'False') return false
+  if (text === 'None') return null
+  if (/^[+-]?(0|[1-9][0-9_]*)(\.\d+)?$/.test(text)) return Number(text.replaceAll('_', ''))
+  const [, quoted] = /^(?:'([^'\\]*)'|"([^"\\]*)")$/.exec(text) ?? []
+  if (quoted !== undefined) return quoted
+  // Python lists and dicts can be parsed as YAML flow collections.
+  if (!/^(\[.*\]|\{.*\})$/s.test(text)) return text
+  const read = parseVarsFile(`x: ${text.replaceAll(/\b(True|False|None)\b/g, word => PYTHON[word] ?? word)}`)
+  return 'message' in read ? text : (read.get('x')?.value ?? text)
+}
+
+const PYTHON: { readonly [word: string]: string } = { True: 'true', False: 'false', None: 'null' }

@@ -1,0 +1,66 @@
+import { isObject } from '../../plan/check.ts'
+import type { Json } from '../../plan/step.ts'
+import { isSecretName } from '../secrets.ts'
+import { VAULTED } from './yamlValues.ts'
+
+interface ConvertedValue {
+  /** Undefined if no part of the value could be converted. */
+  readonly value: Json | undefined
+  /** The parts that were dropped, each with the reason. */
+  readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
+}
+
+const SECRET_NOT_COPIED = 'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
+
+const BUILTIN_VARIABLES: { readonly [name: string]: string } = {
+  inventory_hostname: 'host.name',
+  ansible_host: 'host.address',
+}
+
+export function isSecretVariable(name: string, value: Json): boolean {
+  const isTrivial = value === null || value === '' || typeof value === 'boolean'
+  const isFile = typeof value === 'string' && /^(\/[\w.-]+)+\.(key|pem|crt|pub|asc|gpg)$/.test(value)
+  return value === VAULTED || (isSecretName(name) && !isTrivial && !isFile)
+}
+
+/** Converts simple Jinja references in an inventory value to runbook expressions, and drops secrets. */
+export function convertInventoryValue(name: string, value: Json): ConvertedValue {
+  const lost: { path: readonly string[]; why: string }[] = []
+  const visit = (key: string, current: Json, path: readonly string[]): Json | undefined => {
+    const drop = (why: string): Json | undefined => {
+      lost.push({ path, why })
+      return undefined
+    }
+    if (current === null && path.length === 1) {
+      drop('it has no value: write one, or leave it out')
+      return
+    }
+    if (isSecretVariable(key, current)) {
+      drop(SECRET_NOT_COPIED)
+      return
+    }
+    if (Array.isArray(current))
+      return current.flatMap((item, i) => visit('', item as Json, [...path, String(i)]) ?? [])
+    if (isObject(current))
+      return Object.fromEntries(
+        Object.entries(current).flatMap(([member, inner]) => {
+          const kept = visit(member, inner, [...path, member])
+          return kept === undefined ? [] : [[member, kept]]
+        }),
+      )
+    if (typeof current !== 'string') return current
+    return (
+      convertSimpleReferences(current) ??
+      drop(`'${current}' uses more Jinja than a plain variable name: rewrite it as a runbook expression`)
+    )
+  }
+  return { value: visit(name, value, [name]), lost }
+}
+
+function convertSimpleReferences(text: string): string | undefined {
+  const converted = text.replace(
+    /\{\{-?\s*([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)\s*-?\}\}/g,
+    (_, name: string) => `\${{ ${BUILTIN_VARIABLES[name] ?? `vars.${name}`} }}`,
+  )
+  return /(?<!\$)\{\{|\{%/.test(converted) ? undefined : converted
+}

@@ -1,0 +1,135 @@
+import { findExpressionEnd } from './strings.ts'
+import { UnsupportedError } from './unsupported.ts'
+
+/** A node of a Jinja template, with whitespace control already applied. */
+export type TemplateNode =
+  | { readonly is: 'text'; readonly text: string }
+  | { readonly is: 'print'; readonly expression: string }
+  | {
+      readonly is: 'if'
+      readonly branches: readonly { readonly when: string; readonly body: readonly TemplateNode[] }[]
+      readonly otherwise?: readonly TemplateNode[]
+    }
+  | {
+      readonly is: 'for'
+      readonly names: readonly string[]
+      readonly of: string
+      readonly body: readonly TemplateNode[]
+    }
+  | { readonly is: 'set'; readonly name: string; readonly to: string }
+
+type Token =
+  | { readonly text: string }
+  | { readonly print: string }
+  | { readonly tag: string; readonly rest: string }
+
+/** With `trimBlocks` (Ansible's default), the newline right after a statement or comment is dropped. */
+function tokenizeTemplate(source: string, trimBlocks: boolean): readonly Token[] {
+  const tokens: Token[] = []
+  let position = 0
+  let isStripped = false
+  const add = (text: string): void => {
+    const kept = isStripped ? text.trimStart() : text
+    isStripped = false
+    if (kept !== '') tokens.push({ text: kept })
+  }
+  /** Applies whitespace control after a tag and returns the offset at which the text continues. */
+  const skipAfterTag = (end: number, mark: string | undefined, isStatement: boolean): number => {
+    isStripped = mark === '-'
+    return isStatement && trimBlocks && mark === undefined && source[end] === '\n' ? end + 1 : end
+  }
+  while (position < source.length) {
+    const found = /\{([{%#])([-+]?)/g
+    found.lastIndex = position
+    const open = found.exec(source)
+    if (open === null) {
+      add(source.slice(position))
+      break
+    }
+    const before = source.slice(position, open.index)
+    add(open[2] === '-' ? before.trimEnd() : before)
+    const from = open.index + open[0].length
+    if (open[1] === '{') {
+      const end = findExpressionEnd(source, from)
+      const isShort = source[end - 1] === '-'
+      tokens.push({ print: source.slice(from, isShort ? end - 1 : end) })
+      position = skipAfterTag(end + 2, isShort ? '-' : undefined, false)
+      continue
+    }
+    const close = open[1] === '%' ? /([-+]?)%\}/g : /([-+]?)#\}/g
+    close.lastIndex = from
+    const end = close.exec(source)
+    if (end === null) throw new UnsupportedError(`a '${open[0]}' that does not end`)
+    const mark = end[1] === '' ? undefined : end[1]
+    position = skipAfterTag(end.index + end[0].length, mark, true)
+    if (open[1] === '#') continue
+    const [, tag = '', rest = ''] = /^\s*(\w+)\s*([^]*?)\s*$/.exec(source.slice(from, end.index)) ?? []
+    if (tag !== 'raw') {
+      tokens.push({ tag, rest })
+      continue
+    }
+    const raw = /\{%[-+]?\s*endraw\s*([-+]?)%\}/g
+    raw.lastIndex = end.index + end[0].length
+    const last = raw.exec(source)
+    if (last === null) throw new UnsupportedError("a 'raw' that does not end")
+    tokens.push({ text: source.slice(end.index + end[0].length, last.index) })
+    position = skipAfterTag(last.index + last[0].length, last[1] === '' ? undefined : last[1], true)
+  }
+  return tokens
+}
+
+export function parseTemplate(source: string, trimBlocks: boolean): readonly TemplateNode[] {
+  const tokens = tokenizeTemplate(source, trimBlocks)
+  let position = 0
+  /** Parses nodes up to one of the given end tags and returns that tag. */
+  const parseBody = (nodes: TemplateNode[], ends: readonly string[]): string => {
+    for (;;) {
+      const token = tokens[position++]
+      if (token === undefined) {
+        if (ends.length > 0) throw new UnsupportedError(`a statement without '${ends.at(-1) ?? ''}'`)
+        return ''
+      }
+      if ('text' in token) nodes.push({ is: 'text', text: token.text })
+      else if ('print' in token) nodes.push({ is: 'print', expression: token.print })
+      else if (ends.includes(token.tag)) {
+        position -= 1
+        return token.tag
+      } else nodes.push(parseStatement(token.tag, token.rest))
+    }
+  }
+  const consumeTagArguments = (): string => {
+    const token = tokens[position++]
+    return token !== undefined && 'rest' in token ? token.rest : ''
+  }
+  const parseStatement = (tag: string, rest: string): TemplateNode => {
+    if (tag === 'if') {
+      const branches: { when: string; body: TemplateNode[] }[] = [{ when: rest, body: [] }]
+      for (;;) {
+        const end = parseBody(branches.at(-1)?.body ?? [], ['elif', 'else', 'endif'])
+        const condition = consumeTagArguments()
+        if (end === 'elif') branches.push({ when: condition, body: [] })
+        else if (end === 'endif') return { is: 'if', branches }
+        else {
+          const otherwise: TemplateNode[] = []
+          parseBody(otherwise, ['endif'])
+          consumeTagArguments()
+          return { is: 'if', branches, otherwise }
+        }
+      }
+    }
+    if (tag === 'for') {
+      const [, names = '', of = ''] = /^(\w+(?:\s*,\s*\w+)?)\s+in\s+([^]+)$/.exec(rest) ?? []
+      if (of === '' || /\s(if|recursive)\b/.test(of)) throw new UnsupportedError(`'for ${rest}'`)
+      const inner: TemplateNode[] = []
+      parseBody(inner, ['endfor'])
+      consumeTagArguments()
+      return { is: 'for', names: names.split(/\s*,\s*/), of, body: inner }
+    }
+    const [, name, to] = tag === 'set' ? (/^(\w+)\s*=\s*([^]+)$/.exec(rest) ?? []) : []
+    if (name !== undefined && to !== undefined) return { is: 'set', name, to }
+    throw new UnsupportedError(`the statement '${tag}'`)
+  }
+  const nodes: TemplateNode[] = []
+  parseBody(nodes, [])
+  return nodes
+}

@@ -1,0 +1,89 @@
+import { type Document, parseDocument, type ScalarTag, type Tags } from 'yaml'
+import type { Json } from '../../plan/step.ts'
+import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
+import { type Path, findSourceRange } from '../../playbook/placed.ts'
+import { parseForeignYaml } from '../../playbook/yaml.ts'
+import type { ParseError } from '../leaves.ts'
+import type { InventoryValues } from './inventory.ts'
+
+/** Placeholder for a vault-encrypted value, which is reported but never copied. */
+export const VAULTED = '\0vault'
+
+const ansibleTags: ScalarTag[] = [
+  { tag: '!vault', resolve: () => VAULTED },
+  { tag: '!unsafe', resolve: text => text },
+]
+
+const STRING_TAG = 'tag:yaml.org,2002:str'
+
+/** Keeps some scalars as strings to match Ansible: 'y' is not a boolean there, and 2.0 is not printed as 2. */
+const keepAsStringTags: ScalarTag[] = [
+  { tag: STRING_TAG, default: true, test: /^[yYnN]$/, resolve: text => text },
+  { tag: STRING_TAG, default: true, test: /^[-+]?\d+\.0$/, resolve: text => text },
+]
+
+/** Keeps file modes such as 0644 as strings. */
+const fileModeTag: ScalarTag = {
+  tag: STRING_TAG,
+  default: true,
+  test: /^0[0-7]{3,4}$/,
+  resolve: text => text,
+}
+
+export interface ParsedYaml {
+  readonly value: Json
+  /** The YAML document with source positions. Undefined for an empty file. */
+  readonly document?: Document
+  readonly lineOf: (path: Path) => number
+}
+
+/**
+ * Parses YAML 1.1 like Ansible, so `yes` is true. A first pass with `parseForeignYaml` enforces size limits and provides
+ * line numbers.
+ * @param areTasks true for task files, where numbers with a leading 0 are file modes
+ */
+export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | ParseError {
+  const placed = parseForeignYaml(text)
+  if ('message' in placed) return placed
+  const { root } = placed
+  if (root === undefined) return { value: null, lineOf: () => 1 }
+  const lines = findLineStarts(text)
+  const customTags = (known: Tags): Tags => [
+    ...keepAsStringTags,
+    ...(areTasks ? [fileModeTag] : []),
+    ...known,
+    ...ansibleTags,
+  ]
+  const document = parseDocument(text, { version: '1.1', customTags, logLevel: 'error', stringKeys: true })
+  return {
+    value: toJson(document.toJS()),
+    document,
+    lineOf: path => offsetToPosition(lines, findSourceRange(root, path).start).line,
+  }
+}
+
+/** Parses a file from `group_vars` or `host_vars`. */
+export function parseVarsFile(text: string, file?: string): InventoryValues | ParseError {
+  const from = file === undefined ? {} : { file }
+  if (text.startsWith('$ANSIBLE_VAULT')) return new Map([['*', { value: VAULTED, line: 1, ...from }]])
+  const parsed = parseAnsibleYaml(text)
+  if ('message' in parsed) return parsed
+  if (parsed.value === null) return new Map()
+  if (typeof parsed.value !== 'object' || Array.isArray(parsed.value))
+    return { line: 1, message: 'expected a map of variable names to values' }
+  return new Map(
+    Object.entries(parsed.value).map(([name, value]) => [
+      name,
+      { value, line: parsed.lineOf([name]), ...from },
+    ]),
+  )
+}
+
+/** Converts parsed YAML to JSON, turning dates back into strings. */
+function toJson(value: unknown): Json {
+  if (value instanceof Date) return value.toISOString().replace(/T00:00:00\.000Z$/, '')
+  if (Array.isArray(value)) return value.map(toJson)
+  if (typeof value === 'object' && value !== null)
+    return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, toJson(member)]))
+  return value === undefined ? null : (value as Json)
+}

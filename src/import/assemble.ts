@@ -1,0 +1,222 @@
+import type { Remark } from '../playbook/draft.ts'
+import type { HostSpec, Playbook } from '../playbook/schema.gen.ts'
+import type { ImportReportEntry } from './outcome.ts'
+
+export interface LaunchpadImportOptions {
+  readonly env: (name: string) => string | undefined
+  readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
+  readonly head: readonly string[]
+}
+
+export interface ImportedHost {
+  /** Generated host name. Hosts without a name are omitted from the playbook. */
+  name?: string
+  address?: string
+  user?: string
+  port?: number
+  identityFile?: string
+  role?: string
+  isWindows?: boolean
+  bastion?: { address?: string; user?: string; port?: number; keyPath?: string }
+}
+
+interface Certificates {
+  ca?: string
+  cert?: string
+  key?: string
+}
+
+/** Settings collected from a Launchpad file, from which the playbook is built at the end. */
+export interface LaunchpadState {
+  name?: string
+  readonly hosts: Map<number, ImportedHost>
+  engine?: string
+  /** Folder that contains image archives for offline installation. */
+  bundle?: string
+  readonly ucp: {
+    version?: string
+    repository?: string
+    adminUsername?: string
+    license?: string
+    controllerPort?: number
+    podCidr?: string
+    certificates?: Certificates
+    config?: { readonly [section: string]: { readonly [key: string]: boolean | number | string } }
+    readonly sans: string[]
+    readonly flags: string[]
+  }
+  readonly dtr: {
+    version?: string
+    repository?: string
+    externalUrl?: string | undefined
+    httpPort?: number
+    httpsPort?: number
+    nfsUrl?: string | undefined
+    nfsOptions?: string | undefined
+    path?: string | undefined
+    certificates?: Certificates
+    isSequential?: boolean
+    readonly flags: string[]
+  }
+  readonly remarks: Remark[]
+  readonly said: ImportReportEntry[]
+  readonly around: LaunchpadImportOptions
+}
+
+/** Launchpad files contain no host names, so placeholders are generated. The user must replace them (see RB0803). */
+const hostNamePrefixes: { readonly [role: string]: string } = {
+  manager: 'm',
+  worker: 'w',
+  msr: 'd',
+  dtr: 'd',
+}
+
+/** Builds the playbook and adds TODO remarks for everything that the user has to check. */
+export function assemblePlaybook(assembly: LaunchpadState): Playbook {
+  const { ucp, dtr, remarks, around: options } = assembly
+  const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
+  const { hosts, named } = assignHostNames(assembly)
+  const hostsWithRole = (role: string): string[] =>
+    named.filter(entry => entry.role === role).map(entry => entry.name)
+  const replicas = [...hostsWithRole('msr'), ...hostsWithRole('dtr')]
+  todo(
+    ['hosts'],
+    'Launchpad finds host names out by itself. Here each host has to be called what `hostname` prints on it: rename these.',
+  )
+  for (const [i, host] of assembly.hosts)
+    if (host.role === undefined && host.isWindows !== true)
+      todo(['hosts'], `spec.hosts[${i}] has no role (${host.address ?? 'no address either'}): it is left out`)
+  for (const [i, { name, address }] of assembly.hosts)
+    if (name !== undefined && address === undefined)
+      todo(['hosts', name], `spec.hosts[${i}] has no address: write the one that the other hosts reach it by`)
+  const version = ucp.version ?? '3.4.0'
+  if (ucp.version === undefined)
+    todo(['ucp', 'version'], 'no version was given; this is what Launchpad takes then')
+  const dtrVersion = dtr.version ?? '2.9.0'
+  if (replicas.length > 0 && dtr.version === undefined)
+    todo(['dtr', 'version'], 'no version was given; this is what Launchpad takes then')
+  if (replicas.length > 0 && dtr.externalUrl === undefined)
+    todo(['dtr', 'externalUrl'], 'no name was given; clients log in under the one that is written here')
+  if (assembly.engine === undefined) todo(['docker', 'version'], 'no version was given')
+  if (assembly.bundle !== undefined)
+    todo(['bundle'], 'list what is in this folder: `runbook bundle FILE`, also without internet')
+  if (replicas.length > 1 && dtr.nfsUrl === undefined && dtr.path === undefined)
+    todo(['storage'], 'several replicas need storage that they share; Launchpad was given none')
+  const customRepository = (
+    product: 'ucp' | 'dtr',
+    given: string | undefined,
+    productVersion: string,
+  ): { repository?: string } =>
+    given === undefined || given === options.publicRepository(product, productVersion)
+      ? {}
+      : { repository: given }
+  return {
+    runbook: 1,
+    name: assembly.name === undefined || assembly.name === '' ? 'launchpad' : assembly.name,
+    hosts,
+    docker: { version: assembly.engine ?? '20.10' },
+    ucp: {
+      version,
+      ...customRepository('ucp', ucp.repository, version),
+      managers: hostsWithRole('manager'),
+      ...(hostsWithRole('worker').length > 0 && { workers: hostsWithRole('worker') }),
+      adminUsername: ucp.adminUsername ?? 'admin',
+      adminPassword: 'env:UCP_ADMIN_PASSWORD',
+      ...(ucp.license !== undefined && { license: ucp.license }),
+      ...(ucp.sans.length > 0 && { sans: [...new Set(ucp.sans)] }),
+      ...(Number(ucp.controllerPort) > 0 && { controllerPort: Number(ucp.controllerPort) }),
+      ...(ucp.podCidr !== undefined && { podCidr: ucp.podCidr }),
+      ...keepCompleteCertificates(ucp.certificates),
+      ...(ucp.config !== undefined && Object.keys(ucp.config).length > 0 && { config: ucp.config }),
+      ...(ucp.flags.length > 0 && { extraFlags: ucp.flags }),
+    },
+    ...(assembly.bundle !== undefined && { bundle: assembly.bundle }),
+    ...(replicas.length > 0 && {
+      dtr: {
+        version: dtrVersion,
+        ...customRepository('dtr', dtr.repository, dtrVersion),
+        externalUrl: normalizeExternalUrl(dtr.externalUrl),
+        replicas: replicas.map((host, i) => ({
+          host,
+          ...(dtr.isSequential === true && { id: String(i + 1).padStart(12, '0') }),
+          ...(dtr.httpPort !== undefined && { httpPort: dtr.httpPort }),
+          ...(dtr.httpsPort !== undefined && { httpsPort: dtr.httpsPort }),
+        })),
+        ...keepCompleteCertificates(dtr.certificates),
+        ...(dtr.flags.length > 0 && { extraFlags: dtr.flags }),
+      },
+      storage:
+        dtr.nfsUrl !== undefined
+          ? { kind: 'nfs', url: dtr.nfsUrl, ...(dtr.nfsOptions !== undefined && { options: dtr.nfsOptions }) }
+          : dtr.path !== undefined && dtr.path.startsWith('/')
+            ? { kind: 'path', path: dtr.path }
+            : { kind: 'local' },
+    }),
+  }
+}
+
+function keepCompleteCertificates(given: Certificates | undefined): {
+  certificates?: { ca: string; cert: string; key: string }
+} {
+  const { ca, cert, key } = given ?? {}
+  return ca === undefined || cert === undefined || key === undefined
+    ? {}
+    : { certificates: { ca, cert, key } }
+}
+
+function normalizeExternalUrl(given: string | undefined): string {
+  if (given === undefined || given === '') return 'https://dtr.example.com'
+  return given.includes('://') ? given : `https://${given}`
+}
+
+/** Names the hosts by role in file order (m1, w1, d1, …) and adds an entry for each bastion. */
+function assignHostNames({ hosts }: LaunchpadState): {
+  readonly hosts: { readonly [name: string]: HostSpec }
+  readonly named: readonly { readonly name: string; readonly role: string }[]
+} {
+  const specs: { [name: string]: HostSpec } = {}
+  const named: { name: string; role: string }[] = []
+  const bastions = new Map<string, string>()
+  const counts = new Map<string, number>()
+  for (const [, host] of [...hosts].sort(([a], [b]) => a - b)) {
+    const prefix = hostNamePrefixes[host.role ?? '']
+    if (prefix === undefined || host.isWindows === true) continue
+    const count = (counts.get(prefix) ?? 0) + 1
+    counts.set(prefix, count)
+    const name = `${prefix}${count}`
+    const { bastion } = host
+    let jump: string | undefined
+    if (bastion?.address !== undefined) {
+      const key = `${bastion.user ?? ''}@${bastion.address}:${bastion.port ?? 22}`
+      jump = bastions.get(key)
+      if (jump === undefined) {
+        jump = `bastion${bastions.size + 1}`
+        bastions.set(key, jump)
+        specs[jump] = toHostSpec({
+          ...bastion,
+          ...(bastion.keyPath !== undefined && { identityFile: bastion.keyPath }),
+        })
+      }
+    }
+    specs[name] = { ...toHostSpec(host), ...(jump !== undefined && { jump }) }
+    host.name = name
+    named.push({ name, role: host.role ?? '' })
+  }
+  return { hosts: specs, named }
+}
+
+function toHostSpec({
+  address,
+  user,
+  port,
+  identityFile,
+}: Pick<ImportedHost, 'address' | 'user' | 'port' | 'identityFile'>): HostSpec {
+  return {
+    // An empty address fails validation until the user fills it in. A made-up address would be accepted.
+    address: address ?? '',
+    ...(user !== undefined && user !== 'root' && { user }),
+    ...(user !== undefined && user !== 'root' && { sudo: 'nopasswd' as const }),
+    ...(port !== undefined && port !== 22 && { port }),
+    ...(identityFile !== undefined && { identityFile }),
+  }
+}

@@ -1,0 +1,180 @@
+import type { DrillFile } from '../playbook/drill.gen.ts'
+import { type Leaf, flattenYaml } from './leaves.ts'
+import {
+  reportCopied,
+  reportChanged,
+  reportDropped,
+  type Outcome,
+  type ImportReportEntry,
+} from './outcome.ts'
+import { containsSecret, redactSecrets } from './secrets.ts'
+
+/** The converted drill with a line-by-line report, or a parse error. */
+export type ImportedExperiment =
+  | { readonly drill: DrillFile; readonly said: readonly ImportReportEntry[] }
+  | { readonly line: number; readonly message: string }
+
+type Phase = DrillFile['phases'][number]
+
+/** Sections that are treated as one value and never printed, because providers may contain passwords. */
+const OPAQUE_SECTIONS =
+  /^(secrets|configuration|controls|extensions|contributions|runtime|((steady-state-hypothesis\.probes|method|rollbacks)\.\*\.(provider|tolerance|controls|configuration|secrets)))$/
+
+const skipReasons: { readonly [key: string]: string } = {
+  secrets: 'none is needed: what people do here they do with their own access',
+  configuration: 'it is for the providers, which are not called',
+  controls: 'the journal and its canaries are always on',
+  extensions: 'it is for other programs',
+  contributions: '`controls:` of the drill names what its report supports evidence for',
+  runtime: 'phases come one after another',
+  tags: '`controls:` of the drill names what its report supports evidence for',
+}
+
+/**
+ * Converts a Chaos Toolkit experiment to a drill. Actions and probes become manual phases, because runbook could not
+ * undo them. The report suggests a similar built-in fault where there is one.
+ * @param paths the playbook that the drill tests, and the experiment's file name
+ */
+export function importExperiment(
+  text: string,
+  paths: { readonly cluster: string; readonly file: string },
+): ImportedExperiment {
+  const leaves = flattenYaml(text, pattern => OPAQUE_SECTIONS.test(pattern))
+  if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
+  const all = leaves as readonly Leaf[]
+  const getTopLevelText = (key: string): string | undefined => {
+    const value = all.find(leaf => leaf.pattern === key)?.value
+    return typeof value === 'string' && value !== '' ? redactSecrets(value) : undefined
+  }
+  const title = getTopLevelText('title')
+  if (title === undefined || !all.some(leaf => leaf.path[0] === 'method'))
+    return { line: 1, message: 'this is not a Chaos Toolkit experiment: it needs a title and a method' }
+  const configuration = all.find(leaf => leaf.pattern === 'configuration')?.value
+  const convertSection = (section: string): readonly Phase[] => {
+    const activities = new Map<unknown, Leaf[]>()
+    for (const leaf of all) {
+      const [first, index] = leaf.path
+      if (first !== section) continue
+      const known = activities.get(index)
+      if (known === undefined) activities.set(index, [leaf])
+      else known.push(leaf)
+    }
+    return [...activities.values()].map((activity, i) =>
+      convertActivity(activity, section, i, paths.file, configuration),
+    )
+  }
+  const name = title
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-')
+    .slice(0, 50)
+    .replaceAll(/^-+|-+$/g, '')
+  return {
+    drill: {
+      drill: 1,
+      name: name === '' ? 'experiment' : name,
+      title,
+      cluster: paths.cluster,
+      guards: { require: ['quorums-full', 'canaries-good'] },
+      phases: [...convertSection('method'), ...convertSection('rollbacks'), { verify: {} }],
+    },
+    said: all.map(leaf => ({
+      line: leaf.line,
+      at: leaf.path.join('.'),
+      ...describeLeafOutcome(leaf, configuration),
+    })),
+  }
+}
+
+function convertActivity(
+  activity: readonly Leaf[],
+  section: string,
+  index: number,
+  file: string,
+  configuration: unknown,
+): Phase {
+  const getField = (key: string): unknown =>
+    activity.find(({ path }) => path.slice(2).join('.') === key)?.value
+  const activityName = getField('name') ?? getField('ref')
+  const seconds =
+    (resolvePauseSeconds(getField('pauses.before'), configuration) ?? 0) +
+    (resolvePauseSeconds(getField('pauses.after'), configuration) ?? 0)
+  return {
+    manual: {
+      id: `${section}-${index + 1}`,
+      title:
+        typeof activityName === 'string' && activityName !== ''
+          ? redactSecrets(activityName)
+          : `${section} ${index + 1}`,
+      prompt: `${getField('type') === 'action' ? 'Do' : 'Look at'} what ${section}[${index}] of ${file} says, and write down what came of it.`,
+      ...(seconds > 0 && { planned: `${Math.ceil(seconds)}s` }),
+    },
+  }
+}
+
+/** Accepts a number of seconds, or a reference such as `${wait}` to the experiment's configuration. */
+function resolvePauseSeconds(value: unknown, configuration: unknown): number | undefined {
+  const [, name] = typeof value === 'string' ? (/^\$\{(\w+)\}$/.exec(value) ?? []) : []
+  const given =
+    name === undefined
+      ? value
+      : (configuration as { readonly [name: string]: unknown } | null | undefined)?.[name]
+  const seconds =
+    typeof given === 'number' || (typeof given === 'string' && given !== '') ? Number(given) : NaN
+  return seconds > 0 && seconds < Infinity ? seconds : undefined
+}
+
+function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unknown): Outcome {
+  const [section] = path
+  const key = pattern.split('.*.')[1]
+  if (pattern === 'version') return reportCopied('the format')
+  const isHidden = typeof value === 'string' && containsSecret(value)
+  if (pattern === 'title')
+    return isHidden ? reportChanged('title, without the secret in it') : reportCopied('title')
+  if (pattern === 'description')
+    return reportDropped('the title says it; write more into prompts where people need it')
+  const why = skipReasons[String(section)]
+  if (why !== undefined) return reportDropped(why)
+  if (section === 'steady-state-hypothesis')
+    return reportChanged(
+      'guards.require before and a phase `verify` afterwards: clients are served and groups whole, as the drill measures by itself',
+    )
+  if (section !== 'method' && section !== 'rollbacks') return reportDropped('unknown to runbook')
+  switch (key) {
+    case 'type':
+    case 'name':
+    case 'ref':
+      if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
+      return reportCopied('a phase in which a person does it')
+    case 'provider':
+      return reportDropped(`not called: ${suggestSimilarFault(value)}`)
+    case 'pauses.before':
+    case 'pauses.after':
+      return resolvePauseSeconds(value, configuration) === undefined
+        ? reportDropped('no number of seconds is known: write `planned` of the phase')
+        : reportChanged('`planned` of the phase')
+    case 'background':
+      return reportDropped('phases come one after another; the clients of the drill go on all the time')
+    default:
+      return reportDropped('a person does it')
+  }
+}
+
+/** Maps keywords in a provider's program or function name to the most similar drill fault. */
+const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
+  [/stop.*(engine|dockerd?\b)|systemctl stop docker/, 'stop-engine'],
+  [/haproxy|balancer/, 'stop-balancer'],
+  [/container|docker (stop|kill|pause)|delete_pod|terminate_pod/, 'stop-containers'],
+  [/iptables|nft|partition|blackhole|packet_loss|network_loss/, 'partition'],
+  [/fallocate|fill_disk|disk/, 'fill-disk'],
+  [/latency|netem|delay/, 'slow-storage'],
+  [/timedatectl|clock|time_travel/, 'skew-clock'],
+]
+
+function suggestSimilarFault(provider: unknown): string {
+  const values = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
+  const searchText = values.replaceAll(/[",[\]{}]+/g, ' ')
+  const [, fault] = faultsByKeyword.find(([pattern]) => pattern.test(searchText)) ?? []
+  return fault === undefined
+    ? 'a person does it'
+    : `a person does it; a phase \`fault\` with \`do: ${fault}\` does the like, with its undo armed on the host`
+}

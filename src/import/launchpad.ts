@@ -1,0 +1,137 @@
+import type { Draft, Remark } from '../playbook/draft.ts'
+import type { Playbook } from '../playbook/schema.gen.ts'
+import { type Leaf, flattenYaml } from './leaves.ts'
+import { assemblePlaybook, type LaunchpadState, type LaunchpadImportOptions } from './assemble.ts'
+import { convertHostSetting } from './hostSettings.ts'
+import {
+  reportCopied,
+  reportChanged,
+  reportDropped,
+  type Outcome,
+  type ImportReportEntry,
+} from './outcome.ts'
+import { convertInstallFlags, convertProductSetting, SECRET_NOT_COPIED } from './productSettings.ts'
+import { containsSecret } from './secrets.ts'
+
+/** The converted playbook with a line-by-line report, or a parse error. */
+export type ImportResult =
+  | { readonly draft: Draft; readonly said: readonly ImportReportEntry[] }
+  | { readonly line: number; readonly message: string }
+
+const SUPPORTED_API_VERSION = /^launchpad\.mirantis\.com\/(?:mke\/)?v1\.([1-6])$/
+
+/** Sections that are reported as one value instead of key by key. */
+const OPAQUE_SECTIONS =
+  /^(spec\.hosts\.\*\.(mcrConfig|engineConfig|hooks|environment|winRM|localhost)|spec\.mke\.cloud|spec\.(mcr|engine)\.(swarmInstallFlags|swarmUpdateCommands)|spec\.mke\.(swarmInstallFlags|swarmUpdateCommands))$/
+
+/** Converts a Mirantis Launchpad file (v1.1 to v1.6, kinds mke and mke+msr). Secrets are never copied or printed. */
+export function importLaunchpad(text: string, options: LaunchpadImportOptions): ImportResult {
+  const leaves = flattenYaml(text, pattern => OPAQUE_SECTIONS.test(pattern))
+  if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
+  const all = leaves as readonly Leaf[]
+  const format = all.find(leaf => leaf.pattern === 'apiVersion')
+  if (format === undefined || !SUPPORTED_API_VERSION.test(String(format.value)))
+    return {
+      line: format?.line ?? 1,
+      message:
+        format === undefined
+          ? 'this is not a Launchpad file: it has no apiVersion'
+          : `apiVersion ${String(format.value)} is not supported; use launchpad.mirantis.com/mke/v1.1 to v1.6. Launchpad can migrate older files: launchpad describe config`,
+    }
+  const assembly: LaunchpadState = {
+    hosts: new Map(),
+    ucp: { flags: [], sans: [] },
+    dtr: { flags: [] },
+    remarks: [],
+    said: [],
+    around: options,
+  }
+  const filled = all.map(leaf => ({ ...leaf, value: expandEnvVariables(leaf, assembly) }))
+  const flags = convertInstallFlags(filled, assembly)
+  for (const leaf of filled) {
+    const at = leaf.path.join('.')
+    const outcomes = flags.get(at) ?? [convertSetting(leaf, assembly)]
+    assembly.said.push(...outcomes.map(outcome => ({ line: leaf.line, at, ...outcome })))
+  }
+  const playbook: Playbook = assemblePlaybook(assembly)
+  const remarks: readonly Remark[] = assembly.remarks
+  return {
+    draft: { playbook, remarks, head: options.head },
+    said: assembly.said.map(entry => reconcileWithPlaybook(entry, playbook, assembly)),
+  }
+}
+
+/** Marks a converted setting as dropped if it is not in the final playbook, for example because its host was omitted. */
+function reconcileWithPlaybook(
+  entry: ImportReportEntry,
+  playbook: Playbook,
+  { hosts }: LaunchpadState,
+): ImportReportEntry {
+  if (entry.became === 'left') return entry
+  const host = /^spec\.hosts\.(\d+)\./.exec(entry.at)?.[1]
+  if (host !== undefined && hosts.get(Number(host))?.name === undefined)
+    return { ...entry, ...reportDropped('its host is left out') }
+  const [, path] = /^((?:docker|ucp|dtr|storage)(?:\.[A-Za-z]+)*)/.exec(entry.text) ?? []
+  const written = path
+    ?.split('.')
+    .reduce<unknown>(
+      (value, key) => (value as { readonly [key: string]: unknown } | undefined)?.[key],
+      playbook,
+    )
+  return path === undefined || written !== undefined
+    ? entry
+    : { ...entry, ...reportDropped(`${path} is not written: what belongs to it is missing`) }
+}
+
+function convertSetting(leaf: Leaf, assembly: LaunchpadState): Outcome {
+  if (leaf.value === null || leaf.value === '') return reportDropped('it is empty')
+  // These keys have their own handling of secrets.
+  const hasOwnSecretHandling = /\.(configData|keyData|adminPassword)$/.test(leaf.pattern)
+  if (!hasOwnSecretHandling && typeof leaf.value === 'string' && containsSecret(leaf.value))
+    return reportDropped(SECRET_NOT_COPIED)
+  return (
+    convertTopLevelSetting(leaf, assembly) ??
+    convertHostSetting(leaf, assembly) ??
+    convertProductSetting(leaf, assembly) ??
+    reportDropped('unknown to Launchpad and to runbook')
+  )
+}
+
+function convertTopLevelSetting({ pattern, value }: Leaf, assembly: LaunchpadState): Outcome | undefined {
+  switch (pattern) {
+    case 'apiVersion':
+    case 'kind':
+      return reportCopied('the format')
+    case 'metadata.name': {
+      const name = String(value)
+        .toLowerCase()
+        .replaceAll(/[^a-z0-9-]+/g, '-')
+        .replaceAll(/^-+|-+$/g, '')
+        .slice(0, 63)
+      assembly.name = name
+      return name === value ? reportCopied('name') : reportChanged(`name: ${name}`)
+    }
+    case 'spec.cluster.prune':
+      return reportDropped(
+        'what left the playbook is taken out by `runbook apply FILE --prune`, each time it is said',
+      )
+    default:
+      return undefined
+  }
+}
+
+/** Expands `$NAME`, `${NAME}`, `${NAME:-default}` and `$$` like Launchpad. An unset variable is left as written. */
+function expandEnvVariables({ value, path }: Leaf, assembly: LaunchpadState): unknown {
+  // Never expand secrets, so that their values are not read from the environment.
+  if (typeof value !== 'string' || /password|secret|keyData/i.test(path.join('.'))) return value
+  return value.replaceAll(
+    /\$\$|\$\{([A-Za-z_]\w*)(?:(:?)([-=+])([^}]*))?\}|\$([A-Za-z_]\w*)/g,
+    (whole, braced?: string, colon?: string, operator?: string, fallback?: string, bare?: string) => {
+      if (whole === '$$') return '$'
+      const envValue = assembly.around.env(braced ?? bare ?? '')
+      const isSet = envValue !== undefined && (colon !== ':' || envValue !== '')
+      if (operator === '+') return isSet ? (fallback ?? '') : ''
+      return isSet ? envValue : operator === undefined ? whole : (fallback ?? '')
+    },
+  )
+}

@@ -1,0 +1,52 @@
+import { findLineStarts, offsetToPosition } from '../playbook/lines.ts'
+import type { LocatedNode } from '../playbook/placed.ts'
+import { parseForeignYaml } from '../playbook/yaml.ts'
+
+/** One value of an imported YAML file, with its path and line. */
+export interface Leaf {
+  readonly path: readonly (string | number)[]
+  /** The path with '*' for list indexes, such as 'spec.hosts.*.role'. */
+  readonly pattern: string
+  /** Starts at 1. For a value that comes from a YAML alias, the line of the alias. */
+  readonly line: number
+  /** A scalar, or an entire section that is not split further. */
+  readonly value: unknown
+}
+
+export interface ParseError {
+  readonly line: number
+  readonly message: string
+}
+
+/** Returns true for sections that must be kept as one value. */
+export type IsOpaqueSection = (pattern: string) => boolean
+
+/** Lists every value of a YAML document with its line, in file order. */
+export function flattenYaml(text: string, isOpaque: IsOpaqueSection): readonly Leaf[] | ParseError {
+  const parsed = parseForeignYaml(text)
+  if ('message' in parsed) return parsed
+  const lines = findLineStarts(text)
+  const lineAt = (offset: number): number => offsetToPosition(lines, offset).line
+  const leaves: Leaf[] = []
+  const visit = (node: LocatedNode, path: Leaf['path'], keyLine: number, parentAliasLine?: number): void => {
+    const aliasLine = parentAliasLine ?? (node.by && lineAt(node.by.start))
+    const pattern = path.map(part => (typeof part === 'number' ? '*' : part)).join('.')
+    if (isOpaque(pattern) || (node.members === undefined && node.items === undefined)) {
+      leaves.push({ path, pattern, line: aliasLine ?? keyLine, value: preserveNumberText(node, text) })
+      return
+    }
+    for (const [key, member] of node.members ?? [])
+      visit(member.node, [...path, key], aliasLine ?? lineAt(member.key.start), aliasLine)
+    for (const [i, item] of (node.items ?? []).entries())
+      visit(item, [...path, i], aliasLine ?? lineAt(item.range.start), aliasLine)
+  }
+  if (parsed.root !== undefined) visit(parsed.root, [], 1)
+  return leaves
+}
+
+/** Keeps `version: 20.10` as '20.10' instead of the number 20.1, as the original tools do. */
+function preserveNumberText({ value, range }: LocatedNode, text: string): unknown {
+  if (typeof value !== 'number') return value
+  const written = text.slice(range.start, range.end)
+  return written === String(value) ? value : written
+}

@@ -1,0 +1,289 @@
+import type { LaunchpadState } from './assemble.ts'
+import { type Flag, parseInstallFlags, parseTomlSettings } from './flags.ts'
+import { reportCopied, reportChanged, reportDropped, type Outcome } from './outcome.ts'
+import type { Leaf } from './leaves.ts'
+import { containsSecret, isSecretName } from './secrets.ts'
+
+const PASSWORD_NOT_COPIED =
+  'not copied: the playbook names where it is found (env:UCP_ADMIN_PASSWORD), never the password'
+export const SECRET_NOT_COPIED = 'not copied: there is a secret in it'
+
+const INSTALL_FLAGS_PATH = /^spec\.(mke|ucp|msr|msr2|dtr)\.installFlags(?:\.\*)?$/
+
+/**
+ * Converts all `installFlags` lists and returns the outcomes by entry path. An entry may hold several flags, or only
+ * the value of the previous flag.
+ */
+export function convertInstallFlags(
+  leaves: readonly Leaf[],
+  assembly: LaunchpadState,
+): ReadonlyMap<string, readonly Outcome[]> {
+  const outcomes = new Map<string, Outcome[]>()
+  const lists = new Map<string, Leaf[]>()
+  for (const leaf of leaves) {
+    const [, product] = INSTALL_FLAGS_PATH.exec(leaf.pattern) ?? []
+    if (product === undefined) continue
+    const list = lists.get(product) ?? []
+    list.push(leaf)
+    lists.set(product, list)
+    outcomes.set(leaf.path.join('.'), [])
+  }
+  for (const [product, list] of lists)
+    for (const flag of parseInstallFlags(list)) {
+      const outcome = convertFlag(
+        flag,
+        product === 'mke' || product === 'ucp' ? convertUcpFlag : convertDtrFlag,
+        assembly,
+      )
+      for (const { path } of flag.leaves) outcomes.get(path.join('.'))?.push(outcome)
+    }
+  return outcomes
+}
+
+function convertFlag(
+  flag: Flag,
+  convert: (flag: Flag, assembly: LaunchpadState) => Outcome,
+  assembly: LaunchpadState,
+): Outcome {
+  if (flag.name === '') return reportDropped('it belongs to no flag')
+  if (!isSecretName(flag.name) && containsSecret(flag.value ?? ''))
+    return reportDropped(`${flag.name}: ${SECRET_NOT_COPIED}`)
+  return convert(flag, assembly)
+}
+
+/** Passes a flag that has no playbook key through as an extra flag. */
+function addExtraFlag({ name, value }: Flag, flags: string[], key: string): Outcome {
+  if (isSecretName(name)) return reportDropped('not copied: secrets are never flags')
+  if (!/^--[a-z][a-z0-9-]*$/.test(name)) return reportDropped(`${name}: write the long form into ${key}`)
+  flags.push(value === undefined ? name : `${name}=${value}`)
+  return reportCopied(key)
+}
+
+/** Converts one value under spec.mcr, spec.mke or spec.msr, including their older and newer section names. */
+export function convertProductSetting(leaf: Leaf, assembly: LaunchpadState): Outcome | undefined {
+  const [, section = '', ...rest] = leaf.path
+  const key = rest.filter(part => typeof part === 'string').join('.')
+  const text = String(leaf.value)
+  if (section === 'mcr' || section === 'engine') return convertEngineSetting(key, text, assembly)
+  if (section === 'mke' || section === 'ucp') return convertUcpSetting(key, text, assembly)
+  return section === 'msr' || section === 'msr2' || section === 'dtr'
+    ? convertDtrSetting(key, text, assembly)
+    : undefined
+}
+
+function convertEngineSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
+  switch (key) {
+    case 'version':
+      if (!/^\d+(\.\d+)*$/.test(text)) return reportDropped(`${text} is not set: write the version`)
+      assembly.engine = text
+      return reportCopied('docker.version')
+    case 'channel': {
+      // Since Launchpad v1.6, a channel name may end in the version.
+      const version = /-(\d+(?:\.\d+)*)$/.exec(text)?.[1]
+      if (version === undefined)
+        return reportDropped('docker.install names packages and their source instead')
+      assembly.engine ??= version
+      return reportChanged(`docker.version: ${version}`)
+    }
+    case 'repoURL':
+    case 'installURLLinux':
+    case 'installURLWindows':
+    case 'license':
+      return reportDropped(
+        'docker.install names the package manager, the packages with versions, and their source',
+      )
+    case 'swarmInstallFlags':
+    case 'swarmUpdateCommands':
+      return reportDropped(
+        'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install',
+      )
+    case 'prune':
+    case 'forceUpgrade':
+      return reportDropped('runbook has no such switch')
+    default:
+      return undefined
+  }
+}
+
+function convertUcpSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
+  const { ucp: target } = assembly
+  switch (key) {
+    case 'version':
+      if (!/^\d+\.\d+\.\d+/.test(text)) return reportDropped(`${text} is not set: write the version`)
+      target.version = text
+      return reportCopied('ucp.version')
+    case 'imageRepo':
+      return setImageRepository(text, target)
+    case 'adminUsername':
+      target.adminUsername = text
+      return reportCopied('ucp.adminUsername')
+    case 'adminPassword':
+      return reportChanged(PASSWORD_NOT_COPIED)
+    case 'upgradeFlags':
+      return reportDropped('runbook gives what an upgrade needs by itself, and asks for a backup first')
+    case 'licenseFilePath':
+      target.license = text
+      return reportCopied('ucp.license')
+    case 'caCertPath':
+    case 'certPath':
+    case 'keyPath':
+      return setCertificatePath(key, text, target, 'ucp')
+    case 'caCertData':
+    case 'certData':
+      return reportDropped('write it into a file and name that in ucp.certificates')
+    case 'keyData':
+      return reportDropped(
+        'not copied: write the key into a file that only you can read, and name it in ucp.certificates.key',
+      )
+    case 'configData': {
+      const { settings, left: rest } = parseTomlSettings(text)
+      target.config = settings
+      const open = rest.length === 0 ? '' : `; not carried over: ${rest.join('; ')}`
+      return rest.length === 0
+        ? reportChanged('ucp.config')
+        : reportDropped(`ucp.config takes plain values by section${open}`)
+    }
+    case 'configFile':
+      return reportDropped('write the keys you mean into ucp.config, by section')
+    case 'cloud':
+      return reportDropped('cloud providers of Kubernetes are not set up by runbook')
+    case 'nodesHealthRetry':
+      return reportDropped('each step waits for health, with a bound of its own')
+    case 'swarmInstallFlags':
+    case 'swarmUpdateCommands':
+      return reportDropped(
+        'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install',
+      )
+    default:
+      return undefined
+  }
+}
+
+function convertUcpFlag(flag: Flag, { ucp: target }: LaunchpadState): Outcome {
+  const { name, value } = flag
+  switch (name) {
+    case '--san':
+      if (value === undefined || value === '' || value.startsWith('$'))
+        return reportDropped('the name is not set')
+      target.sans.push(value)
+      return reportCopied('ucp.sans')
+    case '--admin-username':
+      target.adminUsername ??= value ?? 'admin'
+      return reportChanged('ucp.adminUsername')
+    case '--admin-password':
+      return reportChanged(PASSWORD_NOT_COPIED)
+    case '--controller-port':
+      target.controllerPort = Number(value)
+      return reportChanged('ucp.controllerPort')
+    case '--pod-cidr':
+      target.podCidr = value ?? ''
+      return reportChanged('ucp.podCidr')
+    case '--force-minimums':
+      return reportDropped(
+        'sizes are a finding (RB0843): accept it with a reason, under accept, should it come up',
+      )
+    case '--host-address':
+      return reportDropped('the address under hosts is used')
+    case '--external-server-cert':
+    case '--license':
+      return reportDropped('see ucp.certificates and ucp.license')
+    default:
+      return addExtraFlag(flag, target.flags, 'ucp.extraFlags')
+  }
+}
+
+function convertDtrSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
+  const { dtr: target } = assembly
+  switch (key) {
+    case 'version':
+      if (!/^\d+\.\d+\.\d+/.test(text)) return reportDropped(`${text} is not set: write the version`)
+      target.version = text
+      return reportCopied('dtr.version')
+    case 'imageRepo':
+      return setImageRepository(text, target)
+    case 'upgradeFlags':
+      return reportDropped('runbook gives what an upgrade needs by itself, and asks for a backup first')
+    case 'replicaIDs':
+      if (text !== 'sequential')
+        return reportDropped(
+          'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER',
+        )
+      target.isSequential = true
+      return reportChanged('dtr.replicas.*.id: 000000000001 and on')
+    case 'caCertPath':
+    case 'certPath':
+    case 'keyPath':
+      return setCertificatePath(key, text, target, 'dtr')
+    case 'caCertData':
+    case 'certData':
+      return reportDropped('write it into a file and name that in dtr.certificates')
+    case 'keyData':
+      return reportDropped(
+        'not copied: write the key into a file that only you can read, and name it in dtr.certificates.key',
+      )
+    default:
+      return undefined
+  }
+}
+
+function convertDtrFlag(flag: Flag, { dtr: target }: LaunchpadState): Outcome {
+  const { name, value } = flag
+  switch (name) {
+    case '--dtr-external-url':
+      target.externalUrl = value?.replace(/\/+$/, '').replace(/^(?!https?:)/, 'https://')
+      return reportChanged('dtr.externalUrl')
+    case '--replica-http-port':
+      target.httpPort = Number(value)
+      return reportChanged('dtr.replicas.*.httpPort')
+    case '--replica-https-port':
+      target.httpsPort = Number(value)
+      return reportChanged('dtr.replicas.*.httpsPort')
+    case '--nfs-storage-url':
+      target.nfsUrl = value
+      return reportChanged('storage: nfs')
+    case '--nfs-options':
+      target.nfsOptions = value
+      return reportChanged('storage.options')
+    case '--dtr-storage-volume':
+      target.path = value
+      return reportChanged('storage: path')
+    case '--ucp-url':
+      return reportDropped("each bootstrapper is given the address of one manager, never a balancer's")
+    case '--ucp-insecure-tls':
+      return reportDropped('the authority of UCP is fetched from the manager itself, and trusted')
+    case '--ucp-username':
+    case '--ucp-password':
+      return reportChanged('ucp.adminUsername and ucp.adminPassword are used')
+    case '--ucp-ca':
+    case '--ucp-node':
+    case '--replica-id':
+    case '--existing-replica-id':
+      return reportDropped('runbook chooses it')
+    case '--dtr-ca':
+    case '--dtr-cert':
+    case '--dtr-key':
+      return reportDropped('not copied: name the files in dtr.certificates')
+    default:
+      return addExtraFlag(flag, target.flags, 'dtr.extraFlags')
+  }
+}
+
+function setImageRepository(text: string, target: { repository?: string }): Outcome {
+  if (text.startsWith('$'))
+    return reportDropped(`${text} is not set; without it the public repository of the version is used`)
+  target.repository = text.replace(/^(index\.)?docker\.io\//, '')
+  return reportCopied('repository')
+}
+
+function setCertificatePath(
+  key: string,
+  text: string,
+  target: { certificates?: { ca?: string; cert?: string; key?: string } },
+  product: string,
+): Outcome {
+  const name = key === 'caCertPath' ? 'ca' : key === 'certPath' ? 'cert' : 'key'
+  target.certificates = { ...target.certificates, [name]: name === 'key' ? `file:${text}` : text }
+  return name === 'key'
+    ? reportChanged(`${product}.certificates.key, as a reference`)
+    : reportCopied(`${product}.certificates.${name}`)
+}

@@ -1,0 +1,31 @@
+import { SECRET_WORDS } from '../plan/secretNames.ts'
+
+export { isSecretName } from '../plan/secretNames.ts'
+
+const VALUE = String.raw`("[^"]*"?|'[^']*'?|[^\s,;&"']+)`
+
+/**
+ * Each pattern captures a prefix and a secret value. A separator is required, so that prose such as "Rotate the token
+ * of a replica" does not match. Repetitions are bounded to keep matching linear.
+ */
+const secretPatterns: readonly RegExp[] = [
+  /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)([^]*)/g,
+  /(\bauthorization["']?\s*[:=]\s*["']?(?:\w+\s+)?)([^\s,;"']+)/gi,
+  new RegExp(String.raw`((?:${SECRET_WORDS})[\w-]{0,40}["']?\s{0,9}[:=]\s{0,9})${VALUE}`, 'gi'),
+  new RegExp(String.raw`((?:^|\s)--?[\w-]{0,40}(?:${SECRET_WORDS})[\w-]{0,40}\s{1,9})${VALUE}`, 'gi'),
+  /(\/\/[^/\s:@]{0,99}:)([^/\s@]+)(?=@)/g,
+]
+
+/**
+ * Replaces secret values in free text with '(hidden)'.
+ * @param isKept returns true for values to keep, such as references to a secret
+ */
+export function redactSecrets(text: string, isKept: (value: string) => boolean = () => false): string {
+  const redactMatch = (whole: string, before: string, value: string): string =>
+    isKept(value) ? whole : `${before}(hidden)`
+  return secretPatterns.reduce((result, pattern) => result.replace(pattern, redactMatch), text)
+}
+
+export function containsSecret(text: string): boolean {
+  return redactSecrets(text) !== text
+}

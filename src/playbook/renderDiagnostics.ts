@@ -1,0 +1,78 @@
+import { createColors } from 'picocolors'
+import { escapeForDisplay } from '../plan/visible.ts'
+import { type Diagnostic, MAX_DIAGNOSTICS_SHOWN } from './diagnostic.ts'
+
+/**
+ * One diagnostic with its line of the source and a caret:
+ *
+ *     error[RB0122]: unknown key 'adress' in 'hosts.m1'
+ *       ┌─ dtr-ha.yml:4:9
+ *      4│   m1: { adress: 198.51.100.11 }
+ *       │         ^^^^^^
+ *       = help: did you mean 'address'?
+ *       = docs: runbook explain RB0122
+ */
+export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): string {
+  const { bold, cyan, red, yellow } = createColors(isColoured)
+  const paint = { error: red, warning: yellow, note: cyan }[diagnostic.severity]
+  const { severity, code, message, file, line, column, help, excerpt } = diagnostic
+  const gutter = ' '.repeat(Math.max(2, String(line).length))
+  const place = line === 0 ? file : `${file}:${line}:${column}`
+  const out = [
+    `${bold(paint(`${severity}[${code}]`))}${bold(`: ${message}`)}`,
+    `${gutter}${cyan('┌─')} ${place}`,
+  ]
+  if (excerpt !== '') {
+    const { text, from, length } = layOutExcerpt(diagnostic)
+    out.push(`${cyan(`${String(line).padStart(gutter.length)}│`)} ${text}`)
+    out.push(`${gutter}${cyan('│')} ${' '.repeat(from)}${paint('^'.repeat(length))}`)
+  }
+  if (help !== undefined) out.push(`${gutter}${cyan('=')} help: ${help}`)
+  out.push(`${gutter}${cyan('=')} docs: runbook explain ${code}`)
+  return out.join('\n')
+}
+
+/** Renders up to twenty diagnostics, followed by a line with the totals. */
+export function renderDiagnostics(diagnostics: readonly Diagnostic[], isColoured: boolean): string {
+  const shown = selectMostSevere(diagnostics).map(diagnostic => renderDiagnostic(diagnostic, isColoured))
+  const more = diagnostics.length - shown.length
+  return [
+    ...shown,
+    `${formatDiagnosticCounts(diagnostics)}${more > 0 ? `; ${more} more not shown` : ''}`,
+  ].join('\n\n')
+}
+
+/** Returns a summary such as '2 errors, 1 warning' or 'no problems'. */
+export function formatDiagnosticCounts(diagnostics: readonly Diagnostic[]): string {
+  const counts = (['error', 'warning', 'note'] as const).flatMap(severity => {
+    const count = diagnostics.filter(diagnostic => diagnostic.severity === severity).length
+    return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`]
+  })
+  return counts.length === 0 ? 'no problems' : counts.join(', ')
+}
+
+/** Selects the diagnostics to show, preferring errors when there are too many. Keeps the original order. */
+function selectMostSevere(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+  if (diagnostics.length <= MAX_DIAGNOSTICS_SHOWN) return diagnostics
+  const kept = new Set(
+    (['error', 'warning', 'note'] as const)
+      .flatMap(severity => diagnostics.filter(one => one.severity === severity))
+      .slice(0, MAX_DIAGNOSTICS_SHOWN),
+  )
+  return diagnostics.filter(one => kept.has(one))
+}
+
+/** Returns the excerpt with invisible characters escaped, and the position and length of the caret. */
+function layOutExcerpt({ excerpt, excerptColumn, column, endColumn }: Diagnostic): {
+  text: string
+  from: number
+  length: number
+} {
+  const escapeText = (part: string): string => escapeForDisplay(part.replaceAll('\t', ' '))
+  const [from, to] = [column - excerptColumn, endColumn - excerptColumn]
+  return {
+    text: escapeText(excerpt),
+    from: from > excerpt.length ? from : escapeText(excerpt.slice(0, from)).length,
+    length: Math.max(1, escapeText(excerpt.slice(from, to)).length),
+  }
+}

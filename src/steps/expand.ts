@@ -1,0 +1,423 @@
+import { getOrCompute } from '../plan/cached.ts'
+import { lookUpAnswer, type Fact, type Facts } from '../plan/fact.ts'
+import type { Finding } from '../plan/finding.ts'
+import type { Check, FactRef, HostName, Json, Step } from '../plan/step.ts'
+import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { askMachine } from '../catalog/os/facts.ts'
+import { readFactValues, listPlanTimeQueries, listFactTypes } from './language/playbookFacts.ts'
+import type { StepDraft, HostContext } from './stepKind.ts'
+import { draftStep } from './kindTable.ts'
+import { draftUnresolvedOps } from './language/unresolvedOps.ts'
+import { addRuntimeConditions } from './language/runtimeCondition.ts'
+import { addDrainSteps } from './placing/drain.ts'
+import { listStepEntries, type StepEntry, groupsInSameFile } from './entries.ts'
+import { type ExpressionLanguage, createLanguageWithFacts, createLanguage } from './language/expression.ts'
+import { type StepInstance, expandLoops, selectLanguage, mentionsItem } from './language/loops.ts'
+import { splitIntoBatches } from './placing/batches.ts'
+import { evaluateWholeAction } from './language/actionFromValue.ts'
+import { applyFailureLimits } from './placing/mayFail.ts'
+import { affectsSelection, partitionBySelection } from './placing/only.ts'
+import { StepError, UndecidedError } from './errors.ts'
+import { stepFinding } from './pages.ts'
+import { findChangeTrigger, addChangeNotes } from './placing/onChange.ts'
+import { fileFact } from './kinds/paths.ts'
+import { branchFact } from './kinds/git.ts'
+import { extraFilesFact } from './kinds/prune.ts'
+import { listCreatedPaths } from './kinds/createdPaths.ts'
+import { assessRisk } from './kinds/risk.ts'
+import { HostScopes } from './language/hostScopes.ts'
+import { readMachineFacts, type Scope } from './language/scope.ts'
+import type { RawVars } from './language/variables.ts'
+import { buildSlugs } from './placing/slug.ts'
+import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
+import { type ValueReader, createValueReader } from './language/reader.ts'
+
+/** A guard that is always false. Steps that could not be decided during planning require it, so such a plan stops instead of guessing. */
+export const decidedFact: Fact = {
+  name: 'step.decided',
+  about:
+    'Whether a step whose condition or content depends on the machine was already decided when the plan was made. Never true.',
+  scope: 'host',
+  probe: () => ({ argv: ['true'] }),
+  parse: ({ code }) => (code === 0 ? false : undefined),
+}
+
+/** The steps that one playbook entry expands to, one per host, before their dependencies are set. */
+export interface ExpandedEntry extends StepEntry {
+  /** The entry's name including its loop items, such as 'Account ann'. `spec.name` is the name as written. */
+  readonly name: string
+  /** The label of the current item of each enclosing loop, outermost first. */
+  readonly items: readonly string[]
+  /** The form of the name that is used in step ids. */
+  readonly slug: string
+  readonly steps: readonly Step[]
+}
+
+export interface Expansion {
+  readonly made: readonly ExpandedEntry[]
+  /** Entries that `--only` leaves out. */
+  readonly others: readonly ExpandedEntry[]
+  readonly findings: readonly Finding[]
+  /** Steps that could not be decided because a host has not answered. */
+  readonly undecided: readonly UndecidedStep[]
+}
+
+interface UndecidedStep extends Pick<StepEntry, 'path'> {
+  readonly host: HostName
+  /** The host whose answer is missing. */
+  readonly asked: HostName
+  readonly why: string
+}
+
+const languageCache = new WeakMap<object, ExpressionLanguage>()
+const noVars = {}
+
+/** Returns the playbook's `vars` and those of each host. */
+export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonly RawVars[] {
+  return [vars, ...Object.values(hostVars)]
+}
+
+/** Returns the expression language of a playbook. Cached, because a playbook is planned several times. */
+export function getPlaybookLanguage(topology: Topology): ExpressionLanguage {
+  const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
+  return getOrCompute(languageCache, key, () => {
+    const all = listVarSets(topology)
+    return topology.facts === undefined
+      ? createLanguage(...all)
+      : createLanguageWithFacts(listFactTypes(topology), ...all)
+  })
+}
+
+/** The last two expansions of each playbook, keyed by the facts that they depend on. */
+const expansionCache = new WeakMap<
+  Topology,
+  readonly { readonly known: string; readonly making: Expansion }[]
+>()
+
+/** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as a finding. Pure. */
+export function expandSteps(topology: Topology, facts: Facts): Expansion {
+  // Rules and planning call this function repeatedly, so cache the result by the few facts that affect it.
+  const hosts = Object.keys(topology.hosts)
+  const machines = hosts.map(host => readMachineFacts(host, facts) ?? null)
+  const answers = listPlanTimeQueries(topology, hosts).map(ref => lookUpAnswer(ref, facts) ?? null)
+  const inputsKey = JSON.stringify([
+    machines,
+    readAvailableUpgrades(topology, facts),
+    answers,
+    listDecidingAnswers(topology, facts),
+  ])
+  const history = expansionCache.get(topology) ?? []
+  const hit = history.find(cachedEntry => cachedEntry.known === inputsKey)
+  if (hit !== undefined) return hit.making
+  const expansion = expandUncached(topology, facts)
+  expansionCache.set(topology, [...history.slice(-1), { known: inputsKey, making: expansion }])
+  return expansion
+}
+
+function expandUncached(topology: Topology, facts: Facts): Expansion {
+  const language = getPlaybookLanguage(topology)
+  const scopes = new HostScopes(topology, facts, host => readFactValues(topology, host, facts))
+  const findings: Finding[] = []
+  const undecided: UndecidedStep[] = []
+  const specs = topology.steps ?? []
+  const entries = listStepEntries(specs)
+  const mistaken = (path: Finding['path'], error: StepError): void => {
+    const { code, where = path, message, help } = error
+    // Schema errors have their pages elsewhere, so `stepFinding` cannot create them.
+    const isStepCode = code.startsWith('RB09')
+    findings.push(
+      isStepCode
+        ? stepFinding(code, where, message, help)
+        : { code, severity: 'error', path: where, message, ...(help !== undefined && { help }) },
+    )
+  }
+  const open = (path: Finding['path'], host: HostName, { message, ask }: UndecidedError): void => {
+    if (affectsSelection(path, host, entries, topology.only))
+      undecided.push({ path, host, asked: ask?.host ?? host, why: message })
+  }
+  const pathOf = (host: HostName, name: string): Finding['path'] => [
+    ...(Object.hasOwn(topology.hostVars?.[host] ?? {}, name) ? ['hosts', host] : []),
+    ...['vars', name],
+  ]
+  const scopeOf = (host: HostName): Scope => scopes.of(host)
+  const instances = expandLoops(specs, { language, scopeOf, pathOf, mistaken, open })
+  const slugOf = createSlugLookup(instances)
+  const expand = (instance: StepInstance, otherEntries: readonly ExpandedEntry[] = []): ExpandedEntry => {
+    const { entry, name, items, scopes: hostScopes } = instance
+    const { spec, path } = entry
+    const slug = slugOf(instance)
+    // `validateStepShape` reports a step that does not have exactly one action.
+    if (spec.actions.length + (spec.whole?.length ?? 0) !== 1)
+      return { ...entry, name, items, slug, steps: [] }
+    const steps = selectTargetHosts(entry, topology.only?.hosts).flatMap(host => {
+      const scope = hostScopes.get(host)
+      if (scope === undefined) return []
+      try {
+        const due = findChangeTrigger(entry, { host, slug }, entries, topology.name)
+        const puts = isPruneStep(entry) ? listCreatedPaths(host, otherEntries) : undefined
+        const at = { host, slug, facts, ...(due && { due }), puts }
+        return buildHostStep({ entry, name }, at, topology, scope, selectLanguage(scope, language), error =>
+          open(path, host, error),
+        )
+      } catch (error) {
+        if (!(error instanceof StepError)) throw error
+        mistaken([...path, ...error.path], error)
+        return []
+      }
+    })
+    return { ...entry, name, items, slug, steps }
+  }
+  // Expand prune steps last, because they must keep the files that the other steps create.
+  const withoutPrune = new Map(
+    instances.filter(({ entry }) => !isPruneStep(entry)).map(instance => [instance, expand(instance)]),
+  )
+  const made = instances.map(
+    instance => withoutPrune.get(instance) ?? expand(instance, [...withoutPrune.values()]),
+  )
+  const readerOn = (group: StepSpec, host: HostName): ValueReader => {
+    const inside = instances.find(
+      ({ entry, scopes: hostScopes }) =>
+        groupsInSameFile(entry.groups).includes(group) && hostScopes.has(host),
+    )
+    const scope = inside?.scopes.get(host) ?? scopeOf(host)
+    return createValueReader(selectLanguage(scope, language), scope)
+  }
+  const { chosen, others } = partitionBySelection(addChangeNotes(made, topology.name), topology.only)
+  const all = addDrainSteps(chosen, topology, readerOn, error => {
+    mistaken(error.path, error)
+  })
+  return {
+    made: applyFailureLimits(all, topology),
+    others,
+    findings: mergeDuplicateFindings(findings),
+    undecided,
+  }
+}
+
+function isPruneStep({ spec }: StepEntry): boolean {
+  return spec.actions.some(action => 'keep' in action)
+}
+
+/** Returns a lookup for the slug of each instance. Slugs are unique within one `uses` file. */
+function createSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
+  const names = new Map<string, string[]>()
+  for (const { prefix, name } of instances) names.set(prefix, [...(names.get(prefix) ?? []), name])
+  const slugs = new Map([...names].map(([prefix, all]) => [prefix, buildSlugs(all)]))
+  return ({ prefix, name }) => {
+    const slug = slugs.get(prefix)?.get(name) ?? ''
+    return slug === '' ? '' : prefix + slug
+  }
+}
+
+/** Facts whose answers change the operations of a step. */
+const DECIDING_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
+
+function listDecidingAnswers({ steps = [] }: Topology, facts: Facts): readonly (readonly [string, Json])[] {
+  const isNeeded = listStepEntries(steps).some(({ spec: { actions, whole = [] } }) =>
+    [...actions, ...whole].some(action => action.kind === 'git' || 'keep' in action),
+  )
+  return isNeeded ? [...facts].filter(([key]) => DECIDING_FACTS.has(key.slice(0, key.indexOf('@')))) : []
+}
+
+/** Returns the queries that expansion depends on: machine details, available upgrades and playbook facts. */
+export function listDecidingQueries(topology: Topology): readonly FactRef[] {
+  const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
+  return [...hosts.map(askMachine), ...listUpgradeQueries(topology), ...listPlanTimeQueries(topology, hosts)]
+}
+
+/** Returns the hosts that a step runs on. A `pause` runs on one host only, or on one host per batch with `atOnce`. */
+function selectTargetHosts({ spec, groups }: StepEntry, chosen?: readonly HostName[]): readonly HostName[] {
+  if (spec.actions[0]?.kind !== 'pause') return spec.hosts
+  const hosts = spec.hosts.filter(host => chosen?.includes(host) ?? true)
+  const rollingGroup = groups.find(({ atOnce }) => atOnce !== undefined)
+  if (rollingGroup === undefined) return hosts.slice(0, 1)
+  return splitIntoBatches(rollingGroup).flatMap(wave => hosts.filter(host => wave.includes(host)).slice(0, 1))
+}
+
+function buildHostStep(
+  { entry, name }: Pick<StepInstance, 'entry' | 'name'>,
+  at: Omit<HostContext, 'read'>,
+  topology: Topology,
+  scope: Scope,
+  language: ExpressionLanguage,
+  onUndecided: (error: UndecidedError) => void,
+): readonly Step[] {
+  const { host, slug } = at
+  const { spec, groups } = entry
+  const read = createValueReader(language, scope)
+  const openConditions = [...(scope.open ?? [])]
+  const later = [...(scope.later ?? [])]
+  let ask: FactRef | undefined
+  if (scope.itemsOf !== undefined) openConditions.push(`there is something in ${scope.itemsOf}`)
+  for (const { when } of [...groupsInSameFile(groups), spec]) {
+    if (when === undefined || (scope.itemsOf !== undefined && mentionsItem(when))) continue
+    const applies = tryDecide(
+      () => {
+        const deferred = read.later(when, ['when'])
+        return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
+      },
+      error => {
+        ask ??= error.ask
+        onUndecided(error)
+      },
+    )
+    if (applies === false) return []
+    if (applies === undefined) openConditions.push(when.trim())
+  }
+  const context: HostContext = { ...at, read }
+  const [action = evaluateWholeAction(spec, read)] = spec.actions
+  let decidingQuery: FactRef | undefined
+  const draft =
+    ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
+      tryDecide(
+        () => draftStep(action, context, [action.kind]),
+        error => {
+          // Add the query to the goal, because the first round of fact gathering does not include it.
+          if (error.ask !== undefined && (DECIDING_FACTS.has(error.ask.fact) || spec.whole))
+            decidingQuery = error.ask
+          onUndecided(error)
+        },
+      )) ??
+    draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
+  const made = assembleStep(entry, name, action, { host, slug }, draft, topology)
+  const step = later.length === 0 ? made : addRuntimeConditions(made, later)
+  if (openConditions.length === 0) return [step]
+  const given = { condition: openConditions.join(' && '), ask: ask ?? askMachine(host) }
+  return [{ ...step, requires: [buildDecidedCheck(host, slug, null), ...step.requires], given }]
+}
+
+/** Returns undefined if the computation needs a fact that is not known yet. */
+function tryDecide<T>(compute: () => T, onUndecided: (error: UndecidedError) => void): T | undefined {
+  try {
+    return compute()
+  } catch (error) {
+    if (!(error instanceof UndecidedError)) throw error
+    onUndecided(error)
+    return undefined
+  }
+}
+
+function buildDecidedCheck(host: HostName, slug: string, secrets: Json): Check {
+  return {
+    fact: decidedFact.name,
+    host,
+    args: { step: slug, ...(secrets !== null && { secrets }) },
+    is: true,
+  }
+}
+
+/**
+ * Builds a placeholder for a step that cannot be decided yet. The placeholder lists the step's secrets, so that they are loaded
+ * in time.
+ */
+function draftUndecidedStep(
+  context: HostContext,
+  action: ActionSpec,
+  { spec, groups }: StepEntry,
+  topology: Topology,
+  language: ExpressionLanguage,
+  /** A query whose answer would decide the step. */
+  wanted?: FactRef,
+): StepDraft {
+  const { host, slug } = context
+  const around = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
+  const text = JSON.stringify([action, around, topology.vars ?? {}, topology.hostVars?.[host] ?? {}])
+  const secrets = text.includes('secret(')
+    ? [...text.matchAll(/(?:"|')((?:env:[A-Za-z_]\w*|file:[^"'\\]+))(?:\\?"|')/g)].map(([, secret = '']) => ({
+        secret,
+      }))
+    : []
+  const isDecided = buildDecidedCheck(host, slug, secrets.length === 0 ? null : secrets)
+  return {
+    requires: [isDecided],
+    goal: [
+      isDecided,
+      ...prefetchFileCheck(host, action),
+      ...(wanted === undefined ? [] : [{ ...wanted, is: {} }]),
+    ],
+    run: draftUnresolvedOps(action, context, language),
+    withinSeconds: 0,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }
+}
+
+/** Returns the file check that the decided step will need, which saves a second round trip to the host. */
+function prefetchFileCheck(host: HostName, action: ActionSpec): readonly Check[] {
+  const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
+  if (!isFile || action.path.includes('${{')) return []
+  return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
+}
+
+function assembleStep(
+  entry: StepEntry,
+  name: string,
+  action: ActionSpec,
+  { host, slug }: Pick<HostContext, 'host' | 'slug'>,
+  draft: StepDraft,
+  topology: Topology,
+): Step {
+  const { spec } = entry
+  const hasSeveralHosts = countHosts(topology) > 1
+  return {
+    id: `step.${action.kind}@${host}:${slug}`,
+    kind: `step.${action.kind}`,
+    title: `${name}${hasSeveralHosts ? ` on ${host}` : ''}`,
+    section: buildSectionTitle(entry),
+    host,
+    needs: [],
+    requires: draft.requires ?? [],
+    during: [],
+    goal: draft.goal,
+    run: draft.run,
+    withinSeconds: draft.withinSeconds,
+    takes: draft.takes,
+    ...assessRisk(spec.risk, action, draft),
+    inDoubt: draft.inDoubt ?? 'repeat',
+    ...(spec.retries !== undefined && { retries: spec.retries }),
+    ...(draft.undo !== undefined && { undo: draft.undo }),
+    ...(draft.touches !== undefined && { touches: draft.touches }),
+    ...(draft.opaque && { opaque: true }),
+  }
+}
+
+const hostCountCache = new WeakMap<Topology['hosts'], number>()
+
+/** Cached, because it is called for every step on every host. */
+function countHosts({ hosts }: Topology): number {
+  return getOrCompute(hostCountCache, hosts, () => Object.keys(hosts).length)
+}
+
+function buildSectionTitle({ spec: { before, after }, groups: [group] }: StepEntry): string {
+  return [
+    group === undefined ? 'Own steps' : buildGroupHeading(group),
+    ...(after === undefined ? [] : [`after ${after}`]),
+    ...(before === undefined ? [] : [`before ${before}`]),
+  ].join(' ')
+}
+
+/** Returns a heading such as 'New release: 3 hosts, 1 at a time'. */
+function buildGroupHeading(group: StepSpec): string {
+  const { name, hosts, atOnce } = group
+  const [wave = []] = splitIntoBatches(group)
+  return atOnce === undefined || wave.length === hosts.length
+    ? name
+    : `${name}: ${hosts.length} hosts, ${wave.length} at a time`
+}
+
+/** Merges findings that have the same code and path, so that an error on several hosts is reported once. */
+function mergeDuplicateFindings(findings: readonly Finding[]): readonly Finding[] {
+  const byPlace = new Map<string, Finding[]>()
+  for (const finding of findings)
+    byPlace.set(findingKey(finding), [...(byPlace.get(findingKey(finding)) ?? []), finding])
+  return [...byPlace.values()].flatMap(([first, ...duplicates]) => {
+    if (first === undefined) return []
+    const otherCount = duplicates.filter(({ message }) => message !== first.message).length
+    return [otherCount === 0 ? first : { ...first, message: `${first.message} (and on ${otherCount} more)` }]
+  })
+}
+
+/** Returns a key that is equal for findings with the same code and path. */
+export function findingKey({ code, path }: Finding): string {
+  return JSON.stringify([code, path])
+}

@@ -1,0 +1,124 @@
+/**
+ * The steps that users write under `steps:` in a playbook. Begin reading in this order:
+ * 1. `stepKind.ts` defines what a kind of step provides, and `kinds/sysctl.ts` is a short example. `kindTable.ts` has all kinds.
+ * 2. `expand.ts` turns each playbook entry into one step per host and loop item, using the expressions in `language/`.
+ * 3. `placing/place.ts` orders those steps among the products' steps. The rest of `placing/` adds batches, drains and `onChange`.
+ * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
+ */
+import type { Facts } from '../plan/fact.ts'
+import type { Finding } from '../plan/finding.ts'
+import type { Quorum, Step } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { applyAcceptances } from '../catalog/accept.ts'
+import { buildProductSteps } from '../catalog/compile.ts'
+import type { Product, ProductSteps } from '../catalog/product.ts'
+import { playbookStepFacts, playbookStepKindPages, simulatePlaybookCommand } from './kindTable.ts'
+import { listUnselectedFollowers } from './placing/followers.ts'
+import { listNoteQueries, buildNoteCleanupSteps, reportOrphanedNotes } from './placing/orphanedNotes.ts'
+import { linkLateFacts } from './placing/knownAfter.ts'
+import { decidedFact, listDecidingQueries, expandSteps } from './expand.ts'
+import { playbookStepPages } from './pages.ts'
+import { insertPlaybookSteps, type Placement } from './placing/place.ts'
+import { guardRebootWithQuorums } from './kinds/reboot.ts'
+import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
+import { hasStepTools } from './language/interpreters.ts'
+
+/**
+ * Wraps the playbook's `steps:` as a product. Await `loadStepTools()` before checking or compiling a playbook that has steps.
+ * @param products all other products, in dependency order
+ */
+export function createPlaybookStepsProduct(products: readonly Product[]): Product {
+  const placed = (topology: Topology, knownFacts: Facts): Placement =>
+    placePlaybookSteps(topology, knownFacts, buildProductSteps(topology, products, knownFacts), products)
+  return {
+    name: 'steps',
+    wanted: topology => (topology.steps ?? []).length > 0,
+    facts: [...playbookStepFacts, decidedFact],
+    asks: topology => [...listDecidingQueries(topology), ...listNoteQueries(topology)],
+    plays: { converge: () => [] },
+    quorums: () => [],
+    healthy: () => [],
+    status: () => [],
+    rules: topology =>
+      applyAcceptances(topology, playbookStepPages, [
+        ...validatePlaybookSteps(topology),
+        ...(hasStepTools() ? findPlacementErrors(topology, placed) : []),
+      ]),
+    findings: (topology, knownFacts) => [
+      ...checkStepsAgainstFacts(topology, knownFacts),
+      ...(topology.only === undefined ? reportOrphanedNotes(topology, knownFacts) : []),
+      ...placed(topology, knownFacts).findings.filter(({ code }) => code === 'RB0912'),
+    ],
+    pages: playbookStepPages,
+    kinds: playbookStepKindPages,
+    model: simulatePlaybookCommand,
+    place: ({ topology, facts: knownFacts }, made) => [
+      ...placeAndGuardReboots(topology, knownFacts, made, products),
+      // With `--only`, a note may belong to a step that was merely not selected, so nothing is cleaned up.
+      ...(topology.only === undefined ? buildNoteCleanupSteps(topology, knownFacts) : []),
+    ],
+    followers: listUnselectedFollowers,
+  }
+}
+
+function placeAndGuardReboots(
+  topology: Topology,
+  knownFacts: Facts,
+  stepsByProduct: readonly ProductSteps[],
+  products: readonly Product[],
+): readonly Step[] {
+  const { made: expanded } = expandSteps(topology, knownFacts)
+  const lastStepIds = new Set(
+    expanded.flatMap(({ spec, steps }) =>
+      spec.before === undefined && spec.after === undefined ? steps.map(({ id }) => id) : [],
+    ),
+  )
+  const quorums = (): readonly Quorum[] => products.flatMap(product => product.quorums(topology, knownFacts))
+  return placePlaybookSteps(
+    topology,
+    knownFacts,
+    stepsByProduct.filter(({ name }) => name !== 'steps'),
+    products,
+  ).steps.map(step =>
+    guardRebootWithQuorums(
+      step,
+      topology,
+      knownFacts,
+      quorums,
+      lastStepIds.has(step.id) && topology.only === undefined,
+    ),
+  )
+}
+
+/** Inserts the playbook's steps among the products' steps, and links them to the facts that they wait for. */
+function placePlaybookSteps(
+  topology: Topology,
+  knownFacts: Facts,
+  stepsByProduct: readonly ProductSteps[],
+  products: readonly Product[],
+): Placement {
+  const { made: expanded } = expandSteps(topology, knownFacts)
+  const kinds = (): ReadonlySet<string> => listProductStepKinds(topology, products)
+  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, kinds)
+  const linked = linkLateFacts(steps, expanded, stepsByProduct, topology, kinds)
+  return { steps: linked.steps, findings: [...findings, ...linked.findings] }
+}
+
+/** Returns the step kinds that the products would plan for empty hosts. */
+function listProductStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
+  return new Set(
+    buildProductSteps(topology, products, new Map()).flatMap(({ steps }) => steps.map(({ kind }) => kind)),
+  )
+}
+
+function findPlacementErrors(
+  topology: Topology,
+  placeSteps: (topology: Topology, facts: Facts) => Placement,
+): readonly Finding[] {
+  try {
+    return placeSteps(topology, new Map()).findings
+  } catch {
+    // A playbook with other errors may have no plan at all. Other rules report those errors.
+    return []
+  }
+}

@@ -1,0 +1,123 @@
+import type { ActionKind } from '../plan/actionKinds.ts'
+import type { Fact } from '../plan/fact.ts'
+import type { KindPage } from '../plan/kind.ts'
+import type { ActionSpec } from '../playbook/steps.ts'
+import type { CommandModel } from '../twin/estate.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
+import { playbookFact, secretPlaybookFact } from './language/playbookFacts.ts'
+import { simulateExternalHaproxy, balancerFact } from './placing/haproxyDrain.ts'
+import { commandKind } from './kinds/command.ts'
+import { conditionFact } from './language/runtimeCondition.ts'
+import { simulateUserCommand } from './kinds/simulatedShell.ts'
+import { cronKind } from './kinds/cron.ts'
+import { downloadKind } from './kinds/download.ts'
+import { fileKind } from './kinds/file.ts'
+import { gitKind } from './kinds/git.ts'
+import { groupKind } from './kinds/group.ts'
+import { laterFact } from './language/laterFact.ts'
+import { lineKind } from './kinds/line.ts'
+import type { StepError } from './errors.ts'
+import { mountKind } from './kinds/mount.ts'
+import { simulateNetwork } from './kinds/simulatedNetwork.ts'
+import { simulateNotes, notesFact, leftoverNotesFact, owedFact } from './placing/noteFacts.ts'
+import { packageKind } from './kinds/package.ts'
+import { packageSourceKind } from './kinds/packageSource.ts'
+import { simulateFileCommands, fileFact, pathFact, sameContentFact, existsFact } from './kinds/paths.ts'
+import { pauseKind } from './kinds/pause.ts'
+import { rebootKind } from './kinds/reboot.ts'
+import { simulateRestart } from './kinds/restart.ts'
+import { serviceKind } from './kinds/service.ts'
+import { sysctlKind } from './kinds/sysctl.ts'
+import { systemKind } from './kinds/system.ts'
+import { templateKind } from './kinds/template.ts'
+import { simulateValidatedWrite } from './kinds/validatedWrite.ts'
+import { userKind } from './kinds/user.ts'
+import { simulateWrappedCommand } from './kinds/simulatedWrappers.ts'
+import { waitForKind } from './kinds/waitFor.ts'
+
+/** The implementation of every step kind, by its key in the playbook. */
+const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, { kind: Kind }>> } = {
+  command: commandKind,
+  file: fileKind,
+  template: templateKind,
+  line: lineKind,
+  download: downloadKind,
+  system: systemKind,
+  cron: cronKind,
+  git: gitKind,
+  packageSource: packageSourceKind,
+  package: packageKind,
+  service: serviceKind,
+  user: userKind,
+  group: groupKind,
+  mount: mountKind,
+  sysctl: sysctlKind,
+  reboot: rebootKind,
+  waitFor: waitForKind,
+  pause: pauseKind,
+}
+
+/** Builds the draft of a step for one host. @throws StepError, UndecidedError */
+export function draftStep(spec: ActionSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
+  const draft = kind.draft(spec, context, at)
+  const touches = kind.touches(draft)
+  return touches === undefined ? draft : { ...draft, touches }
+}
+
+/** True if the action deletes data that nothing restores. */
+export function deletesData(spec: ActionSpec): boolean {
+  const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
+  return kind.deletesData?.(spec) ?? false
+}
+
+/** All facts that playbook steps use, apart from those of the operating system. */
+export const playbookStepFacts: readonly Fact[] = [
+  ...[existsFact, pathFact, fileFact, sameContentFact, owedFact, notesFact, leftoverNotesFact, balancerFact],
+  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact],
+  ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
+]
+
+export const playbookStepKindPages: readonly KindPage[] = [
+  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]) => {
+    const when = 'The playbook has such an entry under `steps:`.'
+    return { kind: `step.${name}`, title, when, does, care }
+  }),
+  {
+    kind: 'steps.barrier',
+    title: 'Wait until a set of steps has finished on all hosts',
+    when: 'One of your own steps runs on many hosts, and many steps come before or after it.',
+    does: 'Runs no command. The step finishes when all its dependencies have, so that later steps can depend on this one step instead of on all of them. Plans count it as already done.',
+    care: 'No host is contacted.',
+  },
+  {
+    kind: 'steps.drain',
+    title: 'Take a host out of a load balancer, or put it back',
+    when: 'A group has `drain`, and one of its steps runs on the host.',
+    does: 'Drains the host in HAProxy, or runs the `out` command of the playbook. After the last step of the group, the host is put back and must pass the health check of HAProxy.',
+    care: 'A host that failed stays out until `resume` has done the rest, and so does one that somebody had taken out before.',
+  },
+  {
+    kind: 'steps.forget',
+    title: 'Discard the pending action of a renamed or deleted step',
+    when: 'A step with `onChange` was renamed or deleted while it was still pending.',
+    does: 'Removes the marker file on the host that records the pending action (RB0918).',
+    care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',
+  },
+]
+
+const simulators: readonly CommandModel[] = [
+  ...[simulateNotes, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
+  ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite],
+  ...Object.values(STEP_KINDS).flatMap(({ simulate }) => simulate ?? []),
+  // The fallback for user-written commands must come last.
+  simulateUserCommand,
+]
+
+export const simulatePlaybookCommand: CommandModel = (line, host, estate, within) => {
+  for (const simulate of simulators) {
+    const exit = simulate(line, host, estate, within)
+    if (exit !== undefined) return exit
+  }
+  return undefined
+}

@@ -1,0 +1,97 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Op } from '../../plan/step.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import { parseComparison, parseScriptCall, scriptOp, type CommandSimulator } from '../stepKind.ts'
+import { invalidValue, type StepError } from '../errors.ts'
+import { readStepState } from './simulatedState.ts'
+
+const KEYS_SCRIPT_NAME = 'runbook-step-keys'
+
+/**
+ * Checks or updates a user's authorized_keys. Arguments: `look` or `set`, user, key lines. A line replaces lines with the same
+ * key. The script runs as that user, because the user could turn any part of the path into a symlink. awk exits with 10 if
+ * nothing changes.
+ */
+const KEYS_SCRIPT = `how=$1 name=$2 keys=$3
+user=$(getent passwd "$name")
+case $? in 0) ;; 2) echo none; exit ;; *) exit 3 ;; esac
+home=\${user%:*}
+home=\${home##*:}
+as() { if [ "$(id -un)" = "$name" ]; then "$@"; else runuser -u "$name" -- "$@"; fi; }
+now=$(LC_ALL=C as cat -- "$home/.ssh/authorized_keys" 2>&1) || case $now in
+*'No such file or directory'*) now= ;;
+*) echo "$now" >&2; exit 3 ;;
+esac
+new=$(printf '%s' "$now" | keys=$keys awk '
+function key(words) { return match(words, /AAAA[A-Za-z0-9+\\/=]+/) ? substr(words, RSTART, RLENGTH) : "" }
+BEGIN { same = 1; count = split(ENVIRON["keys"], wanted, "\\n"); for (i = 1; i <= count; i++) line[key(wanted[i])] = wanted[i] }
+{
+  is = key($0)
+  if (!(is in line)) { print; next }
+  if (is in seen || $0 != line[is]) same = 0
+  if (!(is in seen)) print line[is]
+  seen[is] = 1
+}
+END {
+  for (i = 1; i <= count; i++) { is = key(wanted[i]); if (!(is in seen)) { print line[is]; same = 0; seen[is] = 1 } }
+  exit same ? 10 : 0
+}')
+case $how$? in
+look0) echo other ;;
+look10) echo same ;;
+set0 | set10)
+  printf '%s\\n' "$new" | as sh -c 'umask 077 && mkdir -p "$1" && cat >"$1/.runbook-keys" && mv -f "$1/.runbook-keys" "$1/authorized_keys"' sh "$home/.ssh" ;;
+*) exit 3 ;;
+esac`
+
+export const keysFact: Fact<'same' | 'other'> = {
+  name: 'step.keys',
+  about:
+    "Whether the lines args {keys} stand in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', KEYS_SCRIPT, KEYS_SCRIPT_NAME, 'look', textArg(args, 'name'), textArg(args, 'keys')],
+  }),
+  parse: parseComparison,
+}
+
+/** Returns the check and the operation that install SSH keys for a user. @throws StepError if a line is not a public key */
+export function draftAuthorizedKeys(
+  host: string,
+  name: string,
+  lines: readonly string[],
+  at: StepError['path'],
+): { readonly check: Check; readonly op: Op } {
+  const trimmed = lines.map(entry => entry.trim())
+  for (const [i, entry] of trimmed.entries())
+    if (!/^(\S.* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\r\n]*)?$/.test(entry))
+      throw invalidValue(
+        [...at, i],
+        'this line is not an SSH public key',
+        "one line, as in the file .pub: 'ssh-ed25519 AAAA… ann'",
+      )
+  const keys = trimmed.join('\n')
+  return {
+    check: { fact: keysFact.name, host, args: { name, keys }, is: 'same' },
+    op: scriptOp(KEYS_SCRIPT, KEYS_SCRIPT_NAME, ['set', name, keys], 30),
+  }
+}
+
+export const simulateAuthorizedKeys: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== KEYS_SCRIPT_NAME) return undefined
+  const [operation, name = '', keys = ''] = script.words
+  const user = readStepState(estate, host).users[name]
+  if (user === undefined) return exit(0, 'none\n')
+  const files = estate.hosts[host]?.files ?? {}
+  const path = `${user.home}/.ssh/authorized_keys`
+  const lines = (files[path]?.content ?? '').split('\n').filter(entry => entry !== '')
+  const keyOf = (entry: string): string => /AAAA\S+/.exec(entry)?.[0] ?? ''
+  const wanted = keys.split('\n')
+  if (operation === 'look')
+    return exit(0, wanted.every(entry => lines.includes(entry)) ? 'same\n' : 'other\n')
+  const others = lines.filter(entry => !wanted.some(other => keyOf(other) === keyOf(entry)))
+  files[path] = { content: [...others, ...wanted].map(entry => `${entry}\n`).join(''), mode: '0600' }
+  return exit(0)
+}

@@ -1,0 +1,139 @@
+import type { CronSpec } from '../../playbook/steps.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
+
+const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/
+
+interface ScheduleField {
+  readonly name: string
+  readonly from: number
+  readonly to: number
+  /** Names for the values, starting at `from`. */
+  readonly words?: readonly string[]
+}
+
+/** The five fields of a cron schedule, in order [man 5 crontab]. */
+const SCHEDULE_FIELDS: readonly ScheduleField[] = [
+  { name: 'minute', from: 0, to: 59 },
+  { name: 'hour', from: 0, to: 23 },
+  { name: 'day of the month', from: 1, to: 31 },
+  {
+    name: 'month',
+    from: 1,
+    to: 12,
+    words: ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'],
+  },
+  { name: 'weekday', from: 0, to: 7, words: ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] },
+]
+
+/** Parses a number or a name such as `jan`. Returns NaN for anything else. */
+function parseFieldValue(text: string, { from, words = [] }: ScheduleField): number {
+  const index = words.indexOf(text.toLowerCase())
+  if (index >= 0) return from + index
+  return /^\d+$/.test(text) ? Number(text) : Number.NaN
+}
+
+/** True if the item is a number, a range or `*`, with an optional step such as `/5`. */
+function isValidListItem(item: string, field: ScheduleField): boolean {
+  const { from, to } = field
+  const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
+  if (step !== undefined && Number(step) < 1) return false
+  if (range === '*') return true
+  const [first = Number.NaN, last, ...more] = range.split('-').map(end => parseFieldValue(end, field))
+  // Some cron versions accept '5/10' as short for '5-59/10'.
+  if (last === undefined) return first >= from && first <= to
+  return more.length === 0 && from <= first && first <= last && last <= to
+}
+
+/** @throws StepError if cron would reject or misread the schedule */
+function validateSchedule(schedule: string, at: StepError['path']): void {
+  if (SHORTHAND.test(schedule)) return
+  const texts = schedule.split(' ')
+  if (texts.length !== SCHEDULE_FIELDS.length)
+    throw invalidValue(
+      at,
+      `'${schedule}' is not a cron schedule`,
+      "minute, hour, day, month and weekday, as in '30 3 * * *', or '@daily'",
+    )
+  for (const [i, field] of SCHEDULE_FIELDS.entries()) {
+    const { name, from, to, words } = field
+    const text = texts[i] ?? ''
+    if (text.split(',').every(item => isValidListItem(item, field))) continue
+    const names = words === undefined ? '' : ` or ${words.join(', ')}`
+    throw invalidValue(
+      at,
+      `the ${name} is '${text}', and may be ${from}-${to}${names}`,
+      "or '*', a list as '1,5', a range upwards as '1-5', and steps as '*/5' or '1-10/5'",
+    )
+  }
+}
+
+/** Debian's cron ignores the whole file if a command is longer. */
+const MAX_COMMAND_BYTES = 998
+
+/** Escapes each '%' that is not escaped yet: to cron a bare '%' ends the command [man 5 crontab]. */
+function escapePercent(command: string): string {
+  return command.replaceAll(/\\.|%/g, found => (found === '%' ? String.raw`\%` : found))
+}
+
+function draftCronStep(spec: CronSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+  const name = read.text(spec.name, [...at, 'name'])
+  if (!/^[A-Za-z0-9_-]+$/.test(name))
+    throw invalidValue(
+      [...at, 'name'],
+      `cron does not read a file called '${name}'`,
+      'letters, digits, - and _',
+    )
+  const path = `/etc/cron.d/${name}`
+  const takes = { p50Seconds: 1, p90Seconds: 2 }
+  if (spec.state === 'absent')
+    return {
+      goal: [{ fact: pathFact.name, host, args: { path }, is: null }],
+      run: [{ exec: { argv: ['rm', '-f', '--', path] }, timeoutSeconds: 30 }],
+      withinSeconds: 5,
+      takes,
+    }
+  if (spec.schedule === undefined || spec.command === undefined)
+    throw invalidKeys(
+      at,
+      "cron needs 'schedule' and 'command'",
+      "as in schedule: '30 3 * * *', command: /srv/backup",
+    )
+  const schedule = read
+    .text(spec.schedule, [...at, 'schedule'])
+    .trim()
+    .replaceAll(/\s+/g, ' ')
+  validateSchedule(schedule, [...at, 'schedule'])
+  const command = read.text(spec.command, [...at, 'command'])
+  if (!/^[^\r\n]+$/.test(command))
+    throw invalidValue(
+      [...at, 'command'],
+      'a cron command must be a single line',
+      'put longer commands into a script',
+    )
+  const user = readAccountName(read, spec.user, [...at, 'user'])
+  const escaped = escapePercent(command)
+  if (Buffer.byteLength(escaped) > MAX_COMMAND_BYTES)
+    throw invalidValue(
+      [...at, 'command'],
+      `the command has ${Buffer.byteLength(escaped)} bytes, and cron reads at most ${MAX_COMMAND_BYTES}`,
+      'put it into a script',
+    )
+  const content = `${schedule} ${user} ${escaped}\n`
+  return {
+    goal: [buildFileContentCheck({ path, mode: '0644' }, content, host)],
+    run: [{ write: path, content, mode: '0644' }],
+    withinSeconds: 5,
+    takes,
+  }
+}
+
+export const cronKind: StepKind<CronSpec> = {
+  title: 'Run a command at set times',
+  does: 'Writes the cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. Both `%` and `\\%` reach the shell as `%`.',
+  care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
+  draft: draftCronStep,
+  touches: () => ({ goalPaths: true }),
+  deletesData: spec => spec.state === 'absent',
+}

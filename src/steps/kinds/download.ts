@@ -1,0 +1,124 @@
+import type { Op } from '../../plan/step.ts'
+import type { DownloadSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import {
+  parseScriptCall,
+  scriptOp,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import {
+  validateAbsolutePath,
+  validateFilePath,
+  buildFileContentCheck,
+  buildChownOps,
+  pathFact,
+  readFileTarget,
+  expectedAttributes,
+} from './paths.ts'
+import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
+
+const FETCH_SCRIPT_NAME = 'runbook-step-download'
+
+/**
+ * Downloads and verifies a file. Arguments: URL, temporary path, sha256 (optional), mode, destination. Without a destination
+ * the file stays at the temporary path.
+ */
+const FETCH_SCRIPT = `url=$1 part=$2 sha256=$3 mode=$4 path=$5
+mkdir -p -- "\${part%/*}/" && rm -f -- "$part" || exit
+if command -v curl >/dev/null; then
+  curl -fsSL --proto-redir =http,https --connect-timeout 30 --speed-time 60 --speed-limit 1 --retry 3 -o "$part" --url "$url"
+elif command -v wget >/dev/null; then wget -q -T 60 -O "$part" "$url"
+else echo 'neither curl nor wget is on this host' >&2; exit 3; fi
+code=$?
+sum=$(sha256sum <"$part")
+if [ $code != 0 ]; then
+  rm -f -- "$part"
+  echo "$url could not be fetched" >&2
+  exit 1
+elif [ -n "$sha256" ] && [ "\${sum%% *}" != "$sha256" ]; then
+  rm -f -- "$part"
+  echo "$url has the sha256 \${sum%% *}, and $sha256 is expected; nothing was changed" >&2
+  exit 1
+fi
+[ -n "$path" ] || exit 0
+if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+chmod "$mode" "$part" && mv -f -- "$part" "$path"`
+
+function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { host, read } = context
+  const url = read.text(spec.url, [...at, 'url'])
+  if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
+    throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
+  const sha256 = spec.sha256 === undefined ? '' : read.text(spec.sha256, [...at, 'sha256']).toLowerCase()
+  if (spec.sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256))
+    throw invalidValue(
+      [...at, 'sha256'],
+      `'${sha256}' is not a sha256 digest`,
+      '64 hex digits, as sha256sum prints them',
+    )
+  const target = readFileTarget(
+    spec,
+    '0644',
+    context,
+    at,
+    spec.extract === undefined ? validateFilePath : validateAbsolutePath,
+  )
+  const { path } = target
+  const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
+  const fetch = (mode: string, to: string): Op =>
+    scriptOp(FETCH_SCRIPT, FETCH_SCRIPT_NAME, [url, tempPath, sha256, mode, to], 3_600)
+  const takes = { p50Seconds: 5, p90Seconds: 60 }
+  if (spec.extract !== undefined) {
+    const member = validateArchiveMember(read.text(spec.extract, [...at, 'extract']), [...at, 'extract'])
+    if (sha256 === '')
+      throw invalidKeys(
+        at,
+        "'extract' needs 'sha256'",
+        'the digest identifies the archive that the extracted files came from',
+      )
+    const { goal, op } = draftExtraction(
+      target,
+      spec.mode === undefined ? '' : target.mode,
+      { part: tempPath, sha256, member },
+      host,
+    )
+    return { goal, run: [fetch('', ''), op], withinSeconds: 30, takes }
+  }
+  return {
+    goal: [
+      sha256 === ''
+        ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...expectedAttributes(target) } }
+        : buildFileContentCheck(target, { file: url, sha256 }, host),
+    ],
+    run: [fetch(target.mode, path), ...buildChownOps(target)],
+    withinSeconds: 30,
+    takes,
+  }
+}
+
+/** Simulates a download that always succeeds with the expected digest. */
+const simulateDownload: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, estate)
+  const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.words
+  const files = estate.hosts[host]?.files ?? {}
+  files[path === '' ? tempPath : path] = {
+    content: sha256 === '' ? url : `sha256:${sha256}`,
+    mode: mode === '' ? '0644' : mode,
+  }
+  return exit(0)
+}
+
+export const downloadKind: StepKind<DownloadSpec> = {
+  title: 'Download a file, or part of an archive',
+  does: 'The host downloads the file with curl or wget to a temporary name, checks its sha256, and then replaces the old file. With `extract`, a file or folder of the archive is put at the path.',
+  care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
+  facts: [unpackedFact],
+  draft: draftDownloadStep,
+  touches: () => ({ goalPaths: true }),
+  simulate: simulateDownload,
+}

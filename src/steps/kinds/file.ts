@@ -1,0 +1,188 @@
+import type { Value } from '../../plan/step.ts'
+import type { FileSpec } from '../../playbook/steps.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { isKnownOnlyAtRunTime } from '../language/data.ts'
+import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { draftUploadStep } from './upload.ts'
+import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPruneTouches } from './prune.ts'
+import { validateArchiveMember, draftExtraction } from './unpack.ts'
+import { buildValidatedWrite } from './validatedWrite.ts'
+import {
+  validateFilePath,
+  buildFileContentCheck,
+  buildChownOps,
+  pathFact,
+  readFileTarget,
+  expectedAttributes,
+} from './paths.ts'
+
+/** System folders that `state: absent` refuses to delete. */
+const PROTECTED_FOLDERS = [
+  '/var/lib',
+  '/var/log',
+  '/var/run',
+  '/usr/bin',
+  '/usr/lib',
+  '/usr/sbin',
+  '/usr/share',
+  '/usr/local',
+  '/etc/systemd',
+]
+
+function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { host, read } = context
+  if (rawSpec.keep !== undefined) return draftPruneStep(rawSpec, context, at)
+  const spec = resolveSourceFile(rawSpec, context, at)
+  if (spec.extract !== undefined) return draftExtractStep(spec, spec.extract, context, at)
+  if (spec.state !== 'file' && (spec.content !== undefined || spec.source !== undefined))
+    throw invalidKeys(
+      [...at, 'state'],
+      `a path that is '${spec.state}' has no content`,
+      "delete 'content' and 'source', or the 'state'",
+    )
+  if (spec.validate !== undefined && (spec.state !== 'file' || spec.source?.bytes !== undefined))
+    throw invalidKeys(
+      [...at, 'validate'],
+      spec.state === 'file'
+        ? 'a file that is large or no text is checked by its digest alone'
+        : `a path that is '${spec.state}' has no text to test`,
+      "delete 'validate'",
+    )
+  if (spec.state === 'link') return draftLinkStep(spec, context, at)
+  if (spec.target !== undefined)
+    throw invalidKeys([...at, 'target'], "only a link has a 'target'", "add 'state: link'")
+  if (spec.state === 'directory') {
+    const target = readFileTarget(spec, '0755', context, at)
+    const { path, mode } = target
+    return {
+      // The trailing slash follows a symlink to a folder, which /var/lib/docker often is.
+      goal: [
+        {
+          fact: pathFact.name,
+          host,
+          args: { path: `${path}/` },
+          is: { kind: 'directory', ...expectedAttributes(target) },
+        },
+      ],
+      // Use five digits. With fewer, the folder keeps a setgid bit inherited from its parent.
+      run: [
+        { exec: { argv: ['install', '-d', '-m', `0${mode}`, path] }, timeoutSeconds: 30 },
+        ...buildChownOps(target),
+      ],
+      withinSeconds: 5,
+      takes: { p50Seconds: 1, p90Seconds: 2 },
+    }
+  }
+  if (spec.state === 'absent') {
+    const { path } = readFileTarget(spec, '0644', context, at)
+    if (/^\/[^/]*$/.test(path) || PROTECTED_FOLDERS.includes(path))
+      throw invalidValue(
+        [...at, 'path'],
+        `'${path}' is protected and cannot be removed`,
+        'name a path inside it; system folders are never deleted as a whole',
+      )
+    return {
+      goal: [{ fact: pathFact.name, host, args: { path }, is: null }],
+      run: [{ exec: { argv: ['rm', '-rf', '--one-file-system', '--', path] }, timeoutSeconds: 300 }],
+      withinSeconds: 5,
+      takes: { p50Seconds: 1, p90Seconds: 5 },
+    }
+  }
+  if ((spec.content === undefined) === (spec.source === undefined))
+    throw invalidKeys(
+      at,
+      "a file has either 'content' or 'source'",
+      "write its text under 'content', or name a file beside the playbook under 'source'",
+    )
+  if (spec.source?.bytes !== undefined)
+    return draftUploadStep(spec.source, spec.source.bytes, spec, context, at)
+  const content: Value = spec.source ?? read.value(spec.content ?? '', [...at, 'content'])
+  return draftWriteStep(content, spec, context, at)
+}
+
+/** Builds a step that uploads a local archive and extracts a member. @throws StepError, UndecidedError */
+function draftExtractStep(
+  spec: FileSpec,
+  extract: string,
+  context: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const member = validateArchiveMember(context.read.text(extract, [...at, 'extract']), [...at, 'extract'])
+  const { source } = spec
+  if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
+    throw invalidKeys(
+      [...at, 'extract'],
+      "'extract' goes with an archive under 'source'",
+      'a tar or zip beside the playbook; one from the web is a `download`',
+    )
+  const target = readFileTarget(spec, '0644', context, at)
+  const archive = { ...spec, path: target.path }
+  const [send] = draftUploadStep(source, source.bytes, archive, context, at).run.flatMap(op =>
+    'send' in op ? [op] : [],
+  )
+  if (send === undefined) throw new Error(`${source.file} is not sent`)
+  const mode = spec.mode === undefined ? '' : target.mode
+  const { goal, op } = draftExtraction(
+    target,
+    mode,
+    { part: send.to, sha256: source.sha256, member },
+    context.host,
+  )
+  return { goal, run: [send, op], withinSeconds: 30, takes: { p50Seconds: 5, p90Seconds: 60 } }
+}
+
+/** Selects the source file for this host when `source` contains an expression. @throws StepError, UndecidedError */
+function resolveSourceFile(
+  { sourceOf, ...spec }: FileSpec,
+  { read }: HostContext,
+  at: StepError['path'],
+): FileSpec {
+  if (sourceOf === undefined) return spec
+  const here = [...at, 'source']
+  const name = read.text(sourceOf.name, here)
+  const source = sourceOf.files.find(({ file }) => file === name)
+  // The file name depends on an unknown machine, so show the unresolved name in place of the content.
+  if (source === undefined && 'unseen' in read) return { ...spec, content: name }
+  if (source === undefined)
+    throw invalidKeys(
+      here,
+      `file '${name}' is not there`,
+      'paths are relative to the playbook; an expression stands for a name, and not for a folder with one',
+    )
+  return { ...spec, source }
+}
+
+/** Builds a step that writes a text file. The default mode is 0600 if the text contains a secret, else 0644. */
+export function draftWriteStep(
+  content: Value,
+  spec: Parameters<typeof readFileTarget>[0] & Pick<FileSpec, 'validate'>,
+  context: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const isPublic = typeof content === 'string' || 'file' in content || isKnownOnlyAtRunTime(content)
+  const target = readFileTarget(spec, isPublic ? '0644' : '0600', context, at, validateFilePath)
+  return {
+    goal: [buildFileContentCheck(target, content, context.host)],
+    run: [
+      ...(spec.validate === undefined
+        ? [{ write: target.path, content, mode: target.mode }]
+        : buildValidatedWrite(target, content, spec.validate, context, [...at, 'validate'])),
+      ...buildChownOps(target),
+    ],
+    withinSeconds: 5,
+    takes: { p50Seconds: 1, p90Seconds: 3 },
+  }
+}
+
+export const fileKind: StepKind<FileSpec> = {
+  title: 'Create or remove a file or folder',
+  does: 'Writes a file from inline content or a local source file, and sets mode, owner and group. A source folder becomes one step per file, and `extract` unpacks an archive. `state: link` makes a symbolic link, `state: absent` deletes the path.',
+  care: 'An existing file is replaced atomically.',
+  facts: [linkFact, extraFilesFact],
+  draft: draftFileStep,
+  touches: draft => listPruneTouches(draft) ?? { goalPaths: true },
+  deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
+  simulate: (line, host, estate) =>
+    simulateLinks(line, host, estate) ?? simulateExtraFiles(line, host, estate),
+}

@@ -1,0 +1,259 @@
+import { createHash } from 'node:crypto'
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check, FactRef } from '../../plan/step.ts'
+import type { GitSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import {
+  parseComparison,
+  parseScriptCall,
+  scriptOp,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError, UndecidedError } from '../errors.ts'
+import { stepFinding } from '../pages.ts'
+import { readAccountName, readPath } from './paths.ts'
+
+const CHECK_SCRIPT_NAME = 'runbook-step-git'
+const REMOTE_BRANCH = 'refs/remotes/origin/'
+const CHECKOUT_SCRIPT_NAME = 'runbook-step-git-set'
+
+/** Defines `as`, which runs a command as the checkout's owner. git refuses repositories that belong to another user. */
+const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
+as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
+
+/** Compares a checkout with the wanted revision. Arguments: path, URL, commit or tag. */
+const CHECK_SCRIPT = `path=$1 url=$2 version=$3
+if ! said=$(LC_ALL=C stat -c %F -- "$path" 2>&1); then
+  case $said in *'No such file or directory'*) echo none; exit ;; *) echo "$said" >&2; exit 3 ;; esac
+fi
+[ -d "$path/.git" ] || { echo other; exit; }
+command -v git >/dev/null || { echo other; exit; }
+${RUN_AS_OWNER}
+now=$(as git -C "$path" rev-parse HEAD) || { echo other; exit; }
+wanted=$(as git -C "$path" rev-parse -q --verify "$version^{commit}") || wanted=none
+changed=$(as git -C "$path" status --porcelain --untracked-files=no) || exit
+from=$(as git -C "$path" config remote.origin.url)
+if [ "$now" = "$wanted" ] && [ "$from" = "$url" ] && [ -z "$changed" ]; then echo same; else echo other; fi`
+
+/** Checks out a revision, and fails rather than discard local changes. Arguments: path, URL, commit or tag, owner (optional). */
+const CHECKOUT_SCRIPT = `path=$1 url=$2 version=$3 new=$4
+command -v git >/dev/null || { echo 'git is not on this host' >&2; exit 3; }
+export GIT_TERMINAL_PROMPT=0
+if [ ! -e "$path" ]; then
+  mkdir -p -- "$path" || exit
+  [ -z "$new" ] || chown "$new" "$path" || exit
+fi
+${RUN_AS_OWNER}
+if [ ! -d "$path/.git" ]; then
+  if [ -n "$(ls -A "$path")" ]; then echo "$path has other files in it, and stays" >&2; exit 1; fi
+  as git -C "$path" init -q || exit
+fi
+if [ -n "$(as git -C "$path" status --porcelain --untracked-files=no)" ]; then
+  echo "$path has changes that are in no commit, and stays as it is" >&2
+  exit 1
+fi
+as git -C "$path" config remote.origin.url "$url" &&
+  as git -C "$path" config remote.origin.fetch '+refs/heads/*:refs/remotes/origin/*' &&
+  as git -C "$path" fetch -q --tags --force origin || exit
+[ "$version" != refs/remotes/origin/HEAD ] || as git -C "$path" remote set-head origin --auto >/dev/null || exit
+if ! as git -C "$path" rev-parse -q --verify "$version^{commit}" >/dev/null; then
+  echo "$url has no commit or tag \${version#refs/tags/}; branches are not followed" >&2
+  exit 1
+fi
+as git -C "$path" -c advice.detachedHead=false checkout -q --detach "$version"`
+
+/**
+ * Prints the newest commit of a branch. Arguments: URL, branch, path, owner (optional). Runs as the user that will fetch. If
+ * git is not installed yet, queries an HTTP remote with curl [git-scm.com: gitprotocol-http].
+ */
+const BRANCH_SCRIPT = `url=$1 branch=$2 path=$3 new=$4
+case $branch in HEAD) ref=HEAD ;; *) ref=refs/heads/$branch ;; esac
+export GIT_TERMINAL_PROMPT=0
+${RUN_AS_OWNER}
+if [ -z "$owner" ] && [ -n "$new" ] && id -u -- "$new" >/dev/null 2>&1; then owner=$new; fi
+if command -v git >/dev/null; then cd / && as git ls-remote -- "$url" "$ref"; exit; fi
+case $url in http*) command -v curl >/dev/null ;; *) false ;; esac || { echo no-git; exit; }
+said=$(curl -fsSL --max-time 20 --url "$url/info/refs?service=git-upload-pack" | tr '\\000' '\\n') && [ -n "$said" ] || exit 3
+printf '%s\\n' "$said" | sed -n "s|^[0-9a-f]*\\([0-9a-f]\\{40\\}\\) $ref$|\\1|p"`
+const BRANCH_SCRIPT_NAME = 'runbook-step-git-branch'
+
+type Branch = { readonly commit: string; readonly lacksGit?: true }
+
+/** The newest commit of a branch; '' if there is no such branch. */
+export const branchFact: Fact<Branch> = {
+  name: 'step.branch',
+  about:
+    'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if the host cannot ask yet.',
+  scope: 'host',
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', BRANCH_SCRIPT, BRANCH_SCRIPT_NAME],
+      ...['url', 'branch', 'path', 'owner'].map(name => textArg(args, name)),
+    ],
+  }),
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    if (stdout.trim() === 'no-git') return { commit: '', lacksGit: true }
+    const [, commit] = /^([0-9a-f]{40})\b/.exec(stdout) ?? []
+    return commit === undefined && stdout.trim() !== '' ? undefined : { commit: commit ?? '' }
+  },
+}
+
+/** Reports whether a checkout is at the wanted commit and has no local changes. */
+export const gitFact: Fact<'same' | 'other'> = {
+  name: 'step.git',
+  about:
+    "Whether the git checkout at args {path} comes from args {url} and is at args {version}, without changes: 'same' or 'other'; null if nothing is there.",
+  scope: 'host',
+  probe: args => ({
+    argv: [
+      'sh',
+      '-c',
+      CHECK_SCRIPT,
+      CHECK_SCRIPT_NAME,
+      ...['path', 'url', 'version'].map(name => textArg(args, name)),
+    ],
+  }),
+  parse: parseComparison,
+}
+
+function draftGitStep(
+  spec: GitSpec,
+  { host, read, facts = new Map() }: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const path = readPath(read, spec.path, [...at, 'path'])
+  const url = read.text(spec.url, [...at, 'url'])
+  if (
+    !/^(https?|ssh|git|file):\/\/\S+$|^[\w.-]+@[\w.-]+:\S+$|^\/\S+$/.test(url) ||
+    /:\/\/[^/@]+:[^/@]+@/.test(url)
+  )
+    throw invalidValue(
+      [...at, 'url'],
+      "'url' is not a git repository URL, or contains a password",
+      'as in https://example.org/app.git; passwords belong into the credentials of the host',
+    )
+  const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...at, 'owner'])
+  const [version, branch] = (['version', 'branch'] as const).map(key => {
+    const words = spec[key]
+    return words === undefined ? undefined : validateRefName(read.text(words, [...at, key]), [...at, key])
+  })
+  if ((version === undefined) === (branch === undefined))
+    throw invalidKeys(
+      at,
+      "a checkout has either 'version' or 'branch'",
+      'version: a tag or a commit; branch: its newest commit',
+    )
+  const revision =
+    branch !== undefined
+      ? resolveBranch(
+          branch,
+          { fact: branchFact.name, host, args: { url, branch, path, owner } },
+          facts,
+          read.unseen !== undefined,
+          at,
+        )
+      : /^[0-9a-f]{40}$/.test(version ?? '')
+        ? (version ?? '')
+        : `refs/tags/${version?.replace(/^refs\/tags\//, '') ?? ''}`
+  return {
+    goal: [
+      { fact: gitFact.name, host, args: { path, url, version: revision }, is: 'same' },
+      ...(owner === '' ? [] : [{ fact: 'step.path', host, args: { path }, is: { owner } }]),
+    ],
+    // The script ignores the branch argument, which is only there for readers of the plan.
+    run: [
+      scriptOp(
+        CHECKOUT_SCRIPT,
+        CHECKOUT_SCRIPT_NAME,
+        [path, url, revision, owner, ...(branch === undefined ? [] : [branch])],
+        1_200,
+      ),
+    ],
+    withinSeconds: 5,
+    takes: { p50Seconds: 5, p90Seconds: 60 },
+  }
+}
+
+function validateRefName(name: string, at: StepError['path']): string {
+  if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
+    return name
+  const isBranch = at.at(-1) === 'branch'
+  throw invalidValue(at, `'${name}' is ${isBranch ? 'no branch' : 'no commit and no tag'}`)
+}
+
+/**
+ * Returns the commit that a branch is at. On a host without git, returns the branch, because an earlier step may install git.
+ * @param isDisplayOnly return the branch as well if the repository was not queried
+ * @throws StepError, UndecidedError
+ */
+function resolveBranch(
+  branch: string,
+  ref: FactRef,
+  facts: Facts,
+  isDisplayOnly: boolean,
+  at: StepError['path'],
+): string {
+  const answer = lookUpAnswer<Branch>(ref, facts)
+  if (answer ? answer.lacksGit : isDisplayOnly) return REMOTE_BRANCH + branch
+  if (!answer) throw new UndecidedError(`${ref.host} has to ask the repository where '${branch}' is`, ref)
+  if (answer.commit !== '') return answer.commit
+  throw invalidValue([...at, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
+}
+
+/** Warns of a checkout whose commit the plan cannot name, because its host has no git yet. */
+export function findUnpinnedBranch(check: Check, path: Finding['path']): readonly Finding[] {
+  const version = check.fact === gitFact.name ? textArg(check.args, 'version') : ''
+  if (!version.startsWith(REMOTE_BRANCH)) return []
+  const { host } = check
+  const message = `git is not on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
+  return [
+    {
+      ...stepFinding(
+        'RB0961',
+        path,
+        message,
+        'an earlier step has to install git; `version` names a fixed commit or tag',
+      ),
+      host,
+    },
+  ]
+}
+
+/** Simulates a checkout as a `.git/HEAD` file that holds the URL and the revision. */
+const simulateGit: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === BRANCH_SCRIPT_NAME)
+    return exit(
+      0,
+      `${createHash('sha1').update(script.words.slice(0, 2).join(' ')).digest('hex')}\trefs/heads/x\n`,
+    )
+  if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== CHECKOUT_SCRIPT_NAME) return undefined
+  const files = estate.hosts[host]?.files ?? {}
+  const [path = '', url = '', version = ''] = script.words
+  const head = `${path}/.git/HEAD`
+  const content = `${url} ${version}\n`
+  if (script.name === CHECK_SCRIPT_NAME)
+    return exit(
+      0,
+      files[head] === undefined ? 'none\n' : files[head].content === content ? 'same\n' : 'other\n',
+    )
+  files[`${path}/`] ??= { content: '', mode: '0755' }
+  files[head] = { content, mode: '0644' }
+  return exit(0)
+}
+
+export const gitKind: StepKind<GitSpec> = {
+  title: 'Check out a git repository',
+  does: 'Fetches the repository and checks out one commit or tag. For a branch, the plan pins the newest commit; if the branch moves before the apply, the apply stops with exit code 13. Local changes in the checkout make the step fail and are never discarded.',
+  care: 'The host needs git, and its own access to the repository. If an earlier step installs git, the plan cannot name the commit of a branch yet (RB0961).',
+  facts: [gitFact, branchFact],
+  draft: draftGitStep,
+  touches: () => ({ goalPaths: true }),
+  simulate: simulateGit,
+}

@@ -1,0 +1,96 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { GroupSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import {
+  listGoalArguments,
+  parseScriptCall,
+  scriptOp,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidValue, type StepError } from '../errors.ts'
+import { readAccountName } from './paths.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+
+/** Creates a group or changes its id. Arguments: name, group id (optional), options of groupadd. */
+const SET_GROUP_SCRIPT = `name=$1 gid=$2
+shift 2
+if ! getent group "$name" >/dev/null; then groupadd "$@" "$name"
+elif [ -n "$gid" ]; then groupmod --gid "$gid" "$name"
+fi`
+
+/** The id of a group, or null if it does not exist. `getent` also queries directory services such as LDAP. */
+export const groupFact: Fact<{ readonly gid: number }> = {
+  name: 'step.group',
+  about: 'A group on the host, args {name}: null, or {gid}.',
+  scope: 'host',
+  probe: args => ({ argv: ['getent', 'group', textArg(args, 'name')] }),
+  parse({ code, stdout }) {
+    // Exit code 2 means that the group was not found [man getent].
+    if (code === 2) return null
+    const [, gid] = /^[^:\n]+:[^:\n]*:(\d+):/.exec(stdout) ?? []
+    return code === 0 && gid !== undefined ? { gid: Number(gid) } : undefined
+  },
+}
+
+function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+  const name = readAccountName(read, spec.name, [...at, 'name'])
+  const takes = { p50Seconds: 1, p90Seconds: 2 }
+  const check = { fact: groupFact.name, host, args: { name } }
+  const remove = { exec: { argv: ['groupdel', name] }, timeoutSeconds: 30 }
+  if (spec.state === 'absent') {
+    if (name === 'root') throw invalidValue([...at, 'name'], "'root' is protected and cannot be removed")
+    return { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5, takes }
+  }
+  const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...at, 'gid'])
+  const options = [...(spec.system ? ['--system'] : []), ...(gid === undefined ? [] : ['--gid', String(gid)])]
+  const words = [name, gid === undefined ? '' : String(gid), ...options]
+  return {
+    goal: [{ ...check, is: { ...(gid !== undefined && { gid }) } }],
+    run: [scriptOp(SET_GROUP_SCRIPT, 'runbook-step-group', words, 30)],
+    withinSeconds: 5,
+    takes,
+    // No undo if a gid is given, because the group may have existed before with another id.
+    ...(gid === undefined && {
+      undo: { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5 },
+    }),
+  }
+}
+
+/** Simulates groups. Every simulated user also has a group of the same name. */
+const simulateGroups: CommandSimulator = (line, host, estate) => {
+  const { groups = {}, users } = readStepState(estate, host)
+  const script = parseScriptCall(line)
+  const [program, ...words] = line.argv
+  if (program === 'getent' && words[0] === 'group') {
+    const name = words[1] ?? ''
+    const gid = groups[name] ?? users[name]?.uid
+    return gid === undefined ? exit(2) : exit(0, `${name}:x:${gid}:\n`)
+  }
+  if (program === 'groupdel') {
+    const name = words.at(-1) ?? ''
+    if (groups[name] === undefined) return exit(6, '', `groupdel: group '${name}' does not exist\n`)
+    Reflect.deleteProperty(editStepState(estate, host).groups ?? {}, name)
+    return exit(0)
+  }
+  if (script?.name !== 'runbook-step-group') return undefined
+  const [name = '', gid = ''] = script.words
+  const simulated = editStepState(estate, host)
+  const nextGid = 1000 + Object.keys(groups).length
+  simulated.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? nextGid) : Number(gid) }
+  return exit(0)
+}
+
+export const groupKind: StepKind<GroupSpec> = {
+  title: 'Create or remove a group',
+  does: 'Manages the group with groupadd, groupmod and groupdel. To add members, list the group under `groups` in a `user` step.',
+  care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
+  facts: [groupFact],
+  draft: draftGroupStep,
+  touches: draft => ({ names: listGoalArguments(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
+  deletesData: spec => spec.state === 'absent',
+  simulate: simulateGroups,
+}

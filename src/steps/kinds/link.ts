@@ -1,0 +1,68 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { FileSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import {
+  parseScriptCall,
+  scriptOp,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { readPath } from './paths.ts'
+
+const READ_LINK_SCRIPT = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
+const READ_LINK_SCRIPT_NAME = 'runbook-step-link'
+/** Creates a symlink. Arguments: target, path. An existing symlink to a folder is replaced, not followed. */
+const SET_LINK_SCRIPT = `if [ -d "$2" ] && [ ! -L "$2" ]; then echo "$2 is a folder, and stays" >&2; exit 1; fi
+mkdir -p -- "\${2%/*}/" && ln -sfn -- "$1" "$2"`
+const SET_LINK_SCRIPT_NAME = 'runbook-step-link-set'
+
+/** The literal target of a symlink, or '' if the path is not a symlink. */
+export const linkFact: Fact<{ readonly target: string }> = {
+  name: 'step.link',
+  about:
+    'Where the link at args {path} leads: null if nothing is there, or {target}; empty for what is no link.',
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, textArg(args, 'path')] }),
+  parse({ code, stdout, stderr }) {
+    if (code !== 0) return /No such file or directory/.test(stderr) ? null : undefined
+    return { target: stdout.split('\n').slice(1, -1).join('\n') }
+  },
+}
+
+export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+  const path = readPath(read, spec.path, [...at, 'path'])
+  if (spec.target === undefined)
+    throw invalidKeys(at, "a link needs 'target'", 'where it leads, as in /srv/app/releases/4')
+  const target = read.text(spec.target, [...at, 'target'])
+  if (!/^[^\r\n]+$/.test(target)) throw invalidValue([...at, 'target'], `'${target}' is no path`)
+  for (const key of ['mode', 'owner', 'group'] as const)
+    if (spec[key] !== undefined)
+      throw invalidKeys([...at, key], `a link has no '${key}'`, 'set it where the target is made')
+  return {
+    goal: [{ fact: linkFact.name, host, args: { path }, is: { target } }],
+    run: [scriptOp(SET_LINK_SCRIPT, SET_LINK_SCRIPT_NAME, [target, path], 30)],
+    withinSeconds: 5,
+    takes: { p50Seconds: 1, p90Seconds: 2 },
+  }
+}
+
+/** Simulates a symlink as a file with the content `-> TARGET`. */
+export const simulateLinks: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  const files = estate.hosts[host]?.files ?? {}
+  const [first = '', second = ''] = script?.words ?? []
+  if (script?.name === READ_LINK_SCRIPT_NAME) {
+    if (files[`${first}/`] !== undefined) return exit(0, 'directory\n')
+    const file = files[first]
+    if (file === undefined) return exit(1, '', `stat: cannot statx '${first}': No such file or directory\n`)
+    const [, target] = /^-> (.*)$/.exec(file.content) ?? []
+    return exit(0, target === undefined ? 'regular file\n' : `symbolic link\n${target}\n`)
+  }
+  if (script?.name !== SET_LINK_SCRIPT_NAME) return undefined
+  if (files[`${second}/`] !== undefined) return exit(1, '', `${second} is a folder, and stays\n`)
+  files[second] = { content: `-> ${first}`, mode: '0777' }
+  return exit(0)
+}

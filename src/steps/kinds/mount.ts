@@ -1,0 +1,203 @@
+import { canonicalJson } from '../../plan/canonical.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { HostName, Json } from '../../plan/step.ts'
+import type { MountSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import {
+  listGoalArguments,
+  parseScriptCall,
+  scriptOp,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
+import { MOUNT_SCRIPT } from './mountScript.ts'
+import { readPath } from './paths.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+
+const LIST_MOUNTS_SCRIPT =
+  'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
+
+/** The current mount (`now`) and the /etc/fstab entry (`boot`) of a path. Each is null if there is none. */
+export const mountFact: Fact = {
+  name: 'step.mount',
+  about:
+    'What is mounted at args {path}: {now: null|{source, type, flags, nfs?}, boot: null|{source, type, options}} (boot: /etc/fstab; nfs: the cache options in force).',
+  scope: 'host',
+  // The command does not contain the path, so one call per host answers the queries for all paths.
+  probe: () => ({ argv: ['sh', '-c', LIST_MOUNTS_SCRIPT, 'runbook-step-mounts'] }),
+  parse({ code, stdout }, args) {
+    if (code !== 0 || !stdout.trimEnd().endsWith('# end')) return undefined
+    const path = textArg(args, 'path')
+    const [mounts = '', table = ''] = stdout.split('\n# fstab\n')
+    const [now] = parseMountTable(mounts, path).slice(-1)
+    const [boot] = parseMountTable(table, path).slice(-1)
+    const describe = (entry: MountEntry): { readonly [name: string]: Json } => ({
+      source: entry.source,
+      type: normalizeFsType(entry.type),
+    })
+    return {
+      now:
+        now === undefined
+          ? null
+          : {
+              ...describe(now),
+              flags: { ...DEFAULT_FLAGS, ...parseFlags(now.options) },
+              ...(normalizeFsType(now.type) === 'nfs' && {
+                // The kernel does not know the options of a FUSE NFS client, so take them from /etc/fstab.
+                nfs: {
+                  ...NFS_DEFAULTS,
+                  ...parseNfsSettings((now.type === 'fuse.nfs' && boot ? boot : now).options),
+                },
+              }),
+            },
+      boot: boot === undefined ? null : { ...describe(boot), options: boot.options },
+    }
+  },
+}
+
+interface MountEntry {
+  readonly source: string
+  readonly type: string
+  readonly options: string
+}
+
+function parseMountTable(text: string, path: string): readonly MountEntry[] {
+  return text
+    .split('\n')
+    .filter(line => !/^\s*(#|$)/.test(line))
+    .map(line => line.trim().split(/\s+/).map(decodeOctalEscapes))
+    .filter(fields => fields[1] === path)
+    .map(([source = '', , type = '', options = '']) => ({ source, type, options }))
+}
+
+/** Mount tables write whitespace and backslashes as octal escapes. */
+function decodeOctalEscapes(field: string): string {
+  return field.replaceAll(/\\(040|011|012|134)/g, (_, digits: string) =>
+    String.fromCharCode(Number.parseInt(digits, 8)),
+  )
+}
+
+/** The kernel reports NFS version 4 as `nfs4`, and `glusterfs` as `fuse.glusterfs`. */
+function normalizeFsType(type: string): string {
+  return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
+}
+
+/** True for a UUID, label, device symlink, folder or image file. For these the kernel reports the underlying device and its type. */
+function isReportedUnderOtherName(source: string): boolean {
+  return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
+}
+
+function draftMountStep(spec: MountSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+  const path = readPath(read, spec.path, [...at, 'path'])
+  if (path === '/' || /\s/.test(path))
+    throw invalidValue([...at, 'path'], `'${path}' cannot be mounted on by a step`)
+  if (spec.state === 'absent') {
+    return {
+      goal: [{ fact: mountFact.name, host, args: { path }, is: { now: null, boot: null } }],
+      run: [scriptOp(MOUNT_SCRIPT, 'runbook-step-mount', [path, '', '', ''], 120)],
+      withinSeconds: 5,
+      takes: { p50Seconds: 2, p90Seconds: 30 },
+      risk: 'interrupts',
+    }
+  }
+  const [source, type] = (['source', 'type'] as const).map(key => {
+    const words = spec[key]
+    if (words === undefined)
+      throw invalidKeys(
+        at,
+        `a mount needs '${key}'`,
+        key === 'type' ? "as mount -t has it, as in 'nfs'" : "what is mounted, as in 'nas:/export/data'",
+      )
+    return validateFstabField(read.text(words, [...at, key]), [...at, key])
+  }) as [string, string]
+  const options = validateFstabField(read.text(spec.options, [...at, 'options']), [...at, 'options'])
+  return draftMount(host, { path, source, type, options })
+}
+
+/** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
+export function draftMount(
+  host: HostName,
+  mountSpec: {
+    readonly path: string
+    readonly source: string
+    readonly type: string
+    readonly options: string
+  },
+): StepDraft {
+  const { path, source, type, options } = mountSpec
+  const nfs = normalizeFsType(type) === 'nfs' ? parseNfsSettings(options) : {}
+  return {
+    goal: [
+      {
+        fact: mountFact.name,
+        host,
+        args: { path },
+        is: {
+          now: {
+            ...(!isReportedUnderOtherName(source) && { source, type: normalizeFsType(type) }),
+            flags: parseFlags(options),
+            ...(Object.keys(nfs).length > 0 && { nfs }),
+          },
+          boot: { source, type: normalizeFsType(type), options },
+        },
+      },
+    ],
+    run: [scriptOp(MOUNT_SCRIPT, 'runbook-step-mount', [path, source, type, options], 120)],
+    withinSeconds: 5,
+    takes: { p50Seconds: 2, p90Seconds: 30 },
+  }
+}
+
+function validateFstabField(text: string, at: StepError['path']): string {
+  if (/^[^\s#]+$/.test(text)) return text
+  throw invalidValue(at, `'${text}' is not a valid field of /etc/fstab`, "one word without blanks and '#'")
+}
+
+const simulateMounts: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  const files = estate.hosts[host]?.files ?? {}
+  const table = files['/etc/fstab']?.content ?? ''
+  if (script?.name === 'runbook-step-mounts') {
+    const mounted = Object.entries(readStepState(estate, host).mounts).map(
+      ([path, entry]) => `${entry.source} ${path} ${entry.type} ${entry.options ?? 'rw'},relatime 0 0\n`,
+    )
+    return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
+  }
+  if (script?.name !== 'runbook-step-mount') return undefined
+  const [path = '', source = '', type = '', options = ''] = script.words
+  const others = table.split('\n').filter(entry => entry !== '' && entry.split(/\s+/)[1] !== path)
+  const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
+  const { mounts } = editStepState(estate, host)
+  const now = mounts[path]
+  if (source === '') Reflect.deleteProperty(mounts, path)
+  else if (now !== undefined && now.source !== source)
+    return exit(1, '', `${path} is the mount of ${now.source} already; unmount that first\n`)
+  else if (now !== undefined && changesNfsSettings(type, now.options ?? '', options))
+    return exit(1, '', `${path} cannot take the options ${options} while it is mounted\n`)
+  else mounts[path] = { source, type, options }
+  files['/etc/fstab'] = { content: lines.map(entry => `${entry}\n`).join(''), mode: '0644' }
+  return exit(0)
+}
+
+function changesNfsSettings(type: string, before: string, after: string): boolean {
+  const inForce = (options: string): string =>
+    canonicalJson({ ...NFS_DEFAULTS, ...parseNfsSettings(options) })
+  return normalizeFsType(type) === 'nfs' && inForce(before) !== inForce(after)
+}
+
+export const mountKind: StepKind<MountSpec> = {
+  title: 'Mount or unmount a file system, now and at boot',
+  does: 'Mounts or unmounts first and updates /etc/fstab afterwards, so that a failed mount cannot block the next boot. Then reloads systemd. New options are applied by a remount.',
+  care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
+  facts: [mountFact],
+  draft: draftMountStep,
+  touches: draft => ({
+    paths: [...listGoalArguments(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
+  }),
+  simulate: simulateMounts,
+}

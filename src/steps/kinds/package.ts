@@ -1,0 +1,214 @@
+import type { Touches } from '../../plan/step.ts'
+import type { PackageSpec } from '../../playbook/steps.ts'
+import { APT } from '../../catalog/os/apt.ts'
+import { getOsState } from '../../catalog/os/bareHost.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty } from '../../catalog/os/text.ts'
+import {
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  listGoalArguments,
+  parseScriptCall,
+  type HostContext,
+} from '../stepKind.ts'
+import { simulateUpgrades, draftUpgrade, upgradesFact, versionsFact } from './upgrade.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { rebootNeededFact } from './reboot.ts'
+
+/** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
+const INSTALL_SCRIPT = `${APT}
+if command -v apt-get >/dev/null; then
+  export DEBIAN_FRONTEND=noninteractive
+  install() { apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@"; }
+  install "$@" && exit
+  apt -q update && install "$@"
+elif command -v dnf >/dev/null; then exec dnf -q -y install $(printf '%s\\n' "$@" | sed 's/=/-/')
+elif command -v yum >/dev/null; then exec yum -q -y install $(printf '%s\\n' "$@" | sed 's/=/-/')
+else echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; fi`
+
+/**
+ * Replaces packages. Arguments: new packages, `--`, old packages. Fails if any other package would be removed. apt does both in
+ * one transaction. With dnf the old packages are removed first.
+ */
+const REPLACE_SCRIPT = `${APT}
+new=''
+while [ "$1" != -- ]; do new="$new $1"; shift; done
+shift
+if command -v apt-get >/dev/null; then
+  export DEBIAN_FRONTEND=noninteractive
+  old=$(dpkg-query -W -f='\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p')
+  without=$(printf '%s\\n' "$old" | sed '/./s/$/-/')
+  # shellcheck disable=SC2086 # each is a word of its own
+  set -- $new $without
+  plan() { LC_ALL=C apt-get -s --no-install-recommends install "$@" | sed -n 's/^Remv \\([^ :]*\\).*/\\1/p'; }
+  LC_ALL=C apt-get -s --no-install-recommends install "$@" >/dev/null 2>&1 || apt -q update || exit
+  for gone in $(plan "$@"); do
+    printf '%s\\n' "$old" | grep -qxF -e "$gone" && continue
+    echo "nothing was changed: $gone would have to go too, and is not named under 'replaces'" >&2
+    exit 1
+  done
+  apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends install "$@"
+else
+  dnf=$(command -v dnf || command -v yum) || { echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; }
+  old=$(rpm -qa --qf '%{NAME}\\n' "$@")
+  # shellcheck disable=SC2086
+  if [ -n "$old" ]; then rpm -e --test $old && "$dnf" -q -y remove $old || exit; fi
+  # shellcheck disable=SC2046,SC2086
+  "$dnf" -q -y install $(printf '%s\\n' $new | sed 's/=/-/')
+fi`
+
+/**
+ * Removes packages. Passes only installed ones, because apt fails on an unknown name. Refuses to remove dependents, such as a
+ * Docker Engine.
+ */
+const REMOVE_SCRIPT = `${APT}
+if command -v apt-get >/dev/null; then
+  export DEBIAN_FRONTEND=noninteractive
+  set -- $(dpkg-query -W -f='\${db:Status-Status} \${binary:Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p')
+  dpkg --no-act -r "$@" >/dev/null && apt -q -y remove "$@"
+else
+  set -- $(rpm -qa --qf '%{NAME}\\n' "$@")
+  rpm -e --test "$@" || exit
+  if command -v dnf >/dev/null; then exec dnf -q -y remove "$@"; else exec yum -q -y remove "$@"; fi
+fi`
+
+function draftPackageStep(
+  spec: PackageSpec,
+  { host, read, facts = new Map() }: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const names = read.list(spec.names, [...at, 'names'])
+  for (const [i, name] of names.entries()) {
+    if (!/^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/.test(name))
+      throw invalidValue(
+        [...at, 'names', i],
+        `'${name}' is not a valid package name`,
+        "a name, or name=version as in 'chrony=4.3-2'",
+      )
+  }
+  if (
+    spec.upgrade !== undefined &&
+    (names.length > 0 || spec.state !== 'present' || spec.replaces !== undefined)
+  )
+    throw invalidKeys(
+      at,
+      "'upgrade' stands alone",
+      "delete the other keys, or write 'state: latest' for some packages",
+    )
+  if (spec.upgrade === undefined && names.length === 0)
+    throw invalidKeys(at, 'no package is named', "add 'names', or 'upgrade: all'")
+  const takes = { p50Seconds: 15, p90Seconds: 120 }
+  if (spec.upgrade !== undefined)
+    return {
+      ...draftUpgrade(host, spec, [], facts),
+      withinSeconds: 10,
+      takes: { p50Seconds: 60, p90Seconds: 600 },
+    }
+  const isWanted = spec.state !== 'absent'
+  const replaced = read.list(spec.replaces ?? [], [...at, 'replaces'])
+  for (const [i, name] of replaced.entries())
+    if (!isWanted || !/^[A-Za-z0-9][A-Za-z0-9.+_-]*$/.test(name))
+      throw invalidValue(
+        [...at, 'replaces', i],
+        `'${name}' cannot be replaced`,
+        'the name of a package, which goes when the others come',
+      )
+  const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
+  const install =
+    replaced.length === 0
+      ? ['sh', '-c', INSTALL_SCRIPT, 'runbook-step-install', ...names]
+      : ['sh', '-c', REPLACE_SCRIPT, 'runbook-step-replace', ...names, '--', ...replaced]
+  return {
+    goal: [
+      ...names.map(entry => {
+        const [name = '', version] = entry.split('=')
+        const is = isWanted ? (version === undefined ? {} : { version }) : null
+        return { fact: 'os.package', host, args: { name }, is }
+      }),
+      ...replaced.map(name => ({ fact: 'os.package', host, args: { name }, is: null })),
+      ...upgrade.goal,
+    ],
+    run: [
+      {
+        exec: isWanted
+          ? { argv: install }
+          : {
+              argv: [
+                'sh',
+                '-c',
+                REMOVE_SCRIPT,
+                'runbook-step-remove',
+                ...names.map(entry => entry.replace(/=.*/, '')),
+              ],
+            },
+        timeoutSeconds: 1_200,
+      },
+      ...upgrade.run,
+    ],
+    withinSeconds: 10,
+    takes,
+  }
+}
+
+/** A package installs files, accounts and services that are usually named after it. */
+function listPackageTouches(draft: StepDraft): Touches {
+  const upgraded = draft.goal.flatMap(
+    ({ args }) => (getProperty(args, 'packages') ?? []) as readonly string[],
+  )
+  return {
+    names: [
+      ...new Set([
+        ...listGoalArguments(draft, 'name'),
+        ...upgraded.map(entry => entry.replace(/[:=].*/, '')),
+      ]),
+    ],
+    facts: [upgradesFact.name, versionsFact.name, rebootNeededFact.name],
+    addsUnknown: true,
+    programs: { spare: [] },
+  }
+}
+
+const simulatePackages: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === 'runbook-step-replace') {
+    const at = script.words.indexOf('--')
+    for (const name of script.words.slice(at + 1)) {
+      Reflect.deleteProperty(getOsState(estate, host).packages, name)
+      Reflect.deleteProperty(getOsState(estate, host).services, name)
+    }
+    return simulatePackages(
+      { ...line, argv: ['sh', '-c', '', 'runbook-step-install', ...script.words.slice(0, at)] },
+      host,
+      estate,
+    )
+  }
+  if (script?.name !== 'runbook-step-install' && script?.name !== 'runbook-step-remove')
+    return simulateUpgrades(line, host, estate)
+  const os = getOsState(estate, host)
+  for (const word of script.words) {
+    const [name = '', version] = word.split('=')
+    if (script.name === 'runbook-step-remove') {
+      Reflect.deleteProperty(os.packages, name)
+      continue
+    }
+    const offered = os.archive[name] ?? { version: version ?? '1.0', unit: name }
+    if (os.lacks?.includes(name)) return exit(100, '', `E: Unable to locate package ${name}\n`)
+    os.packages[name] = version ?? offered.version
+    // Assume that an unknown package does not start its service, so that a later `service` step has work to do.
+    const starts = os.archive[name] !== undefined
+    if (offered.unit !== undefined) os.services[offered.unit] ??= { active: starts, enabled: starts }
+  }
+  return exit(0)
+}
+
+export const packageKind: StepKind<PackageSpec> = {
+  title: 'Install, upgrade or remove packages',
+  does: 'Uses apt, dnf or yum, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades, the plan lists each package with its old and new version, without updating the package index of the host. Exactly those versions are installed.',
+  care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. Upgrades with dnf and yum were written by their documentation, not tried.',
+  facts: [upgradesFact, versionsFact],
+  draft: draftPackageStep,
+  touches: listPackageTouches,
+  deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
+  simulate: simulatePackages,
+}

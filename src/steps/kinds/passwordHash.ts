@@ -1,0 +1,93 @@
+import { createHash } from 'node:crypto'
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Json, Op, Value } from '../../plan/step.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { parseComparison, parseScriptCall, type CommandSimulator } from '../stepKind.ts'
+import { StepError } from '../errors.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+
+const CHECK_SCRIPT_NAME = 'runbook-step-password'
+const SET_SCRIPT_NAME = 'runbook-step-password-set'
+
+/** Compares the hash on standard input with the user's entry in /etc/shadow. */
+const CHECK_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
+line=$(getent shadow "$1")
+case $? in
+0) ;;
+2)
+  getent passwd "$1" >/dev/null || { echo none; exit; }
+  # Whoever is not root finds nobody there.
+  [ "$(id -u)" = 0 ] || exit 3
+  echo other
+  exit
+  ;;
+*) exit 3 ;;
+esac
+line=\${line#*:}
+if [ "\${line%%:*}" = "$hash" ]; then echo same; else echo other; fi`
+
+const SET_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
+case $hash in
+*:*) ;;
+\\$*\\$* | '!'* | '*') printf '%s:%s\\n' "$1" "$hash" | chpasswd -e; exit ;;
+esac
+echo "the password of $1 stays as it was: a hash is needed, as 'openssl passwd -6' prints it" >&2
+exit 1`
+
+/** Reports whether a user has the given password hash. Requires root. */
+export const passwordFact: Fact<'same' | 'other'> = {
+  name: 'step.password',
+  about:
+    "Whether the password of the user args {name} has the hash args {hash}: 'same' or 'other'; null if there is no such user.",
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, textArg(args, 'name')],
+    stdin: (getProperty(args, 'hash') ?? '') as unknown as Value,
+  }),
+  parse: parseComparison,
+}
+
+/** Returns the check and the operation that set a password hash. @throws StepError unless `value` is a secret or a reference to one */
+export function draftPasswordHash(
+  host: string,
+  name: string,
+  value: Value,
+  at: StepError['path'],
+): { readonly check: Check; readonly op: Op } {
+  const isReference = typeof value === 'string' && /^(env:[A-Za-z_]\w*|(file|age|cmd|prompt):.+)$/.test(value)
+  const hash = isReference ? { secret: value } : value
+  if (typeof hash !== 'object' || !('secret' in hash || 'fact' in hash))
+    throw new StepError(
+      'RB0906',
+      at,
+      'the hash of a password is a secret, and would be seen by others here',
+      "write where it is kept, as in 'env:ANN_PASSWORD_HASH' or 'age:ann.age'",
+    )
+  return {
+    check: {
+      fact: passwordFact.name,
+      host,
+      args: { name, hash: hash as unknown as Json },
+      is: 'same',
+    },
+    op: { exec: { argv: ['sh', '-c', SET_SCRIPT, SET_SCRIPT_NAME, name], stdin: hash }, timeoutSeconds: 30 },
+  }
+}
+
+/** Simulates passwords by storing a digest of each hash. */
+export const simulatePasswords: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
+  const [name = ''] = script.words
+  const user = readStepState(estate, host).users[name]
+  const digest = createHash('sha256')
+    .update(line.stdin ?? '')
+    .digest('hex')
+  if (script.name === CHECK_SCRIPT_NAME)
+    return exit(0, user === undefined ? 'none\n' : user.password === digest ? 'same\n' : 'other\n')
+  if (user === undefined) return exit(1, '', `chpasswd: (user ${name}) pam_chauthtok() failed\n`)
+  const users = editStepState(estate, host).users
+  users[name] = { ...user, password: digest }
+  return exit(0)
+}

@@ -1,0 +1,34 @@
+import type { PauseSpec } from '../../playbook/steps.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import type { StepError } from '../errors.ts'
+import { buildFileContentCheck } from './paths.ts'
+
+/** Confirmations are stored on the host, so that a second run does not ask again. */
+const ANSWERS_FOLDER = '/var/lib/runbook/answers'
+
+function draftPauseStep(
+  spec: PauseSpec,
+  { host, slug, read }: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const message = read.text(spec.message, [...at, 'message'])
+  const ask = { ask: message, answer: { enum: ['yes'] } }
+  const takes = { p50Seconds: 60, p90Seconds: 600 }
+  if (spec.always) return { goal: [], run: [ask], withinSeconds: 0, takes, opaque: true }
+  const path = `${ANSWERS_FOLDER}/${slug}`
+  const content = `${message}\n`
+  return {
+    goal: [buildFileContentCheck({ path, mode: '0644' }, content, host)],
+    run: [ask, { write: path, content, mode: '0644' }],
+    withinSeconds: 5,
+    takes,
+  }
+}
+
+export const pauseKind: StepKind<PauseSpec> = {
+  title: 'Wait for a person',
+  does: 'Asks the operator a question and continues only on `yes`. The answer is stored on the host unless `always` is set. If nobody can be asked, the run ends with exit code 19.',
+  care: 'Changes nothing except the stored answer.',
+  draft: draftPauseStep,
+  touches: () => ({}),
+}

@@ -1,0 +1,153 @@
+import { listStepCommands } from '../../plan/effects.ts'
+import { lookUpAnswer, type Fact } from '../../plan/fact.ts'
+import type { Touches } from '../../plan/step.ts'
+import type { FileSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { type CommandSimulator, type StepDraft, parseScriptCall, type HostContext } from '../stepKind.ts'
+import { invalidValue, StepError, UndecidedError } from '../errors.ts'
+import { readPath } from './paths.ts'
+import type { CreatedPath } from './createdPaths.ts'
+
+const LIST_SCRIPT_NAME = 'runbook-step-others'
+
+/** More extra files than this suggest that the playbook names the wrong folder. */
+const MAX_PRUNED_FILES = 200
+
+/**
+ * Lists the unexpected entries of the folder in $1. Standard input lists the allowed names, where a trailing slash allows a
+ * whole subtree. An unexpected folder is listed without its content.
+ */
+const LIST_SCRIPT = `if ! said=$(LC_ALL=C stat -L -c %F -- "$1" 2>&1); then
+  case $said in *'No such file or directory'*) echo end; exit ;; *) echo "$said" >&2; exit 3 ;; esac
+fi
+cd -- "$1" && all=$(find . -mindepth 1) || exit 3
+{ cat; printf '\\n\\n%s\\n' "$all"; } | awk '
+!found { if ($0 == "") found = 1; else keep["./" $0] = 1; next }
+/^\\.\\// && !($0 in keep) && !(($0 "/") in keep) {
+  above = $0; sub("/[^/]*$", "", above)
+  if ((above == "." || above in keep) && ++n <= ${MAX_PRUNED_FILES + 1}) print substr($0, 3)
+}
+END { print "end" }'`
+
+/** The entries of a folder that are not in `keep`. A name with a trailing slash keeps its whole subtree. */
+export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
+  name: 'step.others',
+  about: `What is in the folder at args {path} besides args {keep}: {others}, at most ${MAX_PRUNED_FILES + 1} names.`,
+  scope: 'host',
+  probe(args) {
+    const keep = getProperty(args, 'keep')
+    return {
+      argv: ['sh', '-c', LIST_SCRIPT, LIST_SCRIPT_NAME, textArg(args, 'path')],
+      stdin: Array.isArray(keep) ? keep.join('\n') : '',
+    }
+  },
+  parse({ code, stdout }) {
+    const lines = stdout.split('\n')
+    return code === 0 && lines.at(-2) === 'end' ? { others: lines.slice(0, -2).sort() } : undefined
+  },
+}
+
+/** Returns the names that pruning keeps: the copied files, and everything that other steps create in the folder. @throws StepError */
+function listAllowedNames(
+  path: string,
+  copiedNames: readonly string[],
+  puts: readonly CreatedPath[],
+  at: StepError['path'],
+): readonly string[] {
+  const below = puts.map(put => ({ ...put, name: `${put.path.replace(/\/+$/, '')}/` }))
+  const copied = new Set(copiedNames)
+  const nameIn = (name: string): string => name.slice(path.length + 1, -1)
+  const conflict = below.find(
+    ({ name, isOpen }) => isOpen && (`${path}/`.startsWith(name) || copied.has(nameIn(name))),
+  )
+  if (conflict !== undefined)
+    throw new StepError(
+      'RB0916',
+      [...at, 'prune'],
+      `'${conflict.by}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
+      "delete 'prune', or give each a folder of its own",
+    )
+  const names = new Set(below.flatMap(({ name }) => (name.startsWith(`${path}/`) ? nameIn(name) : [])))
+  const others = [...names].filter(name => name !== '' && !copied.has(name))
+  const keptTrees = others.filter(
+    name => !listParentFolders(name).some(folder => names.has(folder) && !copied.has(folder)),
+  )
+  return [
+    ...new Set([
+      ...copiedNames,
+      ...keptTrees.flatMap(listParentFolders),
+      ...keptTrees.map(name => `${name}/`),
+    ]),
+  ]
+}
+
+/** Returns ['a', 'a/b'] for 'a/b/c'. */
+function listParentFolders(name: string): readonly string[] {
+  const parts = name.split('/')
+  return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join('/'))
+}
+
+/** Builds a step that deletes exactly the extra files found during planning. @throws StepError, UndecidedError */
+export function draftPruneStep(
+  { path: rawPath, keep: copiedNames = [] }: FileSpec,
+  { host, read, facts = new Map(), puts }: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const path = readPath(read, rawPath, [...at, 'path'])
+  if (puts === undefined && read.unseen === undefined)
+    throw new UndecidedError(`what other steps put into ${path} is told by ${host}`)
+  const keep = listAllowedNames(path, copiedNames, puts ?? [], at)
+  const ref = { fact: extraFilesFact.name, host, args: { path, keep } }
+  const answer = lookUpAnswer<{ readonly others: readonly string[] }>(ref, facts)
+  const takes = { p50Seconds: 1, p90Seconds: 5 }
+  if (!answer && read.unseen !== undefined) {
+    const ask = `By hand on ${host}: remove from ${path} what these steps did not put there.`
+    return { goal: [], run: [{ ask, answer: { enum: ['yes'] } }], withinSeconds: 0, takes }
+  }
+  if (!answer) throw new UndecidedError(`what else is in ${path} is told by ${host}`, ref)
+  const { others } = answer
+  if (others.length > MAX_PRUNED_FILES)
+    throw invalidValue(
+      [...at, 'prune'],
+      `more than ${MAX_PRUNED_FILES} other files are in ${path} on ${host}, and would be removed`,
+      'name a folder that has nothing but these files, or remove them by hand',
+    )
+  return {
+    goal: [{ ...ref, is: { others: [] } }],
+    run:
+      others.length === 0
+        ? []
+        : [
+            {
+              exec: {
+                argv: ['rm', '-rf', '--one-file-system', '--', ...others.map(name => `${path}/${name}`)],
+              },
+              timeoutSeconds: 300,
+            },
+          ],
+    withinSeconds: 5,
+    takes,
+  }
+}
+
+/** Returns the paths that a prune step removes. Undefined for other steps. */
+export function listPruneTouches(draft: StepDraft): Touches | undefined {
+  if (draft.goal[0]?.fact !== extraFilesFact.name) return undefined
+  const words = listStepCommands(draft).flatMap(({ argv }) => argv)
+  return { paths: words.filter((word): word is string => typeof word === 'string' && word.startsWith('/')) }
+}
+
+export const simulateExtraFiles: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== LIST_SCRIPT_NAME) return undefined
+  const [path = ''] = script.words
+  const keep = new Set((line.stdin ?? '').split('\n'))
+  const keptTrees = [...keep].filter(name => name.endsWith('/'))
+  const others = Object.keys(estate.hosts[host]?.files ?? {})
+    .filter(file => file.startsWith(`${path}/`) && file !== `${path}/`)
+    .map(file => file.slice(path.length + 1).replace(/\/$/, ''))
+    .filter(name => !keep.has(name) && !keptTrees.some(tree => `${name}/`.startsWith(tree)))
+  const roots = others.filter(name => !others.some(other => name.startsWith(`${other}/`)))
+  return exit(0, [...roots, 'end', ''].join('\n'))
+}

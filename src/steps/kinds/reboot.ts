@@ -1,0 +1,169 @@
+import type { Fact, Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { REBOOT_NOTES_FOLDER, noNotePendingCheck } from '../../plan/owed.ts'
+import type { Check, Op, Quorum, Step } from '../../plan/step.ts'
+import type { RebootSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { engineRestartOutageChecks } from '../../catalog/docker/upgrade.ts'
+import { getClusterSpec } from '../../catalog/swarm/clusterSpec.ts'
+import { getOsState } from '../../catalog/os/bareHost.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { parseScriptCall, scriptOp, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { mountFact } from './mount.ts'
+import { writeSimulatedNote } from '../placing/noteFacts.ts'
+import { editStepState } from './simulatedState.ts'
+import { sysctlFact } from './sysctl.ts'
+import { systemFact } from './system.ts'
+
+/**
+ * Prints `yes` if the host needs a reboot. Debian and Ubuntu signal this with /run/reboot-required, or by a kernel newer than
+ * the last boot. On Red Hat, `needs-restarting -r` exits with 1 [needs-restarting(1)].
+ */
+const REBOOT_NEEDED_SCRIPT = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
+if command -v needs-restarting >/dev/null; then
+  needs-restarting -r >/dev/null 2>&1
+  case $? in 0) echo no ;; 1) echo yes ;; *) echo 'needs-restarting -r failed' >&2; exit 3 ;; esac
+  exit
+fi
+if ! command -v dpkg >/dev/null && command -v rpm >/dev/null; then
+  echo 'needs-restarting is not installed (package dnf-utils or yum-utils)' >&2
+  exit 3
+fi
+while read -r name value more; do [ "$name" != btime ] || start=$value; done </proc/stat
+kernel=$(stat -L -c %Z /vmlinuz 2>/dev/null || stat -L -c %Z /boot/vmlinuz 2>/dev/null || echo 0)
+if [ "$kernel" -gt "$start" ]; then echo yes; else echo no; fi`
+const REBOOT_NEEDED_SCRIPT_NAME = 'runbook-step-reboot-wanted'
+
+export const rebootNeededFact: Fact<{ readonly wanted: boolean }> = {
+  name: 'step.reboot',
+  subject: (_, host) => `whether ${host} asks for a reboot`,
+  about: 'Whether the system asks for a reboot, after an upgrade for example: {wanted}.',
+  scope: 'host',
+  probe: () => ({ argv: ['sh', '-c', REBOOT_NEEDED_SCRIPT, REBOOT_NEEDED_SCRIPT_NAME] }),
+  parse({ code, stdout }) {
+    const output = stdout.trim()
+    return code === 0 && (output === 'yes' || output === 'no') ? { wanted: output === 'yes' } : undefined
+  },
+}
+
+/** States in which systemd is starting up or shutting down [systemctl(1), is-system-running]. */
+const TRANSITIONAL_STATES = ['initializing', 'starting', 'stopping', 'maintenance']
+
+export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }> = {
+  name: 'step.up',
+  subject: (_, host) => `whether ${host} is up`,
+  about: 'Whether the system has started completely, and is not going down: {up, state}, as systemd says.',
+  scope: 'host',
+  reason: seen => (seen === null ? undefined : `systemd says that the system is '${seen.state}'`),
+  probe: () => ({ argv: ['systemctl', 'is-system-running'] }),
+  parse({ code, stdout }) {
+    const state = stdout.trim()
+    return code === undefined || state === ''
+      ? undefined
+      : { up: !TRANSITIONAL_STATES.includes(state), state }
+  },
+}
+
+/** Writes a note under /run and reboots. The reboot clears /run, so a remaining note means that the reboot is still pending. */
+const REBOOT_SCRIPT = `umask 077
+mkdir -p "${REBOOT_NOTES_FOLDER}/$1" && echo "$2" >"${REBOOT_NOTES_FOLDER}/$1/itself" && exec systemctl reboot`
+const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
+
+function draftRebootStep({ withinSeconds }: RebootSpec, { host, due }: HostContext): StepDraft {
+  if (due === undefined) throw new Error('a reboot needs the name of its notes')
+  const { step, causes } = due
+  const isUp = { fact: systemUpFact.name, host, is: { up: true } }
+  const settled = [noNotePendingCheck(host, step), isUp]
+  const run: readonly Op[] = [
+    scriptOp(REBOOT_SCRIPT, REBOOT_SCRIPT_NAME, [step, { run: 'id' }], 120),
+    { await: settled, withinSeconds },
+  ]
+  return {
+    goal: [...(causes ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]), ...settled],
+    // If the host is already booting or shutting down, wait for that to finish first.
+    requires: [{ ...isUp, withinSeconds }],
+    run,
+    withinSeconds,
+    takes: { p50Seconds: Math.min(60, withinSeconds), p90Seconds: Math.min(300, withinSeconds) },
+    risk: 'interrupts',
+    inDoubt: 'ask',
+    undo: { goal: settled, run, withinSeconds },
+  }
+}
+
+/**
+ * Marks a rebooting host as down in its quorums, and makes the step wait until the host has rejoined them.
+ * @param isLast the step runs after all products, so wait for every quorum of the host, even one that it has not joined yet
+ */
+export function guardRebootWithQuorums(
+  step: Step,
+  topology: Topology,
+  facts: Facts,
+  quorums: () => readonly Quorum[],
+  isLast: boolean,
+): Step {
+  if (step.kind !== 'step.reboot') return step
+  const { host } = step
+  const during = engineRestartOutageChecks(
+    topology,
+    host,
+    getClusterSpec(topology)?.managers.includes(host) === true,
+  )
+  const rejoinChecks: readonly Check[] = quorums()
+    .flatMap(({ voters }) => voters)
+    .filter(({ name, up }) => (name === host || up.host === host) && (isLast || checkHolds(up, facts)))
+    .map(({ up }) => up)
+  if (during.length + rejoinChecks.length === 0) return step
+  return {
+    ...step,
+    during,
+    run: rejoinChecks.length === 0 ? step.run : [...step.run, { await: rejoinChecks, withinSeconds: 900 }],
+  }
+}
+
+const BOOT_MS = 60_000
+
+/** Simulates a reboot: the host is down for a minute, then its enabled services start. */
+const simulateReboot: CommandModel = (line, host, estate, within) => {
+  const script = parseScriptCall(line)
+  const simulatedHost = estate.hosts[host]
+  if (simulatedHost === undefined) return undefined
+  if (script?.name === REBOOT_NEEDED_SCRIPT_NAME)
+    return exit(0, simulatedHost.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
+  if (script?.name !== REBOOT_SCRIPT_NAME) return undefined
+  const [step = '', run = ''] = script.words
+  writeSimulatedNote(estate, host, step, 'itself', run)
+  const { services } = getOsState(estate, host)
+  for (const [name, unit] of Object.entries(services))
+    if (unit.active) within?.({ ...line, argv: ['systemctl', 'stop', name] })
+  simulatedHost.up = false
+  return {
+    tookMs: BOOT_MS,
+    finish(now) {
+      const rebooted = now.hosts[host]
+      if (rebooted === undefined) return exit(1)
+      rebooted.up = true
+      for (const path of Object.keys(rebooted.files))
+        if (/^\/(run|tmp)\//.test(path)) Reflect.deleteProperty(rebooted.files, path)
+      const state = editStepState(now, host)
+      state.boots = (state.boots ?? 0) + 1
+      for (const [name, unit] of Object.entries(getOsState(now, host).services))
+        if (unit.enabled) within?.({ ...line, argv: ['systemctl', 'start', name] })
+      return exit(0)
+    },
+  }
+}
+
+export const rebootKind: StepKind<RebootSpec> = {
+  title: 'Reboot a host',
+  does: 'Reboots the host if the operating system requests it, as after a kernel upgrade, or if a step under `onChange` has changed something. Waits until the host is up again. A manual reboot counts as well.',
+  care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a majority.',
+  facts: [rebootNeededFact, systemUpFact],
+  draft: draftRebootStep,
+  touches: () => ({
+    facts: ['os.service', mountFact.name, sysctlFact.name, systemFact.name, rebootNeededFact.name],
+    programs: { spare: [] },
+  }),
+  simulate: simulateReboot,
+}

@@ -1,0 +1,59 @@
+import { clearNotesOp, noNotePendingCheck, SET_NOTES_FOLDER } from '../../plan/owed.ts'
+import type { Change, Op } from '../../plan/step.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { parseScriptCall, scriptOp, type StepDraft, type HostContext } from '../stepKind.ts'
+import type { ChangeTrigger } from '../placing/onChange.ts'
+import { afterSuccess, clearSimulatedNotes } from '../placing/noteFacts.ts'
+
+/**
+ * Restarts or reloads a unit, unless it is running and has no pending note. Runs daemon-reload first if the unit file has
+ * changed [org.freedesktop.systemd1(5), NeedDaemonReload].
+ */
+const RESTART_SCRIPT = `${SET_NOTES_FOLDER}
+[ -d "$runbook_owed/$4" ] || [ "$3" = elsewhere ] || ! systemctl is-active --quiet "$2" || exit 0
+case $(systemctl show --property=NeedDaemonReload "$2") in *=yes) systemctl daemon-reload || exit ;; esac
+systemctl "$1" "$2" && rm -rf -- "$runbook_owed/$4"`
+const RESTART_SCRIPT_NAME = 'runbook-step-restart'
+
+const RESTART_VERBS = { restarted: 'restart', reloaded: 'reload-or-restart' } as const
+/** systemctl verbs for a rollback, which leave a stopped unit stopped. */
+const UNDO_VERBS = { restarted: 'try-restart', reloaded: 'reload-or-try-restart' } as const
+
+/** Builds a step that keeps a unit running, and restarts or reloads it after a step under `onChange` has changed something. */
+export function draftRestartStep(
+  name: string,
+  state: keyof typeof RESTART_VERBS,
+  { host, due }: Pick<HostContext, 'host'> & { readonly due: ChangeTrigger },
+  running: Pick<StepDraft, 'goal' | 'run' | 'withinSeconds'>,
+): StepDraft {
+  const { step, on } = due
+  const elsewhere = on.filter(noteHost => noteHost !== host)
+  const settled = on.map(noteHost => noNotePendingCheck(noteHost, step))
+  const restart = (verb: string): readonly Op[] => [
+    scriptOp(
+      RESTART_SCRIPT,
+      RESTART_SCRIPT_NAME,
+      [verb, name, elsewhere.length > 0 ? 'elsewhere' : 'here', step],
+      180,
+    ),
+    ...elsewhere.map(noteHost => clearNotesOp(noteHost, step)),
+  ]
+  const undo: Change = { goal: settled, run: restart(UNDO_VERBS[state]), withinSeconds: 10 }
+  return {
+    goal: [...running.goal, ...settled],
+    run: [...running.run, ...restart(RESTART_VERBS[state])],
+    withinSeconds: running.withinSeconds,
+    takes: { p50Seconds: 2, p90Seconds: 15 },
+    risk: state === 'restarted' ? 'interrupts' : 'none',
+    undo,
+  }
+}
+
+export const simulateRestart: CommandModel = (line, host, estate, within) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== RESTART_SCRIPT_NAME) return undefined
+  const [verb = '', name = '', , step = ''] = script.words
+  return afterSuccess(within?.({ ...line, argv: ['systemctl', verb, name] }), estate, now => {
+    clearSimulatedNotes(now, host, step)
+  })
+}

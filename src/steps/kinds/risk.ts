@@ -1,0 +1,64 @@
+import type { Finding } from '../../plan/finding.ts'
+import { isInFolder, normalizePath } from '../../plan/commandPaths.ts'
+import type { Step } from '../../plan/step.ts'
+import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
+import type { StepDraft } from '../stepKind.ts'
+import { deletesData } from '../kindTable.ts'
+import type { StepEntry } from '../entries.ts'
+import { stepFinding } from '../pages.ts'
+
+/**
+ * Returns the risk of a playbook step. A step that deletes data is irreversible whatever its `risk:` says, so that a change
+ * cannot lower the approvals that it needs. For a command the text is only a hint, and `risk:` or `undo:` overrides it.
+ */
+export function assessRisk(
+  declared: StepSpec['risk'],
+  action: ActionSpec,
+  draft: StepDraft,
+): Pick<Step, 'risk' | 'inferredRisk'> {
+  const isDestructive =
+    action.kind === 'command'
+      ? declared === undefined && action.undo === undefined && isDestructiveCommand(action)
+      : declared !== 'irreversible' && deletesData(action) && draft.run.length > 0
+  return isDestructive
+    ? { risk: 'irreversible', inferredRisk: true }
+    : { risk: declared ?? draft.risk ?? 'none' }
+}
+
+/** Reports a `risk:` that is lower than the risk of what the step deletes. */
+export function findUnderstatedRisk({ spec, path }: StepEntry): readonly Finding[] {
+  const { risk, name, actions } = spec
+  if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
+  const message = `step '${name}' deletes data, so it is irreversible although it says 'risk: ${risk}'`
+  return [stepFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
+}
+
+/** Folders whose content can be recreated. */
+const SCRATCH_FOLDERS = ['/tmp', '/var/tmp', '/run', '/var/cache', '/var/lib/apt/lists', '/dev/shm']
+
+const DESTRUCTIVE_COMMANDS = [
+  /^(?:userdel|deluser|groupdel|delgroup|dropdb|lvremove|vgremove|shred|wipefs|mkfs(?:\.\w+)?) /,
+  /^(?:apt|apt-get|dnf|yum)(?: -\S+)* (?:remove|purge|erase) /,
+  /^docker volume (?:rm|prune)\b/,
+]
+
+/** True if a command line visibly deletes data. The content of scripts and the values of variables are not known. */
+function isDestructiveCommand({ argv, shell }: Pick<CommandSpec, 'argv' | 'shell'>): boolean {
+  const line = shell ?? (typeof argv === 'string' ? argv : (argv ?? []).join(' '))
+  return line
+    .replaceAll(/\$\{\{.*?\}\}/g, '$VALUE')
+    .split(/&&|\|\||[;|\n]/)
+    .map(part => part.replaceAll(/["']/g, '').trim())
+    .map(part =>
+      part.replace(/^(?:(?:then|else|do|sudo|exec|(?:ba)?sh -c|\w+=\S*)\s+)*(?:\/usr)?(?:\/s?bin\/)?/, ''),
+    )
+    .some(command => DESTRUCTIVE_COMMANDS.some(form => form.test(command)) || removesLastingPath(command))
+}
+
+function removesLastingPath(command: string): boolean {
+  const [program, ...words] = command.split(/\s+/)
+  if (program !== 'rm' && !(program === 'find' && words.includes('-delete'))) return false
+  return words
+    .filter(word => word.startsWith('/'))
+    .some(path => !SCRATCH_FOLDERS.some(folder => isInFolder(normalizePath(path), folder)))
+}

@@ -1,0 +1,84 @@
+import type { Op } from '../../plan/step.ts'
+import type { ServiceSpec } from '../../playbook/steps.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { type StepKind, type StepDraft, parseScriptCall, type HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { draftRestartStep } from './restart.ts'
+
+/** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */
+const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`
+
+/**
+ * Arguments: `enable` or `disable`, and a unit. systemctl refuses to enable an alias, such as `sshd` on Debian, so the script
+ * uses the unit's real name. Disabling removes the aliases in /etc, after which no later step would find the unit by that name.
+ */
+const SET_BOOT_SCRIPT = `unit=$(systemctl show --property=Id "$2" | sed -n 's/^Id=//p')
+case $unit in '' | "$2" | "$2.service") exec systemctl "$1" "$2" ;; esac
+if [ "$1" = disable ] && [ -L "/etc/systemd/system/\${2%."\${unit##*.}"}.\${unit##*.}" ]; then
+  echo "$2 is an alias of $unit, and disabling would remove the alias: write 'name: $unit' in the step" >&2
+  exit 1
+fi
+exec systemctl "$1" "$unit"`
+const SET_BOOT_SCRIPT_NAME = 'runbook-step-service-boot'
+
+/** Folders that installers and administrators change, and running services do not. */
+const CONFIGURATION_FOLDERS = ['/etc', '/usr', '/boot', '/opt', '/root', '/home']
+
+function draftServiceStep(spec: ServiceSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { host, read, due } = context
+  const name = read.text(spec.name, [...at, 'name'])
+  if (!/^[A-Za-z0-9][A-Za-z0-9@:._\\-]*$/.test(name))
+    throw invalidValue(
+      [...at, 'name'],
+      `'${name}' is not a valid systemd unit name`,
+      "as systemctl lists it, as in 'chrony'",
+    )
+  const shouldRun = spec.state !== 'stopped'
+  const goal = [
+    { fact: 'os.service', host, args: { name }, is: { active: shouldRun, enabled: spec.enabled } },
+  ]
+  const atBoot: Op = {
+    exec: {
+      argv: ['sh', '-c', SET_BOOT_SCRIPT, SET_BOOT_SCRIPT_NAME, spec.enabled ? 'enable' : 'disable', name],
+    },
+    timeoutSeconds: 180,
+    ...(spec.enabled && { failsOn: NOT_TO_BE_ENABLED }),
+  }
+  if (spec.state === 'restarted' || spec.state === 'reloaded') {
+    if (due === undefined)
+      throw invalidKeys(
+        [...at, 'state'],
+        `'${spec.state}' without 'onChange' would run on every apply`,
+        "name the steps after which it is due, under 'onChange'",
+      )
+    return draftRestartStep(name, spec.state, { host, due }, { goal, run: [atBoot], withinSeconds: 60 })
+  }
+  return {
+    goal,
+    run: [atBoot, { exec: { argv: ['systemctl', shouldRun ? 'start' : 'stop', name] }, timeoutSeconds: 180 }],
+    withinSeconds: 60,
+    takes: { p50Seconds: 2, p90Seconds: 15 },
+    ...(!shouldRun && { risk: 'interrupts' }),
+  }
+}
+
+/** Passes the call straight to systemctl, because simulated hosts have no unit aliases. */
+const simulateSetBoot: CommandModel = (line, _host, _estate, within) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== SET_BOOT_SCRIPT_NAME) return undefined
+  const argv = ['systemctl', ...script.words]
+  return within?.({ ...line, argv }) ?? exit(127, '', `sh: not modelled: ${argv.join(' ')}\n`)
+}
+
+export const serviceKind: StepKind<ServiceSpec> = {
+  title: 'Start, stop, restart or reload a unit',
+  does: 'Uses systemctl, then waits until the unit is in the wanted state, now and at boot. `restarted` and `reloaded` run only when a step under `onChange` has changed something. Changed unit files are reloaded first.',
+  care: 'Stopping or restarting a unit interrupts its users. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
+  draft: draftServiceStep,
+  touches: () => ({
+    programs: { spare: CONFIGURATION_FOLDERS },
+    paths: ['/etc/systemd/system/multi-user.target.wants'],
+  }),
+  simulate: simulateSetBoot,
+}

@@ -1,0 +1,86 @@
+import type { Exit } from '../../plan/fact.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getOsState } from '../../catalog/os/bareHost.ts'
+import type { CommandSimulator } from '../stepKind.ts'
+
+/**
+ * Simulates a few common programs in user-written commands, including `&&`, `;`, `>` and `>>` in a shell line. Returns
+ * undefined for anything else.
+ */
+export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, estate) => {
+  const [program, ...words] = argv
+  const files = estate.hosts[host]?.files ?? {}
+  const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined
+
+  const runProgram = (name: string | undefined, rest: readonly string[]): Exit | undefined => {
+    const last = rest.at(-1) ?? ''
+    switch (name) {
+      case 'true':
+      case ':':
+        return exit(0)
+      case 'false':
+        return exit(1)
+      case 'echo':
+        return exit(0, `${rest.join(' ')}\n`)
+      case 'hostname':
+        return exit(0, `${getOsState(estate, host).hostname}\n`)
+      case 'touch':
+        files[last] ??= { content: '', mode: '0644' }
+        return exit(0)
+      case 'mkdir':
+        files[`${last.replace(/\/$/, '')}/`] ??= { content: '', mode: '0755' }
+        return exit(0)
+      case 'cat': {
+        if (rest.length === 0) return exit(0, stdin ?? '')
+        const content = files[last]?.content
+        return content === undefined
+          ? exit(1, '', `cat: ${last}: No such file or directory\n`)
+          : exit(0, content)
+      }
+      case 'grep': {
+        const content = files[last]?.content
+        const wanted = rest.at(-2) ?? ''
+        if (content === undefined) return exit(2, '', `grep: ${last}: No such file or directory\n`)
+        const found = content.split('\n').filter(line => line.includes(wanted))
+        const isQuiet = rest.some(word => /^-[a-z]*q/.test(word))
+        return exit(found.length > 0 ? 0 : 1, isQuiet ? '' : found.map(line => `${line}\n`).join(''))
+      }
+      case 'test': {
+        const [flag = '', path = ''] = rest
+        if (flag === '-e') return exit(exists(path) ? 0 : 1)
+        if (flag === '-f') return exit(files[path] === undefined ? 1 : 0)
+        if (flag === '-d') return exit(files[`${path}/`] === undefined ? 1 : 0)
+        return undefined
+      }
+      default:
+        return undefined
+    }
+  }
+
+  if (program !== 'sh' || words[0] !== '-c' || words.length !== 2) return runProgram(program, words)
+  let output = ''
+  for (const part of (words[1] ?? '')
+    .split(/&&|;|\n/)
+    .map(part => part.trim())
+    .filter(part => part !== '')) {
+    const [, text = '', redirect, target = ''] = /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part) ?? []
+    const [name, ...rest] = splitShellWords(text, env)
+    const result = runProgram(name, rest)
+    if (result === undefined) return undefined
+    if (redirect === undefined) output += result.stdout
+    else {
+      const before = redirect === '>>' ? (files[target]?.content ?? '') : ''
+      files[target] = { content: before + result.stdout, mode: files[target]?.mode ?? '0644' }
+    }
+    if (result.code !== 0) return { ...result, stdout: output }
+  }
+  return exit(0, output)
+}
+
+/** Splits a simple shell command into words, removes quotes and expands `$NAME`. */
+function splitShellWords(text: string, env: { readonly [name: string]: string }): readonly string[] {
+  return [...text.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, single, double, bare]) => {
+    if (single !== undefined) return single
+    return (double ?? bare ?? '').replaceAll(/\$([A-Za-z_]\w*)/g, (_, name: string) => env[name] ?? '')
+  })
+}

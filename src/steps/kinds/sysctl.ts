@@ -1,0 +1,100 @@
+import { factQuery, type Fact } from '../../plan/fact.ts'
+import type { SysctlSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import {
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  listGoalArguments,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidValue, type StepError } from '../errors.ts'
+import { buildFileContentCheck } from './paths.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+
+/** The current value of a kernel parameter, with whitespace collapsed. */
+export const sysctlFact: Fact<{ readonly value: string }> = {
+  name: 'step.sysctl',
+  about: 'The current value of the kernel parameter args {name}: null if there is none, or {value}.',
+  scope: 'host',
+  probe: args => ({ argv: ['cat', `/proc/sys/${textArg(args, 'name').replaceAll('.', '/')}`] }),
+  parse({ code, stdout, stderr }) {
+    if (code === 0) return { value: collapseBlanks(stdout) }
+    return /No such file or directory/.test(stderr) ? null : undefined
+  },
+}
+
+function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+  const name = read.text(spec.name, [...at, 'name'])
+  if (!/^[a-z0-9_]+(\.[A-Za-z0-9_-]+)+$/.test(name))
+    throw invalidValue(
+      [...at, 'name'],
+      `'${name}' is not a valid kernel parameter name`,
+      "as sysctl writes it, as in 'vm.max_map_count'",
+    )
+  const value = collapseBlanks(
+    typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...at, 'value']),
+  )
+  if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...at, 'value'], `'${name}' needs a value`)
+  // The file must sort last to win at boot. /etc/sysctl.conf is read as 99-sysctl.conf.
+  const path = `/etc/sysctl.d/99-z-runbook-${name}.conf`
+  const content = `${name} = ${value}\n`
+  const target = { path, mode: '0644' }
+  return {
+    goal: [
+      { ...factQuery(sysctlFact, host, { name }), is: { value } },
+      buildFileContentCheck(target, content, host),
+    ],
+    run: [
+      { write: path, content, mode: '0644' },
+      { exec: { argv: ['sysctl', '-q', '-p', path] }, timeoutSeconds: 30 },
+    ],
+    withinSeconds: 5,
+    takes: { p50Seconds: 1, p90Seconds: 2 },
+  }
+}
+
+function collapseBlanks(value: string): string {
+  return value.trim().replaceAll(/[ \t]+/g, ' ')
+}
+
+const simulateSysctl: CommandSimulator = ({ argv }, host, estate) => {
+  const [program, ...words] = argv
+  const last = words.at(-1) ?? ''
+  if (program === 'cat' && last.startsWith('/proc/sys/')) {
+    const value = readStepState(estate, host).sysctl[last.slice('/proc/sys/'.length).replaceAll('/', '.')]
+    return value === undefined
+      ? exit(1, '', `cat: ${last}: No such file or directory\n`)
+      : exit(0, `${value}\n`)
+  }
+  if (program !== 'sysctl' || !words.includes('-p')) return undefined
+  const content = estate.hosts[host]?.files[last]?.content
+  if (content === undefined)
+    return exit(255, '', `sysctl: cannot open "${last}": No such file or directory\n`)
+  for (const line of content.split('\n').filter(text => text !== '')) {
+    const [name = '', value = ''] = line.split('=').map(text => text.trim())
+    const { sysctl } = editStepState(estate, host)
+    if (sysctl[name] === undefined)
+      return exit(
+        255,
+        '',
+        `sysctl: cannot stat /proc/sys/${name.replaceAll('.', '/')}: No such file or directory\n`,
+      )
+    sysctl[name] = value
+  }
+  return exit(0)
+}
+
+export const sysctlKind: StepKind<SysctlSpec> = {
+  title: 'Set a kernel parameter',
+  does: 'Sets the kernel parameter now, and writes it to a file under /etc/sysctl.d so that it survives a reboot.',
+  care: 'Not undone automatically: set the previous value.',
+  facts: [sysctlFact],
+  draft: draftSysctlStep,
+  touches: draft => ({
+    goalPaths: true,
+    paths: listGoalArguments(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
+  }),
+  simulate: simulateSysctl,
+}

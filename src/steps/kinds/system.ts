@@ -1,0 +1,153 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Op } from '../../plan/step.ts'
+import type { SystemSpec } from '../../playbook/steps.ts'
+import { getOsState } from '../../catalog/os/bareHost.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import {
+  listGoalArguments,
+  parseScriptCall,
+  scriptOp,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { buildFileContentCheck } from './paths.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+
+const CHECK_SCRIPT_NAME = 'runbook-step-system'
+const SET_SCRIPT_NAME = 'runbook-step-system-set'
+
+/** Prints `same`, or else the current value of a system setting. Arguments: setting, wanted value. */
+const CHECK_SCRIPT = `case $1 in
+hostname) now=$(uname -n) && boot=$(cat /etc/hostname) || exit; [ "$now" = "$boot" ] || now="$now now, $boot at boot" ;;
+timezone) now=$(readlink /etc/localtime) || now=none; now=\${now#*/zoneinfo/} ;;
+locale)
+  now=$(cat /etc/default/locale /etc/locale.conf 2>/dev/null | sed -n 's/^LANG=//p' | tr -d \\"\\' | head -n 1)
+  # The program complains about a locale that was not made, and ends well.
+  [ -z "$(LC_ALL=$2 locale 2>&1 >/dev/null)" ] || now="$now, without $2" ;;
+module)
+  now=missing
+  if [ -d "/sys/module/$2" ] || grep -q "/$(printf %s "$2" | tr _ '?' | sed 's/?/[-_]/g')[.]ko" "/lib/modules/$(uname -r)/modules.builtin" 2>/dev/null; then now=$2; fi ;;
+esac
+if [ "$now" = "$2" ]; then echo same; else echo "\${now:-none}"; fi`
+
+/** Changes a system setting. Arguments: setting, value. */
+const SET_SCRIPT = `case $1 in
+hostname)
+  if [ -d /run/systemd/system ]; then hostnamectl set-hostname "$2"
+  else echo "$2" >/etc/hostname && hostname "$2"; fi ;;
+timezone)
+  if [ ! -f "/usr/share/zoneinfo/$2" ]; then echo "this host does not know the time zone $2 (package tzdata)" >&2; exit 1; fi
+  ln -sfn "/usr/share/zoneinfo/$2" /etc/localtime || exit
+  [ ! -e /etc/timezone ] || echo "$2" >/etc/timezone ;;
+locale)
+  if [ -n "$(LC_ALL=$2 locale 2>&1 >/dev/null)" ]; then
+    if ! command -v locale-gen >/dev/null; then
+      echo "this host does not have the locale $2 (package locales on Debian, glibc-langpack-\${2%%_*} on Red Hat)" >&2
+      exit 1
+    fi
+    line="$2 \${2#*.}"
+    grep -qxF -e "$line" /etc/locale.gen || echo "$line" >>/etc/locale.gen
+    locale-gen >/dev/null || exit
+  fi
+  if command -v update-locale >/dev/null; then update-locale "LANG=$2"
+  else
+    new=$(grep -v '^LANG=' /etc/locale.conf 2>/dev/null)
+    printf '%s\\n' "LANG=$2" \${new:+"$new"} >/etc/locale.conf
+  fi ;;
+esac`
+
+export const systemFact: Fact<string> = {
+  name: 'step.system',
+  about:
+    "Whether args {name} (hostname, timezone, locale or module) of the host is args {value}: 'same', or what it is, now and at boot.",
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, textArg(args, 'name'), textArg(args, 'value')],
+  }),
+  parse: ({ code, stdout }) => (code === 0 && stdout.trim() !== '' ? stdout.trim() : undefined),
+}
+
+/** The valid pattern for each setting, and the hint that is shown for an invalid value. */
+const SETTING_FORMATS = {
+  hostname: [/^[a-zA-Z0-9]([a-zA-Z0-9.-]{0,62}[a-zA-Z0-9])?$/, "letters, digits, - and ., as in 'web-1'"],
+  timezone: [/^[A-Za-z][A-Za-z0-9_+-]*(\/[A-Za-z0-9_+-]+)*$/, "as in 'Europe/Berlin'"],
+  locale: [/^(C|POSIX|[a-z]{2,3}(_[A-Z]{2})?)(\.[A-Za-z0-9-]+)?(@[a-z]+)?$/, "as in 'de_DE.UTF-8'"],
+  module: [/^[A-Za-z0-9_-]+$/, "as lsmod lists it, as in 'br_netfilter'"],
+} as const
+
+/** The paths that store or reflect each setting. */
+const SETTING_PATHS: { readonly [setting: string]: readonly string[] } = {
+  hostname: ['/etc/hostname', '/etc/machine-info', '/proc/sys/kernel/hostname'],
+  timezone: ['/etc/localtime', '/etc/timezone'],
+  locale: ['/etc/default/locale', '/etc/locale.conf', '/etc/locale.gen', '/usr/lib/locale'],
+  module: ['/proc', '/sys', '/dev'],
+}
+
+function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+  const goal: Check[] = []
+  const run: Op[] = []
+  const addGoal = (name: keyof typeof SETTING_FORMATS, given: string, here: StepError['path']): string => {
+    const [form, help] = SETTING_FORMATS[name]
+    if (!form.test(given)) throw invalidValue(here, `'${given}' is no ${name}`, help)
+    const value = name === 'module' ? given.replaceAll('-', '_') : given
+    goal.push({ fact: systemFact.name, host, args: { name, value }, is: 'same' })
+    return value
+  }
+  for (const name of ['hostname', 'timezone', 'locale'] as const) {
+    const words = spec[name]
+    if (words === undefined) continue
+    const value = addGoal(name, read.text(words, [...at, name]), [...at, name])
+    run.push(scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [name, value], 120))
+  }
+  const modules = read.list(spec.modules ?? [], [...at, 'modules'])
+  for (const [i, name] of modules.entries()) {
+    const module = addGoal('module', name, [...at, 'modules', i])
+    const path = `/etc/modules-load.d/runbook-${module}.conf`
+    goal.push(buildFileContentCheck({ path, mode: '0644' }, `${module}\n`, host))
+    run.push(
+      { exec: { argv: ['modprobe', module] }, timeoutSeconds: 30 },
+      { write: path, content: `${module}\n`, mode: '0644' },
+    )
+  }
+  if (goal.length === 0)
+    throw invalidKeys(at, 'the system step has no settings', 'name hostname, timezone, locale or modules')
+  return { goal, run, withinSeconds: 5, takes: { p50Seconds: 1, p90Seconds: 20 } }
+}
+
+/** Simulates system settings. Every time zone, locale and module is available. */
+const simulateSystemSettings: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  const [name = '', value = ''] = script?.words ?? []
+  const { system = {} } = readStepState(estate, host)
+  const key = name === 'module' ? `module ${value}` : name
+  if (script?.name === CHECK_SCRIPT_NAME) {
+    const now = name === 'hostname' ? getOsState(estate, host).hostname : system[key]
+    return exit(0, now === value ? 'same\n' : `${now ?? 'none'}\n`)
+  }
+  const isModule = line.argv[0] === 'modprobe'
+  if (!isModule && script?.name !== SET_SCRIPT_NAME) return undefined
+  if (name === 'hostname') getOsState(estate, host).hostname = value
+  const module = line.argv[1] ?? ''
+  editStepState(estate, host).system = {
+    ...system,
+    ...(isModule ? { [`module ${module}`]: module } : { [key]: value }),
+  }
+  return exit(0)
+}
+
+export const systemKind: StepKind<SystemSpec> = {
+  title: 'Set host name, time zone, locale and kernel modules',
+  does: 'Applies each setting now and makes it survive a reboot. A missing locale is generated with locale-gen, if that is installed.',
+  care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
+  facts: [systemFact],
+  draft: draftSystemStep,
+  touches: draft => ({
+    goalPaths: true,
+    paths: listGoalArguments(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
+  }),
+  simulate: simulateSystemSettings,
+}

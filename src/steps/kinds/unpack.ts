@@ -1,0 +1,135 @@
+import { createHash } from 'node:crypto'
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Op } from '../../plan/step.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import { parseComparison, parseScriptCall, scriptOp, type CommandSimulator } from '../stepKind.ts'
+import { invalidValue, type StepError } from '../errors.ts'
+import type { FileTarget } from './paths.ts'
+
+const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
+const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'
+
+/** Locates the record of an extraction, which lists the archive's digest and member, then each file's size, time and name. */
+const LOCATE_RECORD = `records=$HOME/.runbook/unpacked
+[ ! -O /var/lib/runbook ] || records=/var/lib/runbook/unpacked
+record=$records/$(printf %s "$path" | sha256sum | cut -c1-32)
+files() { tr '\\n' '\\0' | xargs -0 stat -c '%s %Y %n' --; }`
+
+/** Compares extracted files with their record. Arguments: path, digest, member. */
+const CHECK_SCRIPT = `path=$1 from="$2 $3"
+${LOCATE_RECORD}
+if [ ! -e "$path" ]; then LC_ALL=C stat -- "$path" 2>&1 | grep -q 'No such file or directory' && echo none; exit; fi
+[ -f "$record" ] || { echo other; exit; }
+[ -d "$path" ] && cd -- "$path" || cd -- "\${path%/*}/" || exit
+if [ "$(head -n 1 "$record")" = "$from" ] &&
+  [ "$(sed 1d "$record" | cut -d' ' -f3- | files 2>/dev/null)" = "$(sed 1d "$record")" ]
+then echo same; else echo other; fi`
+
+/**
+ * Extracts an archive member. Arguments: archive, path, digest, member, mode (optional), owner (optional). A file replaces the
+ * old file. A folder is merged into the existing folder, and files that only the previous archive had are deleted.
+ */
+const EXTRACT_SCRIPT = `part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
+${LOCATE_RECORD}
+dir=$(mktemp -d "\${path%/*}/.runbook-XXXXXX") || exit
+trap 'rm -rf -- "$dir"' EXIT
+# Others may not look into $dir, and what becomes the folder at the path is for all.
+all=$dir/all
+mkdir "$all" || exit
+if tar -tf "$part" >/dev/null 2>&1; then tar -xof "$part" -C "$all"
+elif command -v unzip >/dev/null; then unzip -q "$part" -d "$all"
+else echo "$part is no tar archive that this host can read, and there is no unzip" >&2; exit 1; fi || exit
+chmod 755 "$all" || exit
+new=$all/$member
+if [ ! -e "$new" ]; then echo "the archive has no $member; it has: $(cd "$all" && echo ./* | cut -c1-200)" >&2; exit 1; fi
+[ -z "$owner" ] || chown -R "$owner" "$new" || exit
+# With fewer than five digits a folder keeps the group bit that it has from the one above it.
+[ -z "$mode" ] || chmod "0$mode" "$new" || exit
+mkdir -p "$records" || exit
+if [ -d "$new" ]; then
+  names=$(cd "$new" && find . -type f | LC_ALL=C sort)
+  [ -d "$path" ] || mkdir -m "$(stat -c %a "$new")" "$path" || exit
+  # Not "$new/.", with which cp also copies the mode and owner of the folder itself.
+  find "$new/" -mindepth 1 -maxdepth 1 -exec sh -c 'cp -a --remove-destination -- "$@" "$0"' "$path/" {} + || exit
+  cd -- "$path" || exit
+  [ -z "$owner" ] || chown "$owner" . || exit
+  [ -z "$mode" ] || chmod "0$mode" . || exit
+  if [ -f "$record" ]; then
+    sed 1d "$record" | cut -d' ' -f3- | while read -r old; do
+      printf '%s\\n' "$names" | grep -qxF -e "$old" || rm -f -- "$old"
+    done
+  fi
+else
+  names=\${path##*/}
+  if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+  mv -f -- "$new" "$path" && cd -- "\${path%/*}/" || exit
+fi
+{ printf '%s\\n' "$from" && printf '%s\\n' "$names" | files; } >"$record" && rm -f -- "$part"`
+
+/** Reports whether a path was extracted from the given archive and is unmodified. */
+export const unpackedFact: Fact<'same' | 'other'> = {
+  name: 'step.unpacked',
+  about:
+    "Whether what is at args {path} is member args {member} of the archive with the digest args {sha256}, unchanged: 'same' or 'other'; null if nothing is there.",
+  scope: 'host',
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME],
+      ...['path', 'sha256', 'member'].map(name => textArg(args, name)),
+    ],
+  }),
+  parse: parseComparison,
+}
+
+/** @throws StepError if the name is absolute or contains `..` */
+export function validateArchiveMember(name: string, at: StepError['path']): string {
+  if (!/^\/|(^|\/)\.\.(\/|$)/.test(name)) return name
+  throw invalidValue(at, `'${name}' is not a relative path inside an archive`)
+}
+
+/**
+ * Returns the goal and the operation that extract a member and delete the archive at `part`. By default the files keep the
+ * archive's mode and belong to root.
+ */
+export function draftExtraction(
+  { path, owner = '', group = '' }: FileTarget,
+  mode: string,
+  { part, sha256, member }: { readonly part: string; readonly sha256: string; readonly member: string },
+  host: string,
+): { readonly goal: readonly Check[]; readonly op: Op } {
+  const ownership = owner === '' && group === '' ? '' : group === '' ? owner : `${owner}:${group}`
+  const is = {
+    ...(mode !== '' && { mode }),
+    ...(owner !== '' && { owner }),
+    ...(group !== '' && { group }),
+  }
+  return {
+    goal: [
+      { fact: unpackedFact.name, host, args: { path, sha256, member }, is: 'same' },
+      ...(Object.keys(is).length === 0 ? [] : [{ fact: 'step.path', host, args: { path }, is }]),
+    ],
+    op: scriptOp(EXTRACT_SCRIPT, EXTRACT_SCRIPT_NAME, [part, path, sha256, member, mode, ownership], 600),
+  }
+}
+
+/** Simulates an extraction by storing a fingerprint of the archive and member. */
+export const simulateExtraction: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  const files = estate.hosts[host]?.files ?? {}
+  const fingerprint = (sha256: string, member: string): string =>
+    `sha256:${createHash('sha256').update(`${sha256} ${member}`).digest('hex')}`
+  if (script?.name === CHECK_SCRIPT_NAME) {
+    const [path = '', sha256 = '', member = ''] = script.words
+    const file = files[path]
+    return exit(
+      0,
+      file === undefined ? 'none\n' : file.content === fingerprint(sha256, member) ? 'same\n' : 'other\n',
+    )
+  }
+  if (script?.name !== EXTRACT_SCRIPT_NAME) return undefined
+  const [part = '', path = '', sha256 = '', member = '', mode = ''] = script.words
+  Reflect.deleteProperty(files, part)
+  files[path] = { content: fingerprint(sha256, member), mode: mode === '' ? '0755' : mode }
+  return exit(0)
+}

@@ -1,0 +1,193 @@
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import type { FactRef, HostName, Json } from '../../plan/step.ts'
+import type { PackageSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { APT } from '../../catalog/os/apt.ts'
+import { getOsState } from '../../catalog/os/bareHost.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty } from '../../catalog/os/text.ts'
+import { parseScriptCall, scriptOp, type CommandSimulator, type StepDraft } from '../stepKind.ts'
+import { listStepEntries } from '../entries.ts'
+import { UndecidedError } from '../errors.ts'
+
+const LIST_UPGRADES_SCRIPT_NAME = 'runbook-step-upgrades'
+const LIST_INSTALLED_SCRIPT_NAME = 'runbook-step-versions'
+const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
+
+/**
+ * Lists the available upgrades. The package sources are read into a temporary folder, so the host's own lists stay as they are.
+ * `check-update` exits with 100 when there are upgrades, and yum 3 continues a long row on indented lines.
+ */
+const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
+trap 'rm -rf -- "$tmp"' EXIT
+export LC_ALL=C
+if command -v apt-get >/dev/null; then
+  mkdir -p "$tmp/lists/partial" "$tmp/cache/archives/partial"
+  own() { apt-get -q -o Dir::State::lists="$tmp/lists" -o Dir::Cache="$tmp/cache" -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@"; }
+  own update >/dev/null && own -s --with-new-pkgs upgrade >"$tmp/all" || exit
+  grep '^Inst ' "$tmp/all" || :
+else
+  dnf=$(command -v dnf || command -v yum) || { echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; }
+  own() { "$dnf" -q --setopt=cachedir="$tmp" "$@" check-update >"$tmp/new"; case $? in 0 | 100) ;; *) return 1 ;; esac; }
+  list() {
+    awk '/^Obsoleting/ { exit }
+      { row = /^[ \\t]/ ? row $0 : $0 }
+      split(row, field) == 3 && field[1] ~ /[.][a-z0-9_]+$/ && field[2] ~ /[0-9].*-/ { print field[1], field[2] }' "$tmp/new"
+  }
+  own || exit
+  list >"$tmp/all"
+  own --security || exit
+  list >"$tmp/security"
+  while read -r name version; do
+    old=$(rpm -q --qf '%{VERSION}-%{RELEASE}\\n' "$name" | tail -n 1)
+    from=other
+    if grep -qxF -e "$name $version" "$tmp/security"; then from=security; fi
+    echo "Inst $name [$old] ($version $from [rpm])"
+  done <"$tmp/all"
+fi
+echo end`
+
+/**
+ * Upgrades packages. Each argument is `name=version`, followed by a remark for readers of the plan. Restores the `auto` mark of
+ * dependencies, which `apt-get install` would mark as manually installed.
+ */
+const UPGRADE_SCRIPT = `${APT}
+for one in "$@"; do set -- "$@" "\${one%% *}"; shift; done
+if command -v apt-get >/dev/null; then
+  export DEBIAN_FRONTEND=noninteractive
+  known=$(dpkg-query -W -f='\${Package}\\n\${binary:Package}\\n' 2>/dev/null)
+  auto=$(apt-mark showauto; for one in "$@"; do printf '%s\\n' "$known" | grep -qxF -e "\${one%%=*}" || echo "\${one%%=*}"; done)
+  apt -q update && apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@" || exit
+  for one in "$@"; do
+    if printf '%s\\n' "$auto" | grep -qxF -e "\${one%%=*}"; then apt-mark -q auto "\${one%%=*}" >/dev/null; fi
+  done
+else
+  dnf=$(command -v dnf || command -v yum)
+  for one in "$@"; do
+    name=\${one%%=*}
+    set -- "$@" "\${name%.*}-\${one#*=}.\${name##*.}"
+    shift
+  done
+  exec "$dnf" -q -y --refresh upgrade "$@"
+fi`
+
+const LIST_INSTALLED_SCRIPT = `if command -v dpkg-query >/dev/null; then
+  dpkg-query -W -f='\${db:Status-Status} \${Package}=\${Version}\\n\${db:Status-Status} \${binary:Package}=\${Version}\\n' | sed -n 's/^installed //p'
+else rpm -qa --qf '%{NAME}.%{ARCH}=%{VERSION}-%{RELEASE}\\n'; fi && echo end`
+
+type AvailableUpgrade = {
+  readonly name: string
+  /** The installed version, or null for a new dependency. */
+  readonly from: string | null
+  readonly to: string
+  readonly security: boolean
+}
+
+export const upgradesFact: Fact<{ readonly packages: readonly AvailableUpgrade[] }> = {
+  name: 'step.upgrades',
+  about:
+    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}]}. The own lists of the host stay as they are.',
+  scope: 'host',
+  probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
+  parse({ code, stdout }) {
+    if (code !== 0 || !/(^|\n)end\n$/.test(stdout)) return undefined
+    const found = stdout.matchAll(/^Inst (\S+) (?:\[([^\]]*)\] )?\((\S+) ([^)]*)\)/gm)
+    const packages = [...found].map(([, name = '', from, to = '', source = '']) => ({
+      name,
+      from: from ?? null,
+      to,
+      security: /security/i.test(source),
+    }))
+    return { packages: packages.sort((a, b) => (a.name < b.name ? -1 : 1)) }
+  },
+}
+
+/** Reports which of the given package versions are not installed. */
+export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
+  name: 'step.versions',
+  about: 'Which of args {packages} (name=version) are not installed in that version: {missing}.',
+  scope: 'host',
+  probe: () => ({ argv: ['sh', '-c', LIST_INSTALLED_SCRIPT, LIST_INSTALLED_SCRIPT_NAME] }),
+  parse({ code, stdout }, args) {
+    const lines = stdout.split('\n')
+    const wanted = getProperty(args, 'packages')
+    if (code !== 0 || lines.at(-2) !== 'end' || !Array.isArray(wanted)) return undefined
+    const installed = new Set(lines)
+    // rpm omits the epoch from versions.
+    return {
+      missing: (wanted as readonly string[]).filter(
+        entry => !installed.has(entry) && !installed.has(entry.replace(/=\d+:/, '=')),
+      ),
+    }
+  },
+}
+
+export function listUpgradeQueries({ steps = [] }: Topology): readonly FactRef[] {
+  const hosts = listStepEntries(steps).flatMap(({ spec: { actions, hosts: stepHosts } }) =>
+    actions.some(action => action.kind === 'package' && wantsUpgrade(action)) ? stepHosts : [],
+  )
+  return [...new Set(hosts)].sort().map(host => ({ fact: upgradesFact.name, host }))
+}
+
+function wantsUpgrade({ state, upgrade }: PackageSpec): boolean {
+  return upgrade !== undefined || state === 'latest'
+}
+
+/** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
+const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.io|containerd)/
+
+/** Upgrades to the exact versions found during planning. `names` is ignored if the step has `upgrade`. @throws UndecidedError */
+export function draftUpgrade(
+  host: HostName,
+  { upgrade }: PackageSpec,
+  names: readonly string[],
+  facts: Facts,
+): Pick<StepDraft, 'goal' | 'run'> {
+  const ref = { fact: upgradesFact.name, host }
+  const answer = lookUpAnswer<{ readonly packages: readonly AvailableUpgrade[] }>(ref, facts)
+  if (!answer) throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, ref)
+  const newer = answer.packages.filter(({ name, security }) =>
+    upgrade === undefined
+      ? names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
+      : !ENGINE_PACKAGES.test(name) && (upgrade === 'all' || security),
+  )
+  if (newer.length === 0) return { goal: [{ ...ref, is: {} }], run: [] }
+  const packages = newer.map(({ name, to }) => `${name}=${to}`)
+  const words = newer.map(
+    ({ from }, i) => `${packages[i] ?? ''} ${from === null ? '(new)' : `instead of ${from}`}`,
+  )
+  return {
+    goal: [{ fact: versionsFact.name, host, args: { packages }, is: { missing: [] } }],
+    run: [scriptOp(UPGRADE_SCRIPT, UPGRADE_SCRIPT_NAME, words, 3_600)],
+  }
+}
+
+/** Simulates upgrades. Any package whose version differs from the simulated repository's counts as upgradable. */
+export const simulateUpgrades: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  const os = getOsState(estate, host)
+  if (script?.name === LIST_INSTALLED_SCRIPT_NAME)
+    return exit(
+      0,
+      `${Object.entries(os.packages)
+        .map(([name, version]) => `${name}=${version}\n`)
+        .join('')}end\n`,
+    )
+  if (script?.name === LIST_UPGRADES_SCRIPT_NAME) {
+    const lines = Object.entries(os.packages).flatMap(([name, version]) => {
+      const to = os.archive[name]?.version ?? version
+      return to === version ? [] : [`Inst ${name} [${version}] (${to} Debian-Security [amd64])\n`]
+    })
+    return exit(0, `${lines.join('')}end\n`)
+  }
+  if (script?.name !== UPGRADE_SCRIPT_NAME) return undefined
+  for (const word of script.words) {
+    const [name = '', version = ''] = word.split(/[= ]/)
+    os.packages[name] = version
+  }
+  return exit(0)
+}
+
+export function readAvailableUpgrades({ hosts }: Topology, facts: Facts): readonly (Json | undefined)[] {
+  return Object.keys(hosts).map(host => lookUpAnswer({ fact: upgradesFact.name, host }, facts))
+}

@@ -1,0 +1,61 @@
+import type { LocalFile } from '../../playbook/topology.ts'
+import { scriptOp, type StepDraft, type HostContext } from '../stepKind.ts'
+import type { StepError } from '../errors.ts'
+import {
+  validateFilePath,
+  buildFileContentCheck,
+  buildChownOps,
+  MOVE_UPLOAD_SCRIPT_NAME,
+  readFileTarget,
+} from './paths.ts'
+
+const MOVE_UPLOAD_SCRIPT = [
+  'if [ -d "$3" ]; then echo "$3 is a folder" >&2; exit 1; fi',
+  // Prefer openssl, which hashes four times as fast as sha256sum.
+  'sum=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || sum=$(sha256sum <"$1")',
+  // chown clears the setuid and setgid bits, so set the mode again.
+  'if [ -f "$3" ]; then mode=$(stat -c %a "$1") && chown --reference="$3" "$1" 2>/dev/null; chmod "$mode" "$1"; fi',
+  // Flush the file to disk before the step counts as done (see hosts/agent/jobs.sh).
+  'if [ "${sum%% *}" = "$2" ]; then mv -f -- "$1" "$3" || exit; dd if=/dev/null of="$3" conv=notrunc,fsync 2>/dev/null; exit 0; fi',
+  'rm -f -- "$1"',
+  'echo "what came is not what was planned: the file beside the playbook has changed, or there is no room" >&2',
+  'exit 1',
+].join('; ')
+
+/** An upload that is slower than this times out. */
+const MIN_BYTES_PER_SECOND = 500_000
+const HASHED_BYTES_PER_SECOND = 20_000_000
+
+/**
+ * Builds a step that uploads a large or binary file to a temporary name, verifies its digest and renames it. An interruption
+ * leaves either the old file or the new one. @throws StepError
+ */
+export function draftUploadStep(
+  { file, sha256 }: LocalFile,
+  bytes: number,
+  spec: Parameters<typeof readFileTarget>[0],
+  context: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const target = readFileTarget(spec, '0644', context, at, validateFilePath)
+  const { path, mode } = target
+  const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-${sha256.slice(0, 16)}`
+  const hashSeconds = Math.ceil(bytes / HASHED_BYTES_PER_SECOND)
+  return {
+    goal: [buildFileContentCheck(target, { file, sha256 }, context.host)],
+    run: [
+      {
+        send: file,
+        sha256,
+        bytes,
+        to: tempPath,
+        mode,
+        timeoutSeconds: 60 + Math.ceil(bytes / MIN_BYTES_PER_SECOND),
+      },
+      scriptOp(MOVE_UPLOAD_SCRIPT, MOVE_UPLOAD_SCRIPT_NAME, [tempPath, sha256, path], 60 + hashSeconds),
+      ...buildChownOps(target),
+    ],
+    withinSeconds: 5 + hashSeconds,
+    takes: { p50Seconds: 1 + Math.ceil(bytes / 50_000_000), p90Seconds: 3 + Math.ceil(bytes / 5_000_000) },
+  }
+}

@@ -1,0 +1,233 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Op, Touches } from '../../plan/step.ts'
+import type { UserSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty, textArg } from '../../catalog/os/text.ts'
+import {
+  listGoalArguments,
+  parseScriptCall,
+  scriptOp,
+  type StepKind,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authorizedKeys.ts'
+import { invalidValue, type StepError } from '../errors.ts'
+import { validateAccountName, readAccountName, readPath } from './paths.ts'
+import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+
+const READ_USER_SCRIPT =
+  'getent passwd "$1"; rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && id -nG -- "$1"'
+/** Arguments: name, options of useradd. useradd fails if a group has the user's name, unless it is told to use that group. */
+const ADD_USER_SCRIPT = `name=$1
+shift
+getent passwd "$name" >/dev/null && exit
+if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi
+exec useradd "$@" "$name"`
+
+/** A user's uid, shell, home and groups (including the primary group), or null if the user does not exist. */
+export const userFact: Fact = {
+  name: 'step.user',
+  about: 'A user account on the host, args {name}: null, or {uid, shell, home, groups: {name: true}}.',
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', READ_USER_SCRIPT, 'runbook-step-user', textArg(args, 'name')] }),
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    if (stdout.trim() === 'none') return null
+    const [line = '', groups = ''] = stdout.trimEnd().split('\n')
+    const fields = line.split(':')
+    const uid = Number(fields[2])
+    if (fields.length !== 7 || fields[2] === '' || !Number.isInteger(uid)) return undefined
+    return {
+      uid,
+      home: fields[5] ?? '',
+      shell: fields[6] ?? '',
+      groups: Object.fromEntries(
+        groups
+          .split(' ')
+          .filter(name => name !== '')
+          .map(name => [name, true]),
+      ),
+    }
+  },
+}
+
+const READ_ACCOUNT_SCRIPT =
+  'user=$(getent passwd "$1"); rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && echo "$user" && id -gn -- "$1"'
+
+/** A user's primary group and comment field. */
+export const accountFact: Fact<{ readonly group: string; readonly comment: string }> = {
+  name: 'step.account',
+  about: 'The own group and the comment of a user on the host, args {name}: null, or {group, comment}.',
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', READ_ACCOUNT_SCRIPT, 'runbook-step-account', textArg(args, 'name')] }),
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    if (stdout.trim() === 'none') return null
+    const [line = '', group = ''] = stdout.trimEnd().split('\n')
+    const fields = line.split(':')
+    return fields.length === 7 && group !== '' ? { group, comment: fields[4] ?? '' } : undefined
+  },
+}
+
+/** Builds a step that creates, updates or removes a user. Existing group memberships are kept. @throws StepError */
+function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { host, read } = context
+  const name = readAccountName(read, spec.name, [...at, 'name'])
+  const takes = { p50Seconds: 1, p90Seconds: 5 }
+  if (spec.state === 'absent') {
+    if (name === 'root') throw invalidValue([...at, 'name'], "'root' is protected and cannot be removed")
+    return {
+      goal: [{ fact: userFact.name, host, args: { name }, is: null }],
+      run: [{ exec: { argv: ['userdel', name] }, timeoutSeconds: 60 }],
+      withinSeconds: 5,
+      takes,
+    }
+  }
+  const uid = spec.uid === undefined ? undefined : read.number(spec.uid, [...at, 'uid'])
+  const groups = read
+    .list(spec.groups ?? [], [...at, 'groups'])
+    .map((group, i) => validateAccountName(group, [...at, 'groups', i]))
+  const shell = spec.shell === undefined ? undefined : readPath(read, spec.shell, [...at, 'shell'])
+  const home = spec.home === undefined ? undefined : readPath(read, spec.home, [...at, 'home'])
+  const group = spec.group === undefined ? undefined : readAccountName(read, spec.group, [...at, 'group'])
+  const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...at, 'comment'])
+  if (comment !== undefined && /[:\r\n]/.test(comment))
+    throw invalidValue([...at, 'comment'], "a comment has neither ':' nor a line end")
+  const credentials = draftCredentials(spec, name, context, at)
+  const commonOptions = [
+    ...(uid === undefined ? [] : ['--uid', String(uid)]),
+    ...(shell === undefined ? [] : ['--shell', shell]),
+    ...(home === undefined ? [] : ['--home', home]),
+    ...(group === undefined ? [] : ['--gid', group]),
+    ...(comment === undefined ? [] : ['--comment', comment]),
+  ]
+  const groupOptions = groups.length === 0 ? [] : ['--groups', groups.join(',')]
+  const create = [spec.system ? '--system' : '--create-home', ...commonOptions, ...groupOptions]
+  const modify = [...commonOptions, ...(groupOptions.length === 0 ? [] : ['--append', ...groupOptions])]
+  const run: readonly Op[] = [
+    scriptOp(ADD_USER_SCRIPT, 'runbook-step-user-add', [name, ...create], 60),
+    ...(modify.length === 0 ? [] : [{ exec: { argv: ['usermod', ...modify, name] }, timeoutSeconds: 60 }]),
+    ...credentials.map(({ op }) => op),
+  ]
+  return {
+    goal: [
+      {
+        fact: userFact.name,
+        host,
+        args: { name },
+        is: {
+          ...(uid !== undefined && { uid }),
+          ...(shell !== undefined && { shell }),
+          ...(home !== undefined && { home }),
+          ...(groups.length > 0 && { groups: Object.fromEntries(groups.map(group => [group, true])) }),
+        },
+      },
+      ...(group === undefined && comment === undefined
+        ? []
+        : [
+            {
+              fact: accountFact.name,
+              host,
+              args: { name },
+              is: { ...(group !== undefined && { group }), ...(comment !== undefined && { comment }) },
+            },
+          ]),
+      ...credentials.map(({ check }) => check),
+    ],
+    run,
+    withinSeconds: 5,
+    takes,
+  }
+}
+
+function draftCredentials(spec: UserSpec, name: string, { host, read }: HostContext, at: StepError['path']) {
+  const [keysAt, passwordAt] = [
+    [...at, 'authorizedKeys'],
+    [...at, 'password'],
+  ]
+  const { authorizedKeys: keys, password } = spec
+  return [
+    ...(keys === undefined ? [] : [draftAuthorizedKeys(host, name, read.list(keys, keysAt), keysAt)]),
+    ...(password === undefined
+      ? []
+      : [draftPasswordHash(host, name, read.value(password, passwordAt), passwordAt)]),
+  ]
+}
+
+const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
+
+function listUserTouches(draft: StepDraft): Touches {
+  const [name = ''] = listGoalArguments(draft, 'name')
+  const home = getProperty(draft.goal[0]?.is, 'home')
+  const usualHome = name === 'root' ? '/root' : `/home/${name}`
+  return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : usualHome] }
+}
+
+const simulateUsers: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (line.argv[0] === 'userdel') {
+    const name = line.argv[1] ?? ''
+    if (readStepState(estate, host).users[name] === undefined)
+      return exit(6, '', `userdel: user '${name}' does not exist\n`)
+    Reflect.deleteProperty(editStepState(estate, host).users, name)
+    return exit(0)
+  }
+  if (script?.name === 'runbook-step-user') {
+    const [name = ''] = script.words
+    const user = readStepState(estate, host).users[name]
+    if (user === undefined) return exit(0, 'none\n')
+    return exit(
+      0,
+      `${name}:x:${user.uid}:${user.uid}::${user.home}:${user.shell}\n${user.groups.join(' ')}\n`,
+    )
+  }
+  if (script?.name === 'runbook-step-account') {
+    const user = readStepState(estate, host).users[script.words[0] ?? '']
+    const fields = `x:${user?.uid}:${user?.uid}:${user?.comment ?? ''}:${user?.home}:${user?.shell}`
+    return exit(0, user === undefined ? 'none\n' : `${script.words[0]}:${fields}\n${user.group}\n`)
+  }
+  const [program = '', ...rest] = line.argv
+  // The simulation does not track groups that these commands create.
+  if (program === 'groupadd' || program === 'addgroup') return exit(0)
+  const isUserCommand = program === 'useradd' || program === 'adduser'
+  const isScript = script?.name === 'runbook-step-user-add'
+  const isAdd = isScript || isUserCommand
+  if (!isAdd && program !== 'usermod') return undefined
+  const words = isScript ? script.words : rest
+  const name = (isScript ? words[0] : words.at(-1)) ?? ''
+  const before = readStepState(estate, host).users[name]
+  if (isUserCommand && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)
+  if (isAdd && before !== undefined) return exit(0)
+  if (!isAdd && before === undefined) return exit(6, '', `usermod: user '${name}' does not exist\n`)
+  const { users } = editStepState(estate, host)
+  const option = (flag: string): string | undefined =>
+    words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined
+  const uid = 999 + Object.keys(users).length
+  const user = before ?? { uid, group: name, groups: [name], shell: '/bin/sh', home: `/home/${name}` }
+  users[name] = {
+    uid: Number(option('--uid') ?? user.uid),
+    group: option('--gid') ?? user.group,
+    ...(option('--comment') !== undefined && { comment: option('--comment') ?? '' }),
+    groups: [...new Set([...user.groups, ...(option('--groups')?.split(',') ?? [])])],
+    shell: option('--shell') ?? user.shell,
+    home: option('--home') ?? user.home,
+  }
+  return exit(0)
+}
+
+export const userKind: StepKind<UserSpec> = {
+  title: 'Create or remove a user',
+  does: 'Sets account, ids, groups, shell, home folder, comment, SSH keys and the hash of its password. Groups and keys are only added. Without `group`, a new user gets the group of the same name, also if that exists already.',
+  care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
+  facts: [userFact, accountFact, keysFact, passwordFact],
+  draft: draftUserStep,
+  touches: listUserTouches,
+  deletesData: spec => spec.state === 'absent',
+  simulate: (line, host, estate) =>
+    simulateAuthorizedKeys(line, host, estate) ??
+    simulatePasswords(line, host, estate) ??
+    simulateUsers(line, host, estate),
+}

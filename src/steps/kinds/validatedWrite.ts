@@ -1,0 +1,90 @@
+import { quote } from '../../plan/quote.ts'
+import type { Op, Value } from '../../plan/step.ts'
+import type { CommandLine } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { parseScriptCall, scriptOp, type CommandSimulator, type HostContext } from '../stepKind.ts'
+import { buildCommand } from './command.ts'
+import { invalidKeys, type StepError } from '../errors.ts'
+
+export const VALIDATE_SECONDS = 30
+const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g
+
+/** Marks a command that only validates a file and changes nothing. */
+export const VALIDATE_SCRIPT_NAME = 'runbook-step-try'
+
+/** Runs a validation command, and deletes the temporary file if it fails. Arguments: temporary file, command. */
+const VALIDATE_SCRIPT = `part=$1
+shift
+"$@" && exit
+rm -f -- "$part"
+echo "the old file stays as it was: $1 refuses the new text" >&2
+exit 1`
+
+/** Moves a validated file into place and keeps the old owner. Arguments: temporary file, destination. */
+const REPLACE_SCRIPT = `part=$1 path=$2
+if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown --reference="$path" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
+mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
+
+/** Returns the temporary path for validation. The leading dot hides the file from programs that load a whole folder. */
+export function tempPathFor(path: string): string {
+  const slash = path.lastIndexOf('/')
+  return `${path.slice(0, slash)}/.runbook-new-${path.slice(slash + 1)}`
+}
+
+/** Returns the `validate` command with `${{ file }}` replaced by the given path. @throws StepError */
+export function buildValidateArgv(
+  validate: CommandLine,
+  file: string,
+  context: HostContext,
+  at: StepError['path'],
+): readonly Value[] {
+  if (!JSON.stringify(validate).match(FILE_PLACEHOLDER))
+    throw invalidKeys(
+      at,
+      'the validate command does not refer to the new file',
+      'write ${{ file }} where the file\'s name belongs, as in [visudo, -cf, "${{ file }}"]',
+    )
+  const { argv, shell } = validate
+  const { argv: words } = buildCommand(
+    {
+      ...(argv !== undefined && { argv: argv.map(word => word.replaceAll(FILE_PLACEHOLDER, () => file)) }),
+      ...(shell !== undefined && { shell: shell.replaceAll(FILE_PLACEHOLDER, () => quote(file)) }),
+    },
+    {},
+    context,
+    at,
+  )
+  return words
+}
+
+/** Returns operations that write a temporary file, validate it, and only then replace the real file. @throws StepError */
+export function buildValidatedWrite(
+  { path, mode }: { readonly path: string; readonly mode: string },
+  content: Value,
+  validate: CommandLine,
+  context: HostContext,
+  at: StepError['path'],
+): readonly Op[] {
+  const tempPath = tempPathFor(path)
+  const words = buildValidateArgv(validate, tempPath, context, at)
+  return [
+    { write: tempPath, content, mode, replaces: path },
+    scriptOp(VALIDATE_SCRIPT, VALIDATE_SCRIPT_NAME, [tempPath, ...words], VALIDATE_SECONDS),
+    scriptOp(REPLACE_SCRIPT, 'runbook-step-tested', [tempPath, path], 30),
+  ]
+}
+
+/** Simulates a validated write. Validation always succeeds on a simulated host. */
+export const simulateValidatedWrite: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === VALIDATE_SCRIPT_NAME) return exit(0)
+  if (script?.name !== 'runbook-step-tested') return undefined
+  const [tempPath = '', path = ''] = script.words
+  const files = estate.hosts[host]?.files ?? {}
+  const candidate = files[tempPath]
+  if (candidate === undefined || files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder\n`)
+  Reflect.deleteProperty(files, tempPath)
+  files[path] = candidate
+  return exit(0)
+}

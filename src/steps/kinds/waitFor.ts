@@ -1,0 +1,105 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Check } from '../../plan/step.ts'
+import type { WaitForSpec } from '../../playbook/steps.ts'
+import { getProperty, formatJsonValue, textArg } from '../../catalog/os/text.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { buildCommandCheck } from './command.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+
+const PROBE_SECONDS = 5
+
+/** Reports whether a TCP port accepts connections from the host. Requires bash on the host. */
+export const portFact: Fact = {
+  name: 'step.port',
+  subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))}, seen from ${host}`,
+  about: 'Whether args {address} accepts TCP connections on args {port}, as seen from the host: {open}.',
+  scope: 'cluster',
+  probe: args => ({
+    argv: [
+      ...['timeout', String(PROBE_SECONDS), 'bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"'],
+      ...[textArg(args, 'address'), textArg(args, 'port')],
+    ],
+  }),
+  parse({ code, stderr }) {
+    if (code === 0) return { open: true }
+    // A timeout (124) or a connection error means closed. Other failures, such as a missing bash, are inconclusive.
+    return code === 124 || (code === 1 && /\/dev\/tcp\/|connect/.test(stderr)) ? { open: false } : undefined
+  },
+}
+
+/** The HTTP status of a URL as seen from the host, or 0 if there is no response. Requires curl on the host. */
+export const httpFact: Fact = {
+  name: 'step.http',
+  subject: (args, host) => `${formatJsonValue(getProperty(args, 'url'))}, seen from ${host}`,
+  about:
+    'The HTTP status of args {url}, as seen from the host: {status}; 0: no answer. args {insecure}: accept any certificate.',
+  scope: 'cluster',
+  probe: args => ({
+    argv: [
+      ...['curl', textArg(args, 'url'), '-s', '-o', '/dev/null', '-w', '%{http_code}'],
+      ...['--max-time', String(PROBE_SECONDS)],
+      ...(getProperty(args, 'insecure') === true ? ['--insecure'] : []),
+      '--user-agent',
+      'runbook-step',
+    ],
+  }),
+  parse({ code, stdout }) {
+    if (code === 127 || code === 126 || code === 2) return undefined
+    return /^\d{3}$/.test(stdout) ? { status: Number(stdout) } : undefined
+  },
+}
+
+function draftWaitStep(spec: WaitForSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const check = buildWaitCheck(spec, context, at)
+  const { withinSeconds } = spec
+  return {
+    goal: [check],
+    run: [{ await: [check], withinSeconds }],
+    withinSeconds: 5,
+    takes: { p50Seconds: Math.min(5, withinSeconds), p90Seconds: Math.min(60, withinSeconds) },
+  }
+}
+
+function buildWaitCheck(spec: WaitForSpec, context: HostContext, at: StepError['path']): Check {
+  const { host, read } = context
+  const given = (['port', 'http', 'command'] as const).filter(key => spec[key] !== undefined)
+  if (given.length !== 1)
+    throw invalidKeys(
+      at,
+      "what is waited for is one of 'port', 'http' and 'command'",
+      given.length === 0 ? 'name one' : 'write a separate step for each',
+    )
+  if (spec.address !== undefined && spec.port === undefined)
+    throw invalidKeys([...at, 'address'], "an 'address' goes with a 'port'", 'a URL has its address in it')
+  if (spec.port !== undefined) {
+    const port = read.number(spec.port, [...at, 'port'])
+    if (port < 1 || port > 65_535) throw invalidValue([...at, 'port'], `${port} is no port`, '1 to 65535')
+    if (spec.address === undefined)
+      return { fact: 'os.listening', host, args: { port }, is: { listening: true } }
+    const address = read.text(spec.address, [...at, 'address'])
+    if (!/^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?$/.test(address))
+      throw invalidValue([...at, 'address'], `'${address}' is no address`, 'an IP address or a name')
+    return { fact: portFact.name, host, args: { address, port }, is: { open: true } }
+  }
+  if (spec.http !== undefined) {
+    const url = read.text(spec.http.url, [...at, 'http', 'url'])
+    if (!/^https?:\/\/[^\s/@]+(\/\S*)?$/.test(url))
+      throw invalidValue(
+        [...at, 'http', 'url'],
+        `'${url}' is no URL`,
+        'http:// or https://, without user and password',
+      )
+    const { insecure, status } = spec.http
+    return { fact: httpFact.name, host, args: { url, ...(insecure && { insecure }) }, is: { status } }
+  }
+  return buildCommandCheck(spec.command ?? {}, {}, context, [...at, 'command'])
+}
+
+export const waitForKind: StepKind<WaitForSpec> = {
+  title: 'Wait for something',
+  does: 'Waits for a port, an HTTP answer or a command, up to a time limit.',
+  care: 'Changes nothing.',
+  facts: [portFact, httpFact],
+  draft: draftWaitStep,
+  touches: () => ({}),
+}

@@ -1,0 +1,43 @@
+import type { Json } from '../../plan/step.ts'
+import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
+import { parseComputedAction } from '../../playbook/wholeAction.ts'
+import { type Data, isList, isMap, isDeferred, describeType } from './data.ts'
+import { StepError } from '../errors.ts'
+import type { ValueReader } from './reader.ts'
+
+/** Evaluates an action that is given as a single `${{ … }}`. @throws StepError if the result violates the playbook schema */
+export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader): ActionSpec {
+  const [only] = whole
+  if (only === undefined) throw new Error('a step without an action was made')
+  const { kind, keys } = only
+  if (read.scope.itemsOf !== undefined) return { kind: 'pause', message: keys, always: true }
+  const value = read.plain(keys, [kind])
+  if (!isMap(value))
+    throw new StepError(
+      'RB0905',
+      [kind],
+      `'${keys}' is ${describeType(value)}, and a map is wanted`,
+      'as in { name: ann }',
+    )
+  const action = parseComputedAction(kind, toPlaybookJson(value))
+  if ('kind' in action) return action
+  throw new StepError(
+    action.code,
+    [kind],
+    action.message,
+    action.help,
+    read.scope.itemAt && [...read.scope.itemAt, ...action.path],
+  )
+}
+
+/** Converts a value back to playbook syntax. A literal `${{` is escaped, and secrets become references again. */
+function toPlaybookJson(value: Data): Json {
+  if (isDeferred(value)) {
+    const isFact = typeof value.value === 'object' && 'fact' in value.value
+    return `\${{ ${isFact ? value.reference : `secret(${JSON.stringify(value.reference)})`} }}`
+  }
+  if (typeof value === 'string') return value.includes('${{') ? `\${{ ${JSON.stringify(value)} }}` : value
+  if (typeof value !== 'object' || value === null) return value
+  if (isList(value)) return value.map(toPlaybookJson)
+  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, toPlaybookJson(child)]))
+}

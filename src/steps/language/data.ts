@@ -1,0 +1,153 @@
+import type { Value } from '../../plan/step.ts'
+import { invalidValue, StepError } from '../errors.ts'
+
+interface Deferred {
+  readonly reference: string
+  readonly value: Value
+}
+
+/** Name of the fact that reads a playbook fact with `after`. */
+export const LATER_FACT = 'step.later'
+/** Name of the fact that evaluates a condition at run time. */
+export const CONDITION_FACT = 'step.condition'
+
+/**
+ * A reference to a value that is unavailable during planning: a secret, a secret fact, or a fact with `after`. Expressions can
+ * pass it on but cannot compute with it.
+ */
+export class DeferredValue implements Deferred {
+  readonly reference: string
+  /** The reference as it is stored in the plan. */
+  readonly value: Value
+  constructor(reference: string, value: Value = { secret: reference }) {
+    this.reference = reference
+    this.value = value
+  }
+}
+
+/** The result of an expression, or a value under `vars`. */
+export type Data =
+  | null
+  | boolean
+  | number
+  | string
+  | Deferred
+  | readonly Data[]
+  | { readonly [name: string]: Data }
+
+export type DataMap = { readonly [name: string]: Data }
+
+export function isMap(value: Data): value is DataMap {
+  return typeof value === 'object' && value !== null && !isList(value) && !isDeferred(value)
+}
+
+export function isDeferred(value: Data): value is Deferred {
+  return value instanceof DeferredValue
+}
+
+/** True if the value depends on a fact with `after` and contains no secret. */
+export function isKnownOnlyAtRunTime(value: Value): boolean {
+  if (typeof value === 'string') return false
+  if ('join' in value)
+    return (
+      value.join.some(isKnownOnlyAtRunTime) &&
+      value.join.every(part => typeof part === 'string' || isKnownOnlyAtRunTime(part))
+    )
+  return 'fact' in value && value.fact.fact === LATER_FACT
+}
+
+export function isList(value: Data): value is readonly Data[] {
+  return Array.isArray(value)
+}
+
+/** Describes the type of a value for an error message, such as 'a list'. */
+export function describeType(value: Data): string {
+  if (value === null) return 'empty'
+  if (isDeferred(value)) return isKnownOnlyAtRunTime(value.value) ? 'known only later' : 'a secret'
+  if (typeof value === 'object') return isList(value) ? 'a list' : 'a map'
+  return { string: 'a text', number: 'a number', boolean: 'a truth value' }[typeof value as 'string']
+}
+
+/** Returns the CEL type of a value. A string that starts with `${{` is `dyn`, because it is not evaluated yet. */
+export function inferCelType(value: Data): string {
+  if (typeof value === 'string') return value.startsWith('${{') ? 'dyn' : 'string'
+  if (typeof value === 'boolean') return 'bool'
+  if (typeof value === 'number') return Number.isInteger(value) ? 'int' : 'double'
+  if (value === null) return 'dyn'
+  if (isDeferred(value)) return 'Secret'
+  if (!isList(value)) return 'map<string, dyn>'
+  return `list<${findCommonType(value.map(inferCelType))}>`
+}
+
+/** Returns the type that all items share, or `dyn` if they differ. */
+export function findCommonType(types: readonly string[]): string {
+  const [first = 'dyn', ...others] = new Set(types)
+  return others.length === 0 ? first : 'dyn'
+}
+
+/** Maps converted lists and maps back to their originals, so that passing one through an expression keeps its identity. */
+const originalByCelValue = new WeakMap<object, readonly Data[] | DataMap>()
+
+const celValueByOriginal = new WeakMap<object, object>()
+
+/** Converts a value for CEL. Integers become BigInt, because CEL treats a JavaScript number as a double. */
+export function toCel(value: Data): unknown {
+  if (typeof value === 'number') return Number.isInteger(value) ? BigInt(value) : value
+  if (typeof value !== 'object' || value === null || isDeferred(value)) return value
+  const existing = celValueByOriginal.get(value)
+  if (existing !== undefined) return existing
+  const celValue = isList(value)
+    ? value.map(toCel)
+    : Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toCel(item)]))
+  originalByCelValue.set(celValue, value)
+  celValueByOriginal.set(value, celValue)
+  return celValue
+}
+
+/** Converts a CEL result to plain data. @throws StepError if the result has no JSON equivalent */
+export function fromCel(value: unknown, source: string, path: StepError['path']): Data {
+  if (typeof value === 'string' && value.includes('\0'))
+    throw invalidValue(
+      path,
+      `'${abbreviateSource(source)}' gives a text with a NUL character, which no command can carry`,
+    )
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value
+  if (value instanceof DeferredValue) return value
+  if (typeof value === 'number' && Number.isFinite(value)) return value
+  if (
+    typeof value === 'bigint' &&
+    value >= BigInt(Number.MIN_SAFE_INTEGER) &&
+    value <= BigInt(Number.MAX_SAFE_INTEGER)
+  )
+    return Number(value)
+  const existing = typeof value === 'object' ? originalByCelValue.get(value) : undefined
+  if (existing !== undefined) return existing
+  if (Array.isArray(value)) return value.map(item => fromCel(item, source, path))
+  const entries =
+    value instanceof Map
+      ? [...(value as Map<unknown, unknown>)]
+      : isPlainObject(value)
+        ? Object.entries(value)
+        : undefined
+  if (entries === undefined)
+    throw new StepError(
+      'RB0905',
+      path,
+      `'${abbreviateSource(source)}' gives no text, number, truth value, list or map`,
+      'take a member of it, as in host.name or vars.list[0]',
+    )
+  return Object.fromEntries(entries.map(([name, item]) => [String(name), fromCel(item, source, path)]))
+}
+
+function isPlainObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && [Object.prototype, null].includes(prototypeOf(value))
+}
+
+function prototypeOf(value: object): object | null {
+  return Object.getPrototypeOf(value) as object | null
+}
+
+export function abbreviateSource(source: string): string {
+  const line = source.trim().replaceAll(/\s+/g, ' ')
+  return line.length > 80 ? `${line.slice(0, 79)}…` : line
+}

@@ -1,0 +1,83 @@
+import { getOrCompute } from '../../plan/cached.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { DataMap } from './data.ts'
+import { type HostView, readMachineFacts, type Scope, toHostView } from './scope.ts'
+import { type HostValues, evaluateHostVars } from './variables.ts'
+
+export type FactValues = Pick<Scope, 'facts' | 'failedFacts'>
+
+/** Builds and caches the variables that each host's expressions and templates can use. */
+export class HostScopes {
+  readonly #topology: Topology
+  readonly #facts: Facts
+  readonly #scopes = new Map<HostName, Scope>()
+  readonly #values = new Map<HostName, HostValues>()
+  readonly #hosts: readonly HostView[]
+  readonly #factsOn: (host: HostName) => FactValues
+
+  /** @param factsOn returns the values of a host's playbook facts. By default `facts` is unavailable */
+  constructor(topology: Topology, facts: Facts, factsOn: (host: HostName) => FactValues = () => ({})) {
+    this.#topology = topology
+    this.#facts = facts
+    this.#factsOn = factsOn
+    const plain = listHostViews(topology.hosts)
+    const { vars = {}, hostVars } = topology
+    const hasValues = Object.keys(vars).length > 0 || hostVars !== undefined
+    this.#hosts = hasValues ? plain.map(view => this.#withValues(view)) : plain
+  }
+
+  of(host: HostName): Scope {
+    return getOrCompute(this.#scopes, host, () => {
+      const definition = this.#topology.hosts[host]
+      if (definition === undefined) throw new Error(`no host is called ${host}`)
+      const { roles } = this.#topology
+      const machine = readMachineFacts(host, this.#facts)
+      return {
+        host: toHostView(definition),
+        machine,
+        ...this.#valuesOn(host),
+        ...this.#factsOn(host),
+        hosts: this.#hosts,
+        roles,
+      }
+    })
+  }
+
+  #valuesOn(host: HostName): HostValues {
+    return getOrCompute(this.#values, host, () => {
+      const { hosts, roles, hostVars } = this.#topology
+      const definition = hosts[host]
+      if (definition === undefined) throw new Error(`no host is called ${host}`)
+      return evaluateHostVars(this.#topology.vars ?? {}, hostVars?.[host], {
+        host: toHostView(definition),
+        machine: readMachineFacts(host, this.#facts),
+        ...this.#factsOn(host),
+        hosts: listHostViews(hosts),
+        roles,
+      })
+    })
+  }
+
+  /** Adds a lazy `vars` property. The property is not enumerable, so a template that prints a whole host omits it. */
+  #withValues(view: HostView): HostView {
+    const get = (): DataMap => this.#valuesOn(view.name).vars
+    return Object.defineProperty({ ...view }, 'vars', { get, enumerable: false })
+  }
+}
+
+export function buildHostScope(topology: Topology, host: HostName, facts: Facts): Scope {
+  return new HostScopes(topology, facts).of(host)
+}
+
+const hostViewCache = new WeakMap<Topology['hosts'], readonly HostView[]>()
+
+function listHostViews(hosts: Topology['hosts']): readonly HostView[] {
+  return getOrCompute(hostViewCache, hosts, () =>
+    Object.keys(hosts)
+      .sort()
+      .flatMap(name => hosts[name] ?? [])
+      .map(toHostView),
+  )
+}

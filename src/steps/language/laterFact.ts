@@ -1,0 +1,24 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Json } from '../../plan/step.ts'
+import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { playbookFact } from './playbookFacts.ts'
+import { LATER_FACT } from './data.ts'
+
+/** The output of a playbook fact with `after`, read at run time just before it is used. */
+export const laterFact: Fact = {
+  name: LATER_FACT,
+  subject: (_, host) => `what a command under 'facts' says on ${host}`,
+  about:
+    "What the playbook's own question with `after` prints, args {name, argv, format, default?}: {facts: {NAME: value}, json}, the value as JSON.",
+  scope: 'cluster',
+  picks: { json: 'cat' },
+  probe: args => playbookFact.probe(args),
+  parse(result, args, masked) {
+    const answer = playbookFact.parse(result, args, masked) ?? undefined
+    if (answer === undefined) return undefined
+    const value: Json | undefined =
+      'value' in answer ? answer.value : answer.exit === 0 ? undefined : getProperty(args, 'default')
+    if (value === undefined) return undefined
+    return { facts: { [textArg(args, 'name')]: value }, json: JSON.stringify(value) }
+  },
+}

@@ -1,0 +1,265 @@
+import type { HostName, Json } from '../../plan/step.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
+import { type StepEntry, groupsInSameFile } from '../entries.ts'
+import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
+import { StepError, UndecidedError } from '../errors.ts'
+import type { Scope } from './scope.ts'
+import { buildSlugs } from '../placing/slug.ts'
+import { evaluateFileVars } from './variables.ts'
+import { type ValueReader, createValueReader } from './reader.ts'
+
+type Path = StepError['path']
+
+/** A playbook step for one combination of items of its enclosing loops. */
+export interface StepInstance {
+  readonly entry: StepEntry
+  /** The step's name including its loop items, such as 'Account ann'. */
+  readonly name: string
+  /** The label of the current item of each enclosing loop, outermost first. */
+  readonly items: readonly string[]
+  /** Id prefix from the enclosing `uses` steps, such as 'node-exporter.'. */
+  readonly prefix: string
+  /** The variables in scope on each host that has these items. */
+  readonly scopes: ReadonlyMap<HostName, Scope>
+}
+
+export interface LoopContext {
+  readonly language: ExpressionLanguage
+  readonly scopeOf: (host: HostName) => Scope
+  /** Returns the playbook path at which a host's variable is defined. */
+  readonly pathOf: (host: HostName, name: string) => Path
+  readonly mistaken: (path: Path, error: StepError) => void
+  /** Reports a list or condition that cannot be evaluated until a host has answered. */
+  readonly open: (path: Path, host: HostName, why: UndecidedError) => void
+}
+
+/** The current loop items: their labels for step names, and the variables in scope on each host. */
+interface LoopFrame {
+  readonly labels: readonly string[]
+  readonly prefix: string
+  /** Like `labels`, but including loops outside the current `uses` file. */
+  readonly items: readonly string[]
+  readonly scopes: ReadonlyMap<HostName, Scope>
+}
+
+/** Expands `forEach` and `uses`, in playbook order. A looped group runs all its steps for one item before the next item. */
+export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext): readonly StepInstance[] {
+  const hosts = [...new Set(specs.flatMap(spec => spec.hosts))]
+  const scopes = new Map(hosts.map(host => [host, loopContext.scopeOf(host)]))
+  return expandSpecs(specs, [], [], { labels: [], items: [], prefix: '', scopes }, loopContext)
+}
+
+function expandSpecs(
+  specs: readonly StepSpec[],
+  parentPath: Path,
+  groups: readonly StepSpec[],
+  frame: LoopFrame,
+  loopContext: LoopContext,
+): readonly StepInstance[] {
+  return specs.flatMap((spec, i): readonly StepInstance[] => {
+    const entry: StepEntry = { spec, path: [...parentPath, 'steps', i], groups }
+    const frames =
+      spec.forEach === undefined
+        ? [restrictToHosts(spec, frame)]
+        : buildItemFrames(entry, spec.forEach, frame, loopContext)
+    return frames.flatMap((itemFrame): readonly StepInstance[] =>
+      spec.steps === undefined
+        ? createInstance(entry, itemFrame)
+        : expandSpecs(
+            spec.steps,
+            entry.path,
+            [...groups, spec],
+            enterUsedFile(entry, itemFrame, loopContext),
+            loopContext,
+          ),
+    )
+  })
+}
+
+/** Returns the frame for the steps of a `uses` file, which see only that file's variables and no loop item. */
+function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopContext): LoopFrame {
+  const { spec, path, groups } = entry
+  const { uses } = spec
+  if (uses === undefined) return frame
+  const name = buildInstanceName(entry, frame)
+  const scopes = new Map<HostName, Scope>()
+  for (const [host, scope] of frame.scopes) {
+    const read = createValueReader(selectLanguage(scope, loopContext.language), scope)
+    const open = [...(scope.open ?? [])]
+    const later = [...(scope.later ?? [])]
+    try {
+      const holds = [...groupsInSameFile(groups), spec].every(({ when }) => {
+        if (when === undefined) return true
+        try {
+          const deferred = read.later(when, ['when'])
+          return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
+        } catch (error) {
+          if (!(error instanceof UndecidedError)) throw error
+          loopContext.open(path, host, error)
+          return open.push(when.trim()) > 0
+        }
+      })
+      if (!holds) continue
+      const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...around } = scope
+      const given = Object.fromEntries(
+        Object.entries(uses.with).map(([key, value]) => [key, evaluateDeep(value, read, ['with', key])]),
+      )
+      const pathOf = (key: string): Path => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
+      const values = evaluateFileVars(uses.vars, given, around, pathOf)
+      scopes.set(host, { ...around, ...values, open, later, pathOf })
+    } catch (error) {
+      if (error instanceof UndecidedError) loopContext.open(path, host, error)
+      else if (error instanceof StepError) loopContext.mistaken([...path, ...error.path], error)
+      else throw error
+    }
+  }
+  const slug = buildSlugs([name]).get(name) ?? ''
+  return { labels: [], items: frame.items, prefix: `${frame.prefix}${slug}.`, scopes }
+}
+
+function restrictToHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFrame {
+  const scopes = new Map<HostName, Scope>()
+  for (const host of hosts) {
+    const scope = frame.scopes.get(host)
+    if (scope !== undefined) scopes.set(host, scope)
+  }
+  return { ...frame, scopes }
+}
+
+/** Returns one frame per distinct loop item across all hosts, in order of first appearance. */
+function buildItemFrames(
+  entry: StepEntry,
+  forEach: Json,
+  frame: LoopFrame,
+  loopContext: LoopContext,
+): readonly LoopFrame[] {
+  const { spec, path } = entry
+  const frames = new Map<string, Map<HostName, Scope>>()
+  for (const [host, scope] of restrictToHosts(spec, frame).scopes) {
+    const usedLabels = new Set<string>()
+    const fail = (error: unknown, where?: Path): void => {
+      if (error instanceof UndecidedError) {
+        loopContext.open(path, host, error)
+        // The list is unknown, so a single placeholder step represents all its items.
+        const itemsOf = typeof forEach === 'string' ? forEach : JSON.stringify(forEach)
+        frames.set('', (frames.get('') ?? new Map<HostName, Scope>()).set(host, { ...scope, itemsOf }))
+      } else if (error instanceof StepError) loopContext.mistaken(where ?? [...path, ...error.path], error)
+      else throw error
+    }
+    try {
+      if (!holdsBeforeLoop(entry, scope, loopContext)) continue
+      for (const { item, at } of evaluateLoopItems(forEach, scope, loopContext)) {
+        const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
+        const where = locateItem(forEach, at, path, pathOf)
+        try {
+          const inner: Scope = { ...scope, item, itemAt: where }
+          const label = buildItemLabel(entry, inner, loopContext)
+          if (usedLabels.has(label)) {
+            const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
+            throw new StepError(
+              'RB0931',
+              [],
+              message,
+              'include a value that differs between the items in the step name',
+            )
+          }
+          usedLabels.add(label)
+          const onHosts = frames.get(label) ?? new Map<HostName, Scope>()
+          frames.set(label, onHosts.set(host, inner))
+        } catch (error) {
+          fail(error, where)
+        }
+      }
+    } catch (error) {
+      fail(error)
+    }
+  }
+  return [...frames].map(([label, scopes]) => ({
+    prefix: frame.prefix,
+    items: label === '' ? frame.items : [...frame.items, label],
+    labels: label === '' ? frame.labels : [...frame.labels, label],
+    scopes,
+  }))
+}
+
+/** Evaluates a `when` that does not use `item` before the loop, so that excluded hosts do not need the list. */
+function holdsBeforeLoop({ spec: { when } }: StepEntry, scope: Scope, { language }: LoopContext): boolean {
+  if (when === undefined || mentionsItem(when)) return true
+  const read = createValueReader(selectLanguage(scope, language), scope)
+  return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
+}
+
+/** Selects the language for a scope: with `item` inside a loop, and untyped inside a `uses` file. */
+export function selectLanguage(
+  { item, itemsOf, pathOf }: Scope,
+  language: ExpressionLanguage,
+): ExpressionLanguage {
+  const base = pathOf === undefined ? language : getUntypedLanguage()
+  return item === undefined && itemsOf === undefined ? base : base.looped
+}
+
+export function mentionsItem(text: string): boolean {
+  return /\bitem\b/.test(text)
+}
+
+/** Evaluates every `${{ … }}` in a nested value. */
+function evaluateDeep(value: Json, read: ValueReader, path: Path): Data {
+  if (typeof value !== 'object' || value === null) return read.plain(value, path)
+  if (Array.isArray(value))
+    return (value as readonly Json[]).map((child, i) => evaluateDeep(child, read, [...path, i]))
+  return Object.fromEntries(
+    Object.entries(value).map(([name, child]) => [name, evaluateDeep(child, read, [...path, name])]),
+  )
+}
+
+function evaluateLoopItems(
+  forEach: Json,
+  scope: Scope,
+  { language }: LoopContext,
+): readonly { readonly item: Data; readonly at: string | number }[] {
+  const read = createValueReader(selectLanguage(scope, language), scope)
+  const list = evaluateDeep(forEach, read, ['forEach'])
+  if (isList(list)) return list.map((item, at) => ({ item, at }))
+  if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, at: key }))
+  if (isDeferred(list) && isKnownOnlyAtRunTime(list.value))
+    throw new StepError(
+      'RB0921',
+      ['forEach'],
+      `'${list.reference}' is known only later, and a plan has to know its steps`,
+      'loop over something in vars',
+    )
+  const message = `'forEach' takes a list or a map, and this is ${describeType(list)}`
+  throw new StepError('RB0905', ['forEach'], message, 'as in ${{ vars.users }}')
+}
+
+/** Returns the playbook path of a loop item for error messages. The item is often defined under `vars`. */
+function locateItem(forEach: Json, at: string | number, path: Path, pathOf: (name: string) => Path): Path {
+  const [, name, more = ''] =
+    typeof forEach === 'string' ? (/^\$\{\{\s*vars\.(\w+)((?:\.\w+)*)\s*\}\}$/.exec(forEach) ?? []) : []
+  if (name !== undefined) return [...pathOf(name), ...more.split('.').slice(1), at]
+  return typeof forEach === 'string' ? [...path, 'forEach'] : [...path, 'forEach', at]
+}
+
+/** Returns the label that distinguishes an item in step names. If the step's name uses `item`, the label is that evaluated name. */
+function buildItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
+  const { item = null } = scope
+  if (mentionsItem(spec.name))
+    return createValueReader(selectLanguage(scope, language), scope).text(spec.name, ['name'])
+  const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
+  if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean')
+    return String(label)
+  const help = `say in its name what does, as in '${spec.name} \${{ item.id }}'`
+  throw new StepError('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
+}
+
+function createInstance(entry: StepEntry, frame: LoopFrame): readonly StepInstance[] {
+  const { prefix, items, scopes } = frame
+  return [{ entry, name: buildInstanceName(entry, frame), items, prefix, scopes }]
+}
+
+function buildInstanceName({ spec }: StepEntry, { labels }: LoopFrame): string {
+  const nameIncludesItem = spec.forEach !== undefined && mentionsItem(spec.name) && labels.length > 0
+  const [last = '', ...outer] = [...labels].reverse()
+  return nameIncludesItem ? [last, ...outer.reverse()].join(' ') : [spec.name, ...labels].join(' ')
+}

@@ -1,0 +1,58 @@
+import type { Topology } from '../../playbook/topology.ts'
+import { type StepEntry, groupsInSameFile } from '../entries.ts'
+import { listVarSets } from '../expand.ts'
+import { StepError } from '../errors.ts'
+import { HOST_TYPES, MACHINE_TYPES } from './scope.ts'
+import { type TextPiece, splitExpressions } from './reader.ts'
+
+/** A reference written without `$`, such as `{{ port }}`, and the expression that was probably intended, `vars.port`. */
+interface BareReference {
+  readonly words: string
+  readonly meant: string
+}
+
+/** Returns the expression for an Ansible-style name, or undefined if the playbook has no such name. */
+type NameResolver = (name: string) => string | undefined
+
+/** Returns a resolver for the names that are in scope at a step. */
+export function createNameResolver({ spec, groups }: StepEntry, topology: Topology): NameResolver {
+  const used = groups.findLast(({ uses }) => uses !== undefined)?.uses
+  const vars = used === undefined ? listVarSets(topology) : [used.vars]
+  const isLooped = [...groupsInSameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
+  const sections: { readonly [section: string]: readonly object[] } = {
+    vars,
+    host: [HOST_TYPES],
+    machine: [MACHINE_TYPES],
+    facts: used === undefined ? [topology.facts ?? {}] : [],
+  }
+  const has = (all: readonly object[] = [], name = ''): boolean =>
+    all.some(values => Object.hasOwn(values, name))
+  return name => {
+    const [first = '', second] = name.split('.')
+    if (first === 'item' && isLooped) return name
+    if (Object.hasOwn(sections, first) && has(sections[first], second)) return name
+    return has(vars, first) ? `vars.${name}` : undefined
+  }
+}
+
+/** Finds the first `{{ name }}` that refers to a playbook value but lacks the leading `$`. */
+export function findBareReference(text: string, resolveName: NameResolver): BareReference | undefined {
+  for (const piece of text.includes('{{') ? trySplitExpressions(text) : []) {
+    if (typeof piece !== 'string') continue
+    for (const [words, name = ''] of piece.matchAll(/\{\{ *([A-Za-z_]\w*(?:\.\w+)*) *\}\}/g)) {
+      const meant = resolveName(name)
+      if (meant !== undefined) return { words, meant }
+    }
+  }
+  return undefined
+}
+
+/** Returns no pieces if an expression is unterminated. Another rule reports that error. */
+function trySplitExpressions(text: string): readonly TextPiece[] {
+  try {
+    return splitExpressions(text, [])
+  } catch (error) {
+    if (error instanceof StepError) return []
+    throw error
+  }
+}

@@ -1,0 +1,229 @@
+import { getOrCompute } from '../../plan/cached.ts'
+import { lookUpAnswer, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
+import { showCommand } from '../../plan/show.ts'
+import type { FactRef, HostName, Json } from '../../plan/step.ts'
+import type { FactSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { noMasking, getProperty } from '../../catalog/os/text.ts'
+import { buildCommand } from '../kinds/command.ts'
+import { type Data, describeType, LATER_FACT, DeferredValue } from './data.ts'
+import { createLanguageWithFacts } from './expression.ts'
+import { type FactValues, HostScopes } from './hostScopes.ts'
+import { invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
+import { createValueReader } from './reader.ts'
+
+/** Limit on a fact's output, which is stored in the plan and read by reviewers. */
+const MAX_OUTPUT_CHARS = 100_000
+const MAX_ERROR_CHARS = 200
+
+type FactResult = { readonly value: Json } | { readonly exit: number; readonly why: string }
+
+function buildFactProbe(args: Json | undefined): { readonly argv: readonly string[] } {
+  const argv = getProperty(args, 'argv')
+  if (!Array.isArray(argv)) throw new Error('a question of the playbook needs the argument argv')
+  return { argv: argv as readonly string[] }
+}
+
+function didNotFinish({ code, timedOut }: Exit): boolean {
+  return code === undefined || timedOut === true || code === 124
+}
+
+/** The output of a command under `facts:`. The playbook's author promises that the command is read-only. */
+export const playbookFact: Fact<FactResult> = {
+  name: 'step.answer',
+  subject: (_, host) => `what a command under 'facts' says on ${host}`,
+  about:
+    "What the playbook's own question prints, args {argv, format}: {value}; {exit, why} if it failed or printed something else than `format` says.",
+  scope: 'cluster',
+  probe: buildFactProbe,
+  parse(result, args, masked = noMasking) {
+    const { code, stdout, stderr } = result
+    if (code === undefined || didNotFinish(result)) return undefined
+    if (code !== 0) {
+      const output = [stderr, stdout].map(text => text.trim()).find(text => text !== '') ?? 'no output'
+      const last = masked(output.split('\n').at(-1) ?? '').slice(0, MAX_ERROR_CHARS)
+      return { exit: code, why: `ended with ${code}: ${last}` }
+    }
+    if (stdout.length > MAX_OUTPUT_CHARS)
+      return { exit: 0, why: `printed ${stdout.length} characters; ${MAX_OUTPUT_CHARS} at most` }
+    // Reject output that contains a secret, because fact values are stored in plans.
+    if (masked(stdout) !== stdout) return { exit: 0, why: "printed a secret: add 'secret: true'" }
+    const format = getProperty(args, 'format')
+    if (format === 'lines')
+      return {
+        value: stdout
+          .split('\n')
+          .map(line => line.trimEnd())
+          .filter(line => line !== ''),
+      }
+    if (format !== 'json') return { value: stdout.trim() }
+    try {
+      return { value: JSON.parse(stdout) as Json }
+    } catch {
+      return { exit: 0, why: 'printed no JSON' }
+    }
+  },
+}
+
+/** The output of a command under `facts:` that is marked `secret: true`. */
+export const secretPlaybookFact: Fact<{ readonly value: string }> = {
+  name: 'step.secretAnswer',
+  secret: true,
+  subject: (_, host) => `what a secret command under 'facts' says on ${host}`,
+  about: "What the playbook's own question with `secret: true` prints, args {argv}: {value}. Never stored.",
+  scope: 'cluster',
+  picks: { value: 'cat' },
+  probe: buildFactProbe,
+  parse: result => (result.code === 0 && !didNotFinish(result) ? { value: result.stdout.trim() } : undefined),
+}
+
+/** Returns the CEL type of each fact under `facts:`. */
+export function listFactTypes({ facts = {} }: Topology): { readonly [name: string]: string } {
+  const types = { text: 'string', lines: 'list<string>', json: 'dyn' }
+  return Object.fromEntries(
+    Object.entries(facts).map(([name, { secret, format }]) => [name, secret ? 'Secret' : types[format]]),
+  )
+}
+
+export type FactQueries = ReadonlyMap<string, ReadonlyMap<HostName, FactRef | StepError>>
+
+const queryCache = new WeakMap<Topology, FactQueries>()
+
+/** Returns the query for each playbook fact and host, or the error that prevents the query. */
+export function listFactQueries(topology: Topology): FactQueries {
+  return getOrCompute(queryCache, topology, () => {
+    const { facts = {}, ...withoutFacts } = topology
+    // The commands of facts are built before any host has answered, so the scopes have no facts.
+    const scopes = new HostScopes(withoutFacts, new Map())
+    const language = createLanguageWithFacts(
+      listFactTypes(topology),
+      withoutFacts.vars ?? {},
+      ...Object.values(withoutFacts.hostVars ?? {}),
+    )
+    return new Map(
+      Object.entries(facts).map(([name, spec]) => {
+        const byHost = new Map<HostName, FactRef | StepError>()
+        for (const host of Object.keys(topology.hosts)) {
+          const on = spec.host ?? host
+          if (topology.hosts[on] === undefined) continue
+          const first = byHost.get(on)
+          byHost.set(
+            host,
+            first ?? buildFactQuery(name, spec, on, () => createValueReader(language, scopes.of(on))),
+          )
+        }
+        return [name, byHost] as const
+      }),
+    )
+  })
+}
+
+function buildFactQuery(
+  name: string,
+  spec: FactSpec,
+  host: HostName,
+  reader: () => ReturnType<typeof createValueReader>,
+): FactRef | StepError {
+  const path = ['facts', name]
+  try {
+    const { argv } = buildCommand(spec, {}, { read: reader() }, [])
+    const words = argv as readonly string[]
+    const { secret, format, after, default: defaultValue } = spec
+    if (secret) return { fact: secretPlaybookFact.name, host, args: { argv: words } }
+    if (after === undefined) return { fact: playbookFact.name, host, args: { argv: words, format } }
+    const args = { name, argv: words, format, ...(defaultValue !== undefined && { default: defaultValue }) }
+    return { fact: LATER_FACT, host, args }
+  } catch (error) {
+    if (error instanceof UndecidedError) {
+      const message = 'the command of a fact cannot depend on what the machine is'
+      return new StepError('RB0904', path, message, 'let the command itself find out', path)
+    }
+    if (!(error instanceof StepError)) throw error
+    const where = error.where ?? [...path, ...error.path]
+    return new StepError(error.code, where, error.message, error.help, where)
+  }
+}
+
+/** Returns the fact queries needed for planning. Secret facts and facts with `after` are read at run time instead. */
+export function listPlanTimeQueries(topology: Topology, hosts: readonly HostName[]): readonly FactRef[] {
+  if (topology.facts === undefined) return []
+  return [...listFactQueries(topology).values()].flatMap(byHost =>
+    hosts.flatMap(host => {
+      const ref = byHost.get(host)
+      return ref === undefined || ref instanceof StepError || ref.fact !== playbookFact.name ? [] : [ref]
+    }),
+  )
+}
+
+/** Returns the value of `facts` in a host's expressions. A failed fact becomes an error only when a step uses it. */
+export function readFactValues(topology: Topology, host: HostName, facts: Facts): FactValues {
+  if (topology.facts === undefined) return {}
+  const values: { [name: string]: Data } = {}
+  const failed = new Map<string, Error>()
+  for (const [name, byHost] of listFactQueries(topology)) {
+    const ref = byHost.get(host)
+    // An unknown host name is reported by another rule.
+    if (ref === undefined) continue
+    const value =
+      ref instanceof StepError ? ref : resolveFactValue(name, ref, topology.facts[name]?.default, facts)
+    if (value instanceof Error) failed.set(name, value)
+    else values[name] = value
+  }
+  return { facts: values, failedFacts: failed }
+}
+
+function resolveFactValue(
+  name: string,
+  ref: FactRef,
+  defaultValue: Json | undefined,
+  facts: Facts,
+): Data | Error {
+  if (ref.fact === secretPlaybookFact.name)
+    return new DeferredValue(`facts.${name}`, { fact: ref, pick: 'value' })
+  if (ref.fact === LATER_FACT) return new DeferredValue(`facts.${name}`, { fact: ref, pick: `facts.${name}` })
+  const answer = lookUpAnswer<FactResult>(ref, facts) ?? undefined
+  if (answer === undefined) return new UndecidedError(`'facts.${name}' is told by ${ref.host}`, ref)
+  if ('value' in answer) return answer.value
+  if (answer.exit !== 0 && defaultValue !== undefined) return defaultValue
+  const message = `'${showCommand(buildFactProbe(ref.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${ref.host}`)}`
+  const help =
+    answer.exit === 0 ? undefined : "give the fact a 'default', or see to it that the command works"
+  return new StepError('RB0920', [], message, help, ['facts', name])
+}
+
+export function findFactErrors(topology: Topology): readonly StepError[] {
+  const commandErrors = [...listFactQueries(topology).values()].flatMap(
+    byHost => [...byHost.values()].find(query => query instanceof StepError) ?? [],
+  )
+  return [
+    ...commandErrors,
+    ...Object.entries(topology.facts ?? {}).flatMap(([name, spec]) => validateFactSpec(name, spec)),
+  ]
+}
+
+function validateFactSpec(name: string, spec: FactSpec): readonly StepError[] {
+  const { secret, format, after, default: defaultValue } = spec
+  const path = ['facts', name]
+  if (after !== undefined && format === 'lines')
+    return [
+      invalidKeys(
+        [...path, 'format'],
+        `'${name}' is known only after '${after}', and is no list`,
+        'delete \'format\': a condition can ask facts.NAME.contains("…")',
+      ),
+    ]
+  if (secret) {
+    const key = defaultValue !== undefined ? 'default' : format !== 'text' ? 'format' : undefined
+    const message = `a secret fact has no '${key ?? ''}'`
+    const help = 'it is read just before use, and is a text'
+    return key === undefined ? [] : [invalidKeys([...path, key], message, help)]
+  }
+  if (defaultValue === undefined || format === 'json') return []
+  const isText = (value: Json): boolean => typeof value === 'string'
+  const matchesFormat =
+    format === 'text' ? isText(defaultValue) : Array.isArray(defaultValue) && defaultValue.every(isText)
+  if (matchesFormat) return []
+  const wanted = format === 'text' ? 'a text' : 'a list of texts'
+  const message = `the default of '${name}' is ${describeType(defaultValue)}, and ${wanted} is wanted`
+  return [invalidValue([...path, 'default'], message, format === 'text' ? 'put it in quotes' : 'as in []')]
+}

@@ -1,0 +1,226 @@
+import { showValue } from '../../plan/show.ts'
+import type { Value } from '../../plan/step.ts'
+import type { Interpolated } from '../../playbook/steps.ts'
+import {
+  type Data,
+  fromCel,
+  isKnownOnlyAtRunTime,
+  isList,
+  describeType,
+  DeferredValue,
+  abbreviateSource,
+} from './data.ts'
+import type { DeferredCondition } from './deferredExpressions.ts'
+import type { ExpressionLanguage } from './expression.ts'
+import { StepError } from '../errors.ts'
+import type { Scope } from './scope.ts'
+
+/** A piece of a string: literal text, or an expression between `${{` and `}}`. */
+export type TextPiece = string | { readonly expression: string }
+
+type Path = StepError['path']
+
+/** Splits a string into literal text and expressions. @throws StepError if a `${{` is not closed */
+export function splitExpressions(text: Interpolated, path: Path): readonly TextPiece[] {
+  const pieces: TextPiece[] = []
+  let position = 0
+  for (;;) {
+    const open = text.indexOf('${{', position)
+    if (open < 0) {
+      if (position < text.length) pieces.push(text.slice(position))
+      return pieces
+    }
+    if (open > position) pieces.push(text.slice(position, open))
+    const close = findClosingBraces(text, open + 3)
+    if (close < 0)
+      throw new StepError(
+        'RB0904',
+        path,
+        `'\${{' without '}}' in '${abbreviateSource(text.slice(open))}'`,
+        'a text that shall hold \'${{\' is written ${{ "${{" }}',
+      )
+    pieces.push({ expression: text.slice(open + 3, close).trim() })
+    position = close + 2
+  }
+}
+
+/** Returns the index of the closing `}}`, or -1. Skips braces inside strings and map literals. */
+function findClosingBraces(text: string, from: number): number {
+  let depth = 0
+  let quote: string | undefined
+  for (let position = from; position < text.length; position++) {
+    const char = text[position]
+    if (quote !== undefined) {
+      if (char === '\\') position += 1
+      else if (char === quote) quote = undefined
+    } else if (char === '"' || char === "'") quote = char
+    else if (char === '{') depth += 1
+    else if (char === '}') {
+      if (depth === 0 && text[position + 1] === '}') return position
+      depth = Math.max(0, depth - 1)
+    }
+  }
+  return -1
+}
+
+/** Evaluates the values of a step for one host. Every method throws StepError, or UndecidedError if a fact is not known yet. */
+export interface ValueReader {
+  readonly scope: Scope
+  text(words: Interpolated, path: Path): string
+  /** Like `text`, but allows secrets, which remain references. */
+  value(words: Interpolated, path: Path): Value
+  /** Evaluates a list of strings. An item that is a single `${{ … }}` and gives a list is flattened. */
+  list(words: readonly Interpolated[], path: Path): readonly string[]
+  /** Like `list`, but allows values that are known only at run time. */
+  values(words: readonly Interpolated[], path: Path): readonly Value[]
+  number(words: Interpolated | number, path: Path): number
+  /** Evaluates a value. A string that is a single `${{ … }}` keeps the type of its result. */
+  plain(value: Data, path: Path): Data
+  condition(source: string, path: Path): boolean
+  /** Returns the condition with its inputs if it must be evaluated at run time, else undefined. */
+  later(source: string, path: Path): DeferredCondition | undefined
+  /** Placeholders for `machine`, set when a step is rendered for display without facts about its host. */
+  readonly unseen?: { readonly [name: string]: DeferredValue }
+}
+
+export function createValueReader(language: ExpressionLanguage, scope: Scope): ValueReader {
+  const evaluate = (source: string, path: Path): Data =>
+    withErrorPath(path, () => fromCel(language.evaluate(source, scope), source, path))
+  const evaluateSingle = (words: Interpolated, path: Path): Data => {
+    const [only] = splitExpressions(words, path)
+    return typeof only === 'object' ? evaluate(only.expression, path) : words
+  }
+  const value = (words: Interpolated, path: Path): Value => {
+    if (!words.includes('${{')) return words
+    if (isSingleExpression(words, path)) {
+      const result = toTextPart(evaluateSingle(words, path), words, path, 'one text is wanted')
+      return typeof result === 'string' ? result : result.value
+    }
+    const parts = splitExpressions(words, path).map(piece => {
+      if (typeof piece === 'string') return piece
+      const { expression } = piece
+      return toTextPart(evaluate(expression, path), expression, path, 'stands inside a text')
+    })
+    if (parts.every(part => typeof part === 'string')) return parts.join('')
+    return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
+  }
+  const text = (words: Interpolated, path: Path): string => {
+    const result = value(words, path)
+    if (typeof result === 'string') return result
+    throw deferredValueError(path, result)
+  }
+  const values = (words: readonly Interpolated[], path: Path): readonly Value[] =>
+    words.flatMap((word, i) => {
+      const here = [...path, i]
+      const result = isSingleExpression(word, here) ? evaluateSingle(word, here) : undefined
+      const all =
+        result !== undefined && isList(result)
+          ? result.map(item => {
+              const part = toTextPart(item, word, here, 'texts are wanted')
+              return typeof part === 'string' ? part : part.value
+            })
+          : [value(word, here)]
+      for (const item of all)
+        if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item)) throw deferredValueError(here, item)
+      return all
+    })
+  return {
+    scope,
+    text,
+    value,
+    values,
+    list: (words, path) =>
+      values(words, path).map((item): string => {
+        if (typeof item === 'string') return item
+        throw deferredValueError(path, item)
+      }),
+    number(words, path) {
+      const result =
+        typeof words === 'number'
+          ? words
+          : isSingleExpression(words, path)
+            ? evaluateSingle(words, path)
+            : text(words, path)
+      return toInteger(result, words, path)
+    },
+    plain: (given, path) => {
+      if (typeof given !== 'string') return given
+      if (isSingleExpression(given, path)) return evaluateSingle(given, path)
+      const result = value(given, path)
+      if (typeof result === 'string') return result
+      if (isKnownOnlyAtRunTime(result)) throw deferredValueError(path, result)
+      throw new StepError(
+        'RB0906',
+        path,
+        'a secret cannot be part of a longer string here',
+        'give it a variable of its own',
+      )
+    },
+    condition(source, path) {
+      const result = withErrorPath(path, () => language.evaluate(source, scope))
+      if (typeof result === 'boolean') return result
+      throw new StepError(
+        'RB0904',
+        path,
+        `'${abbreviateSource(source)}' is no condition: it gives neither true nor false`,
+      )
+    },
+    later: (source, path) => withErrorPath(path, () => language.later(source, scope)),
+  }
+}
+
+/** Converts a result for use in a string. `problem` ends the error message if the result is a list or a map. */
+function toTextPart(result: Data, source: string, path: Path, problem: string): string | DeferredValue {
+  if (result instanceof DeferredValue) return result
+  if (typeof result !== 'object') return String(result)
+  const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
+  throw new StepError(
+    'RB0905',
+    path,
+    `'${abbreviateSource(source)}' is ${describeType(result)}, and ${problem}`,
+    help,
+  )
+}
+
+function toInteger(result: Data, source: Interpolated | number, path: Path): number {
+  const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
+  if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
+  throw new StepError(
+    'RB0905',
+    path,
+    `'${String(source)}' is not a whole number`,
+    'write a number, or ${{ }} that gives one',
+  )
+}
+
+function deferredValueError(path: Path, value: Value): StepError {
+  if (isKnownOnlyAtRunTime(value))
+    return new StepError(
+      'RB0921',
+      path,
+      `'${showValue(value)}' is known only later, and a plan has to know what stands here`,
+      "it may stand in a command's argv, env and stdin, a file's content, a template's variables, and in 'when'",
+    )
+  return new StepError(
+    'RB0906',
+    path,
+    'a secret is not allowed here, because others could see it',
+    "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables",
+  )
+}
+
+function isSingleExpression(text: Interpolated, path: Path): boolean {
+  const [first, ...rest] = text.startsWith('${{') ? splitExpressions(text, path) : ['']
+  return rest.length === 0 && typeof first === 'object'
+}
+
+/** Runs `compute`, and adds `path` to any StepError that has no path yet. */
+export function withErrorPath<T>(path: Path, compute: () => T): T {
+  try {
+    return compute()
+  } catch (error) {
+    if (error instanceof StepError && error.path.length === 0)
+      throw new StepError(error.code, path, error.message, error.help, error.where)
+    throw error
+  }
+}

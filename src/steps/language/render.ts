@@ -1,0 +1,240 @@
+import type { Liquid, Template } from 'liquidjs'
+import type { Value } from '../../plan/step.ts'
+import {
+  type Data,
+  isKnownOnlyAtRunTime,
+  isList,
+  type DataMap,
+  DeferredValue,
+  abbreviateSource,
+} from './data.ts'
+import { StepError, UndecidedError } from '../errors.ts'
+import type { Scope } from './scope.ts'
+import { getStepTool } from './interpreters.ts'
+
+const MAX_TEMPLATE_BYTES = 4_000_000
+const MAX_RENDER_MS = 2_000
+
+/** Filters that depend on the clock or on chance. They are disabled, because plans must be reproducible. */
+const NONDETERMINISTIC_FILTERS = [
+  'date',
+  'date_to_xmlschema',
+  'date_to_rfc822',
+  'date_to_string',
+  'date_to_long_string',
+  'sample',
+  'shuffle',
+]
+
+/** Replaces a secret during rendering. Any use other than printing throws, instead of producing wrong text. */
+class SecretPlaceholder {
+  readonly #mark: string
+  constructor(index: number) {
+    this.#mark = `\0${index}\0`
+  }
+  static mark(placeholder: SecretPlaceholder): string {
+    return placeholder.#mark
+  }
+  toString(): never {
+    throw new Error('a secret can only be printed: it is not known when the plan is made')
+  }
+  toJSON(): never {
+    return this.toString()
+  }
+  valueOf(): never {
+    return this.toString()
+  }
+  get length(): never {
+    return this.toString()
+  }
+  // Liquid uses these five methods for comparisons.
+  equals(): never {
+    return this.toString()
+  }
+  gt(): never {
+    return this.toString()
+  }
+  geq(): never {
+    return this.toString()
+  }
+  lt(): never {
+    return this.toString()
+  }
+  leq(): never {
+    return this.toString()
+  }
+}
+
+/** Thrown when a template prints a map, which would render as '[object Object]'. */
+class UnprintableError extends Error {}
+
+function formatOutput(value: unknown): string {
+  if (value instanceof SecretPlaceholder) return SecretPlaceholder.mark(value)
+  if (containsMap(value)) throw new UnprintableError('gives a map, and no text')
+  return value as string
+}
+
+/** True for a plain object, or a list that contains one. Liquid's own objects are printable and do not count. */
+function containsMap(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return Array.isArray(value) ? value.some(containsMap) : Object.getPrototypeOf(value) === Object.prototype
+}
+
+/**
+ * Allows an undefined variable if its first filter is `default`. Liquid's `lenientIf` option would also allow undefined
+ * variables in conditions.
+ */
+function allowMissingWithDefault(templates: readonly Template[]): void {
+  const { toValueSync, Value } = getStepTool('liquid')
+  for (const template of templates) {
+    for (const value of template.arguments?.() ?? [])
+      if (value instanceof Value && value.filters[0]?.name === 'default')
+        value.value = context => Value.prototype.value.call(value, context, true)
+    if (template.children !== undefined) allowMissingWithDefault(toValueSync(template.children(false, true)))
+  }
+}
+
+let engine: Liquid | undefined
+
+/** Returns the shared Liquid engine, which is strict, has time and memory limits, and cannot read files. */
+function getLiquidEngine(): Liquid {
+  if (engine !== undefined) return engine
+  const { Liquid } = getStepTool('liquid')
+  const created = new Liquid({
+    strictVariables: true,
+    strictFilters: true,
+    ownPropertyOnly: true,
+    templates: {},
+    // Without a locale, Liquid looks up the system's, which takes longer than rendering all templates.
+    locale: 'en-US',
+    memoryLimit: MAX_TEMPLATE_BYTES,
+    parseLimit: MAX_TEMPLATE_BYTES,
+    renderLimit: MAX_RENDER_MS,
+    outputEscape: formatOutput,
+  })
+  for (const name of NONDETERMINISTIC_FILTERS) {
+    created.registerFilter(name, () => {
+      throw new Error(
+        `'${name}' depends on the clock or on chance, and a plan must come out the same every time`,
+      )
+    })
+  }
+  engine = created
+  return created
+}
+
+/** Variables that every template has. */
+const BUILT_IN_NAMES = ['host', 'machine', 'vars', 'hosts', 'roles'] as const
+
+/**
+ * Renders a template for one host. Secrets remain references.
+ * @throws StepError with the template's line, or UndecidedError if the template uses `machine` before it is known
+ */
+export function renderTemplate(
+  template: string,
+  file: string,
+  variables: DataMap,
+  scope: Scope,
+  path: StepError['path'],
+  /** Placeholders for `machine` when the host is unknown. Templates can only print them. */
+  unseen?: { readonly [name: string]: DeferredValue },
+): Value {
+  if (template.includes('\0'))
+    throw new StepError('RB0908', path, `template '${file}' is no text: it holds a NUL`)
+  const reservedName = BUILT_IN_NAMES.find(name => Object.hasOwn(variables, name))
+  if (reservedName !== undefined)
+    throw new StepError(
+      'RB0908',
+      path,
+      `a variable cannot be called '${reservedName}', which every template has anyhow`,
+    )
+  const secrets: DeferredValue[] = []
+  const hideSecrets = (value: Data): unknown => {
+    if (value instanceof DeferredValue) return new SecretPlaceholder(secrets.push(value) - 1)
+    if (typeof value !== 'object' || value === null || !hasSecret(value)) return value
+    return isList(value) ? value.map(hideSecrets) : hideSecretsInMap(value as DataMap)
+  }
+  const hideSecretsInMap = (values: DataMap): { readonly [name: string]: unknown } =>
+    Object.fromEntries(Object.entries(values).map(([name, value]) => [name, hideSecrets(value)]))
+  const own = hideSecretsInMap(variables)
+  const vars = hideSecrets(scope.vars)
+  const facts = scope.facts && hideSecretsInMap(dropUnusedLateFacts(template, scope.facts))
+  const machine = scope.machine ?? (unseen && hideSecretsInMap(unseen))
+  if (secrets.length > 0 && /\{%-?\s*capture\b/.test(template)) {
+    const help = 'print the secret where it belongs'
+    throw new StepError(
+      'RB0908',
+      path,
+      `template '${file}' captures text, which could take in a secret`,
+      help,
+    )
+  }
+  const { machine: _, failed, failedFacts, ...known } = scope
+  for (const [name, error] of failed ?? [])
+    if (new RegExp(`\\bvars\\b.*\\b${name}\\b`).test(template)) throw error
+  for (const [name, error] of Object.hasOwn(variables, 'facts') ? [] : (failedFacts ?? []))
+    if (new RegExp(`\\bfacts\\b.*\\b${name}\\b`).test(template)) throw error
+  try {
+    const templates = getLiquidEngine().parse(template)
+    allowMissingWithDefault(templates)
+    if (machine === undefined && mentionsMachine(template))
+      throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
+    return restoreSecrets(
+      getLiquidEngine().renderSync(templates, {
+        ...known,
+        vars,
+        ...(facts !== undefined && { facts }),
+        ...own,
+        ...(machine !== undefined && { machine }),
+      }) as string,
+      secrets,
+    )
+  } catch (error) {
+    if (error instanceof UndecidedError) throw error
+    if (error instanceof getStepTool('liquid').LiquidError && error.originalError instanceof UnprintableError)
+      throw new StepError(
+        'RB0908',
+        path,
+        `template '${file}': '${abbreviateSource(error.token.getText())}' ${firstLine(error)}`,
+        'print a member of it, as in {{ host.name }}, or all of it as JSON, as in {{ host | json }}',
+      )
+    throw new StepError(
+      'RB0908',
+      path,
+      `template '${file}': ${firstLine(error)}`,
+      'variables and filters must exist; what may be missing has a default, as in {{ port | default: 80 }}',
+    )
+  }
+}
+
+function hasSecret(value: Data): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
+}
+
+/** Drops late facts that the template does not mention, because any late fact defers the whole text to run time. */
+function dropUnusedLateFacts(template: string, facts: DataMap): DataMap {
+  const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
+    !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)
+  return Object.fromEntries(Object.entries(facts).filter(isNeeded))
+}
+
+function mentionsMachine(template: string): boolean {
+  return /\bmachine\b/.test(template)
+}
+
+function restoreSecrets(text: string, secrets: readonly DeferredValue[]): Value {
+  if (secrets.length === 0) return text
+  // The odd-numbered parts are indexes into `secrets`.
+  const values = text.split('\0').map((part, i): Value => {
+    if (i % 2 === 0) return part
+    const secret = /^\d+$/.test(part) ? secrets[Number(part)] : undefined
+    if (secret === undefined) throw new Error('a NUL cannot stand beside a secret')
+    return secret.value
+  })
+  return { join: values.filter(value => value !== '') }
+}
+
+function firstLine(error: unknown): string {
+  return error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error)
+}

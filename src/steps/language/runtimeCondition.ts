@@ -1,0 +1,66 @@
+import { isObject } from '../../plan/check.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
+import { getProperty } from '../../catalog/os/text.ts'
+import { CONDITION_FACT, LATER_FACT } from './data.ts'
+import { getUntypedLanguage } from './expression.ts'
+import type { DeferredCondition } from './deferredExpressions.ts'
+import type { Scope } from './scope.ts'
+
+type LateValue = Extract<Value, { readonly fact: FactRef }>
+
+function isLateValue(value: unknown): value is LateValue {
+  const { fact, pick } = (value ?? {}) as Partial<LateValue>
+  return typeof pick === 'string' && fact?.fact === LATER_FACT
+}
+
+/** Serializes JSON into a value whose late references are filled in at run time. */
+function toJsonWithLateValues(args: Json): Value {
+  const late: LateValue[] = []
+  const text = JSON.stringify(args, (_, value: unknown) =>
+    isLateValue(value) ? `\0${late.push(value) - 1}\0` : value,
+  )
+  const join = text.split(/"\\u0000(\d+)\\u0000"/).map((part, i) => (i % 2 === 0 ? part : late[Number(part)]))
+  return { join: join.filter(part => part !== undefined) }
+}
+
+/**
+ * Evaluates `when` conditions that use facts with `after`. The host only echoes the resolved inputs, and the controller
+ * evaluates the conditions.
+ */
+export const conditionFact: Fact = {
+  name: CONDITION_FACT,
+  subject: (_, host) => `whether a step is wanted on ${host}`,
+  about:
+    'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
+  scope: 'cluster',
+  probe: args => ({ argv: ['cat'], stdin: toJsonWithLateValues(getProperty(args, 'all') ?? []) }),
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
+    return conditions.every(({ when, seen }) => {
+      const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
+      const holds = getUntypedLanguage().looped.evaluate(when, { ...emptyScope, ...seen } as unknown as Scope)
+      if (typeof holds !== 'boolean') throw new Error(`'${when}' gives neither true nor false`)
+      return holds
+    })
+  },
+}
+
+/** Returns a copy of the step that runs only if all conditions hold at run time. */
+export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
+  const { host } = step
+  const condition = conditions.map(({ when }) => when).join(' && ')
+  const [firstQuery] = conditions.flatMap(({ seen }) => collectLateQueries(seen))
+  return {
+    ...step,
+    onlyFor: [{ fact: conditionFact.name, host, args: { all: conditions }, is: false }],
+    ...(firstQuery !== undefined && { given: { condition, ask: firstQuery } }),
+  }
+}
+
+function collectLateQueries(value: Json): readonly FactRef[] {
+  if (isLateValue(value)) return [value.fact]
+  if (Array.isArray(value)) return (value as readonly Json[]).flatMap(collectLateQueries)
+  return isObject(value) ? Object.values(value).flatMap(collectLateQueries) : []
+}

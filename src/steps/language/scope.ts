@@ -1,0 +1,75 @@
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Host, HostName, Json } from '../../plan/step.ts'
+import { askMachine } from '../../catalog/os/facts.ts'
+import type { Data, DataMap } from './data.ts'
+import type { DeferredCondition } from './deferredExpressions.ts'
+
+/** The variables that expressions and templates can use on one host. */
+export interface Scope {
+  readonly host: HostView
+  /** Undefined until the host has answered. */
+  readonly machine: { readonly [name: string]: Json } | undefined
+  readonly vars: DataMap
+  /** Variables that failed to evaluate on this host. The error is reported when a step uses the variable. */
+  readonly failed?: ReadonlyMap<string, Error>
+  /** The values of the playbook's `facts:`. Absent where facts cannot be used. */
+  readonly facts?: DataMap
+  /** Facts without a value on this host. The error is reported when a step uses the fact. */
+  readonly failedFacts?: ReadonlyMap<string, Error>
+  readonly hosts: readonly HostView[]
+  readonly roles: { readonly [role: string]: readonly HostName[] }
+  /** The current `forEach` item. */
+  readonly item?: Data
+  /** The source of a `forEach` whose items are unknown until the host has answered. */
+  readonly itemsOf?: string
+  /** Inside a `uses` file: returns the playbook path at which a variable is defined. */
+  readonly pathOf?: (name: string) => Finding['path']
+  /** Conditions around the `uses` file that are undecided until the host has answered. */
+  readonly open?: readonly string[]
+  /** Conditions around the `uses` file that are evaluated at run time. */
+  readonly later?: readonly DeferredCondition[]
+  /** The playbook path of the current `forEach` item. */
+  readonly itemAt?: Finding['path']
+}
+
+/** A host as expressions see it, without credentials. */
+export interface HostView {
+  readonly name: HostName
+  readonly address: string
+  readonly port: number
+  readonly user: string
+  readonly roles: readonly string[]
+  readonly site?: string
+  /** The host's variables. Omitted when a template prints the whole host. */
+  readonly vars?: DataMap
+}
+
+/** The CEL types of the members of `host`. */
+export const HOST_TYPES = {
+  name: 'string',
+  address: 'string',
+  port: 'int',
+  user: 'string',
+  roles: 'list<string>',
+  site: 'string',
+} as const
+
+/** The CEL types of the members of `machine`, which come from the `os.machine` fact. */
+export const MACHINE_TYPES = {
+  hostname: 'string',
+  distribution: 'string',
+  release: 'string',
+  cpus: 'int',
+  memoryMb: 'int',
+  curl: 'bool',
+  root: 'bool',
+} as const
+
+export function readMachineFacts(host: HostName, facts: Facts): Scope['machine'] {
+  return lookUpAnswer(askMachine(host), facts) ?? undefined
+}
+
+export function toHostView({ name, address, port, user, roles, site }: Host): HostView {
+  return { name, address, port, user, roles, ...(site !== undefined && { site }) }
+}

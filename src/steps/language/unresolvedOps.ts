@@ -1,0 +1,147 @@
+import type { FactRef, Op, Value } from '../../plan/step.ts'
+import type { ActionSpec } from '../../playbook/steps.ts'
+import { askMachine } from '../../catalog/os/facts.ts'
+import type { HostContext } from '../stepKind.ts'
+import { draftStep } from '../kindTable.ts'
+import { DeferredValue } from './data.ts'
+import type { ExpressionLanguage } from './expression.ts'
+import { StepError, UndecidedError } from '../errors.ts'
+import { MACHINE_TYPES } from './scope.ts'
+import { createValueReader } from './reader.ts'
+
+/**
+ * Returns the operations of a step for a host whose facts are unknown, with machine-dependent expressions left unevaluated. The
+ * result is only displayed, for manual use. runbook never runs it.
+ */
+export function draftUnresolvedOps(
+  action: ActionSpec,
+  { host, slug, due, read: { scope } }: HostContext,
+  language: ExpressionLanguage,
+): readonly Op[] {
+  const placeholders = new Placeholders(askMachine(host))
+  const read = createValueReader(placeholders.over(language), scope)
+  const unseen = Object.fromEntries(
+    Object.keys(MACHINE_TYPES).map(name => [name, new DeferredValue(placeholders.mark(`machine.${name}`))]),
+  )
+  const context: HostContext = {
+    host,
+    slug,
+    ...(due && { due }),
+    read: {
+      ...read,
+      unseen,
+      plain(value, path) {
+        const result = read.plain(value, path)
+        // Treat the placeholder like a secret, so that templates can only print it.
+        return typeof result === 'string' && placeholders.isMark(result) ? new DeferredValue(result) : result
+      },
+    },
+  }
+  const hasMode = 'mode' in action
+  return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
+    // Placeholders count as secrets, which makes a file's mode 0600. Restore 0644 unless the file has a real secret.
+    const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
+    return isPublic ? { ...op, mode: '0644' } : op
+  })
+}
+
+function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonly Op[] {
+  const { host, read } = context
+  try {
+    return draftStep(action, context, [action.kind]).run
+  } catch (error) {
+    if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
+  }
+  if (action.kind !== 'template')
+    return [
+      {
+        ask: `By hand on ${host}, with what the machine is: ${JSON.stringify(action)}`,
+        answer: { enum: ['yes'] },
+      },
+    ]
+  const { path, mode = '0644', text, source } = action
+  return [
+    { write: read.text(path, ['path']), content: text, mode },
+    {
+      ask: `By hand on ${host}: fill in what ${source.file} asks of the machine.`,
+      answer: { enum: ['yes'] },
+    },
+  ]
+}
+
+/** Replaces undecidable expressions with tokens that are valid as names and paths, and restores the expressions afterwards. */
+class Placeholders {
+  readonly #sources: { readonly pick: string; readonly fact: FactRef }[] = []
+  readonly #machine: FactRef
+  constructor(machine: FactRef) {
+    this.#machine = machine
+  }
+
+  mark(pick: string, fact = this.#machine): string {
+    return `unseen${this.#sources.push({ pick, fact }) - 1}x0`
+  }
+
+  isMark(text: string): boolean {
+    return /^unseen\d+x0$/.test(text)
+  }
+
+  over(language: ExpressionLanguage): ExpressionLanguage {
+    return {
+      typeOf: source => language.typeOf(source),
+      reads: source => language.reads(source),
+      later: (source, scope) => language.later(source, scope),
+      looped: language,
+      evaluate: (source, scope) => {
+        try {
+          return language.evaluate(source, scope)
+        } catch (error) {
+          if (error instanceof UndecidedError) return this.mark(source.trim(), error.ask)
+          throw error
+        }
+      },
+    }
+  }
+
+  fill(ops: readonly Op[]): readonly Op[] {
+    return ops.map((op): Op => {
+      if ('write' in op) return { ...op, write: this.#text(op.write), content: this.#value(op.content) }
+      if ('ask' in op) return { ...op, ask: this.#text(op.ask) }
+      if (!('exec' in op)) return op
+      const { argv, env, stdin } = op.exec
+      return {
+        ...op,
+        exec: {
+          argv: argv.map(word => this.#value(word)),
+          ...(env !== undefined && {
+            env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, this.#value(value)])),
+          }),
+          ...(stdin !== undefined && { stdin: this.#value(stdin) }),
+        },
+      }
+    })
+  }
+
+  #text(text: string): string {
+    return text.replaceAll(
+      /unseen(\d+)x0/g,
+      (_, index: string) => `\${{ ${this.#sources[Number(index)]?.pick ?? ''} }}`,
+    )
+  }
+
+  /** Turns placeholders into fact references, so that the printed runbook asks the operator for their values. */
+  #value(value: Value): Value {
+    if (typeof value === 'object') {
+      if ('secret' in value && this.isMark(value.secret)) return this.#value(value.secret)
+      return 'join' in value ? joinValues(value.join.map(part => this.#value(part))) : value
+    }
+    const parts = value.split(/unseen(\d+)x0/)
+    return joinValues(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
+  }
+}
+
+function joinValues(parts: readonly Value[]): Value {
+  const flattened = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
+  const nonEmpty = flattened.filter(part => part !== '')
+  const [only = ''] = nonEmpty
+  return nonEmpty.length <= 1 ? only : { join: nonEmpty }
+}

@@ -1,0 +1,303 @@
+import {
+  clearNotesOp,
+  writeNotesOp,
+  noNotePendingCheck,
+  type NoteName,
+  notePendingCheck,
+} from '../../plan/owed.ts'
+import type { Check, Command, HostName, Op, Step } from '../../plan/step.ts'
+import type { CommandLine, DrainSpec, StepSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  drainHostOps,
+  enableHostOps,
+  hostDrainedChecks,
+  isPoolMember,
+} from '../../catalog/loadBalancer/drain.ts'
+import type { HostContext } from '../stepKind.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { type BackendMember, serverStateCheck, setServerState } from './haproxyDrain.ts'
+import { buildCommand } from '../kinds/command.ts'
+import type { StepEntry } from '../entries.ts'
+import type { ExpandedEntry } from '../expand.ts'
+import { stepFinding } from '../pages.ts'
+import { StepError, UndecidedError } from '../errors.ts'
+import { buildSlugs } from './slug.ts'
+import type { ValueReader } from '../language/reader.ts'
+
+/** Step kinds that change nothing, so a host is not drained for them. */
+const PASSIVE_KINDS = ['step.waitFor', 'step.pause']
+
+/** The inputs for draining one host. */
+interface DrainTarget {
+  readonly host: HostName
+  readonly slug: string
+  /** `true` selects the playbook's own `loadBalancer`. */
+  readonly drain: DrainSpec | true
+  readonly topology: Topology
+  readonly read: ValueReader
+  readonly path: ExpandedEntry['path']
+  /** The group's heading in the plan. */
+  readonly section: string
+}
+
+/** Commands that drain a host and bring it back, and the check that it is drained. */
+interface DrainCommands {
+  readonly out: readonly Op[]
+  readonly back: readonly Op[]
+  readonly isOut: readonly Check[]
+  /** A note that records the drained state, for balancers that cannot be queried. */
+  readonly mark?: NoteName
+}
+
+/**
+ * Adds a drain step before and an undrain step after each group with `drain`, for every host that the group changes. Adds
+ * nothing if a drain command is invalid or depends on unknown facts.
+ */
+export function addDrainSteps(
+  expanded: readonly ExpandedEntry[],
+  topology: Topology,
+  readerOn: (group: StepSpec, host: HostName) => ValueReader,
+  reportError: (error: StepError) => void,
+): readonly ExpandedEntry[] {
+  try {
+    return wrapGroupsInDrains(expanded, topology, readerOn)
+  } catch (error) {
+    if (error instanceof StepError) reportError(error)
+    else if (!(error instanceof UndecidedError)) throw error
+    return expanded
+  }
+}
+
+/** Returns the name of a group as used in step ids and notes. */
+function buildGroupSlug(group: StepSpec, outerGroups: readonly StepSpec[]): string {
+  return [...outerGroups.filter(({ uses }) => uses !== undefined), group]
+    .map(({ name }) => buildSlugs([name]).get(name) ?? '')
+    .join('.')
+}
+
+/** @throws UndecidedError, or StepError with a path from the playbook's root */
+function wrapGroupsInDrains(
+  expanded: readonly ExpandedEntry[],
+  topology: Topology,
+  readerOn: (group: StepSpec, host: HostName) => ValueReader,
+): readonly ExpandedEntry[] {
+  const groups = new Set(
+    expanded.flatMap(item => item.groups.filter(({ drain = false }) => hasOneDrainMethod(drain))),
+  )
+  return [...groups].reduce((steps, group) => {
+    const { drain } = group
+    const inside = steps.filter(item => item.groups.includes(group))
+    const [first] = inside
+    const last = inside.at(-1)
+    if (drain === undefined || drain === false || first === undefined || last === undefined) return steps
+    const depth = first.groups.indexOf(group)
+    const path = [...first.path.slice(0, 2 * (depth + 1)), 'drain']
+    const slug = buildGroupSlug(group, first.groups.slice(0, depth))
+    const changingSteps = new Map(group.hosts.map(host => [host, listChangingSteps(inside, host)]))
+    const targets = group.hosts
+      .filter(
+        host =>
+          (changingSteps.get(host) ?? []).length > 0 && (drain !== true || isPoolMember(topology, host)),
+      )
+      .map((host): DrainTarget => {
+        const section = changingSteps.get(host)?.[0]?.section ?? group.name
+        return { host, slug, drain, topology, read: readerOn(group, host), path, section }
+      })
+    const entry = (direction: 'out' | 'back', all: readonly Step[]): ExpandedEntry => ({
+      spec: {
+        name: `${group.name} ${direction}`,
+        hosts: group.hosts,
+        drain,
+        ...(group.before !== undefined && { before: group.before }),
+        ...(group.after !== undefined && { after: group.after }),
+        actions: [],
+      },
+      path: [...path, direction],
+      groups: first.groups.slice(0, depth + 1),
+      name: `${group.name} ${direction}`,
+      items: [],
+      slug: `${slug}-${direction}`,
+      steps: all,
+    })
+    const out = entry(
+      'out',
+      targets.map(target => buildDrainStep(target, changingSteps.get(target.host) ?? [])),
+    )
+    const back = entry('back', targets.map(buildUndrainStep))
+    return steps.flatMap(item => [...(item === first ? [out] : []), item, ...(item === last ? [back] : [])])
+  }, expanded)
+}
+
+function hasOneDrainMethod(drain: DrainSpec | boolean): boolean {
+  if (typeof drain === 'boolean') return drain
+  const { haproxy, out, back } = drain
+  return haproxy === undefined
+    ? out !== undefined && back !== undefined
+    : out === undefined && back === undefined
+}
+
+export function validateDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
+  const { drain, name } = spec
+  if (drain === undefined) return warnOfMissingDrain({ spec, path, groups }, topology)
+  if (drain === false) return []
+  const here = [...path, 'drain']
+  if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host))) {
+    const message = `none of the hosts of '${name}' stands behind a 'loadBalancer' of this playbook`
+    return [
+      stepFinding('RB0903', here, message, 'for another balancer write { on: [HOST], haproxy: BACKEND }'),
+    ]
+  }
+  if (!hasOneDrainMethod(drain))
+    return [
+      stepFinding(
+        'RB0903',
+        here,
+        "'drain' has either 'haproxy', or 'out' and 'back'",
+        'haproxy: the backend that has the hosts; out and back: commands that run on the balancer',
+      ),
+    ]
+  const hasLoop = [...groups, spec].some(({ forEach }) => forEach !== undefined)
+  return hasLoop
+    ? [
+        stepFinding(
+          'RB0903',
+          here,
+          "'drain' and 'forEach' do not go together: each host would leave the balancer for each item",
+          "put the loop into a group inside the one with 'drain'",
+        ),
+      ]
+    : []
+}
+
+/** Reports a rolling group (`atOnce`) without `drain` whose hosts keep receiving traffic while they change. */
+function warnOfMissingDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
+  const { name, atOnce, hosts, steps = [] } = spec
+  if (atOnce === undefined || groups.some(({ drain }) => drain !== undefined)) return []
+  const isPassive = steps.every(
+    ({ actions }) =>
+      actions.length > 0 && actions.every(({ kind }) => PASSIVE_KINDS.includes(`step.${kind}`)),
+  )
+  const members = hosts.filter(host => isPoolMember(topology, host))
+  if (isPassive || members.length === 0) return []
+  const verb = members.length === 1 ? 'stays' : 'stay'
+  const message = `${members.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
+  return [stepFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended")]
+}
+
+function listChangingSteps(inside: readonly ExpandedEntry[], host: HostName): readonly Step[] {
+  return inside
+    .flatMap(({ steps }) => steps)
+    .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
+}
+
+/** Returns the name of the note that marks a host as waiting to be undrained. */
+export function undrainNoteName(playbook: string, slug: string, host: HostName): NoteName {
+  return `${playbook}/${slug}-back@${host}`
+}
+
+function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): Step {
+  const { host, topology, slug } = target
+  const owed = undrainNoteName(topology.name, slug, host)
+  const { out, isOut, mark } = buildDrainCommands(target)
+  return {
+    ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
+    goal: isOut,
+    run: [writeNotesOp('out', [owed]), ...out, ...(mark === undefined ? [] : [writeNotesOp('out', [mark])])],
+    leaves: [notePendingCheck(host, owed)],
+    // A step without a goal always runs, so the drain is conditional only if every step has a goal.
+    ...(changingSteps.every(({ goal }) => goal.length > 0) && {
+      onlyFor: changingSteps.flatMap(({ goal }) => goal),
+    }),
+    undo: { goal: [], run: [], withinSeconds: 0 },
+  }
+}
+
+function buildUndrainStep(target: DrainTarget): Step {
+  const { host, topology, slug } = target
+  const owed = undrainNoteName(topology.name, slug, host)
+  const { back, mark } = buildDrainCommands(target)
+  const change = {
+    goal: [noNotePendingCheck(host, owed)],
+    run: [...back, ...(mark === undefined ? [] : [clearNotesOp(host, mark)]), clearNotesOp(host, owed)],
+    withinSeconds: 10,
+  }
+  return {
+    ...buildCommonFields(target, 'back', `Put ${host} back into ${describeBalancer(target)}`),
+    ...change,
+    undo: change,
+  }
+}
+
+function describeBalancer({ drain, topology }: DrainTarget): string {
+  if (drain === true) {
+    const { loadBalancer: managed } = topology
+    return `the balancer on ${managed?.kind === 'external' ? managed.host : (managed?.hosts ?? []).join(', ')}`
+  }
+  const on = drain.on.filter(host => topology.hosts[host] !== undefined).join(', ')
+  return drain.haproxy === undefined ? `the balancer on ${on}` : `${drain.haproxy} on ${on}`
+}
+
+function buildCommonFields(
+  { host, slug, section }: DrainTarget,
+  direction: 'out' | 'back',
+  title: string,
+): Omit<Step, 'goal' | 'run' | 'withinSeconds'> & Pick<Step, 'withinSeconds'> {
+  return {
+    id: `steps.drain@${host}:${slug}-${direction}`,
+    kind: 'steps.drain',
+    title,
+    section,
+    host,
+    needs: [],
+    requires: [],
+    during: [],
+    risk: 'none',
+    touches: {},
+    inDoubt: 'repeat',
+    takes: { p50Seconds: 3, p90Seconds: 30 },
+    withinSeconds: 10,
+  }
+}
+
+function buildDrainCommands(target: DrainTarget): DrainCommands {
+  const { host, slug, drain, topology, read, path } = target
+  const mark = `${topology.name}/${slug}-out@${host}`
+  if (drain === true) {
+    const [out, back, isOut] = [
+      drainHostOps(topology, host),
+      enableHostOps(topology, host),
+      hostDrainedChecks(topology, host),
+    ]
+    return isOut.length > 0
+      ? { out, back, isOut }
+      : { out, back, isOut: [notePendingCheck(host, mark)], mark }
+  }
+  const { on, haproxy, out, back } = drain
+  if (haproxy !== undefined) {
+    const member: BackendMember = {
+      backend: haproxy,
+      server: host,
+      address: topology.hosts[host]?.address ?? host,
+    }
+    return {
+      out: on.map(balancer => setServerState(balancer, 'drain', member)),
+      back: [
+        ...on.map(balancer => setServerState(balancer, 'ready', member)),
+        { await: on.map(balancer => serverStateCheck(balancer, member, { up: true })), withinSeconds: 300 },
+      ],
+      isOut: on.map(balancer => serverStateCheck(balancer, member, { out: true })),
+    }
+  }
+  const context: HostContext = { host, slug, read }
+  const runOnBalancers = (line: CommandLine | undefined, key: string): readonly Op[] => {
+    const exec: Command = buildCommand(line ?? {}, {}, context, [...path, key])
+    return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: 120 }))
+  }
+  return {
+    out: runOnBalancers(out, 'out'),
+    back: runOnBalancers(back, 'back'),
+    isOut: [notePendingCheck(host, mark)],
+    mark,
+  }
+}

@@ -1,0 +1,116 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, HostName, Op } from '../../plan/step.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { textArg } from '../../catalog/os/text.ts'
+import { parseScriptCall } from '../stepKind.ts'
+import { editStepState, readStepState } from '../kinds/simulatedState.ts'
+
+/** A host in a backend of an HAProxy that runbook does not manage. The server is matched by name or address. */
+export interface BackendMember {
+  readonly backend: string
+  readonly server: HostName
+  readonly address: string
+}
+
+/**
+ * Finds the matching servers. Arguments: backend, server, address. Tries the admin sockets of runbook, Debian and Red Hat.
+ * Columns of `show servers state` [HAProxy management guide]: 4 name, 5 address, 6 operational state (2 is up), 7
+ * administrative state (0 is none).
+ */
+const FIND_SERVERS = `for sock in /var/lib/haproxy/runbook.sock /run/haproxy/admin.sock /var/lib/haproxy/stats; do [ ! -S "$sock" ] || break; done
+command -v socat >/dev/null || { echo 'socat is not installed on this host' >&2; exit 3; }
+say() { echo "$1" | socat -t5 - "UNIX-CONNECT:$sock"; }
+known=$(say "show servers state $1") || exit 3
+servers=$(printf '%s\\n' "$known" | awk -v name="$2" -v address="$3" '$4 == name || $5 == address { print $4, $6, $7 }')`
+const STATE_SCRIPT = `${FIND_SERVERS}
+printf '%s\\n' "$servers" end`
+const STATE_SCRIPT_NAME = 'runbook-step-balancer'
+
+/**
+ * Drains or enables a server. Arguments: `drain` or `ready`, backend, server, address. Draining waits up to 30 s for open
+ * sessions. HAProxy replies with an empty line on success.
+ */
+const SET_STATE_SCRIPT = `state=$1
+shift
+${FIND_SERVERS}
+[ -n "$servers" ] || { echo "the balancer has no server $2 ($3) in $1" >&2; exit 1; }
+set -- "$1" $(printf '%s\\n' "$servers" | cut -d' ' -f1)
+backend=$1
+shift
+for server do
+  said=$(say "set server $backend/$server state $state") || exit
+  [ -z "$said" ] || { echo "$backend/$server: $said" >&2; exit 1; }
+done
+[ "$state" = drain ] || exit 0
+tries=0
+for server do
+  while [ "$tries" -lt 30 ] && [ "$(say 'show stat -1 4 -1' | awk -F, -v p="$backend" -v s="$server" '$1 == p && $2 == s { print $5 }')" != 0 ]; do
+    tries=$((tries + 1))
+    sleep 1
+  done
+done`
+const SET_STATE_SCRIPT_NAME = 'runbook-step-balancer-turn'
+
+export const balancerFact: Fact<{ readonly out: boolean; readonly up: boolean }> = {
+  name: 'step.balancer',
+  about:
+    'Whether HAProxy sends requests to args {server, address} in args {backend}: null if it has no such server, or {out, up}. out: drained or in maintenance.',
+  scope: 'cluster',
+  probe: args => ({
+    argv: [
+      'sh',
+      '-c',
+      STATE_SCRIPT,
+      STATE_SCRIPT_NAME,
+      ...['backend', 'server', 'address'].map(name => textArg(args, name)),
+    ],
+  }),
+  parse({ code, stdout }) {
+    const lines = stdout.split('\n').filter(line => line !== '')
+    if (code !== 0 || lines.at(-1) !== 'end') return undefined
+    const servers = lines.slice(0, -1).map(line => line.split(' '))
+    if (servers.length === 0) return null
+    return {
+      out: servers.every(([, , state]) => state !== '0'),
+      up: servers.every(([, running, state]) => running === '2' && state === '0'),
+    }
+  },
+}
+
+/** Returns a check that the HAProxy on host `on` reports the member as drained (`out`) or healthy (`up`). */
+export function serverStateCheck(
+  on: HostName,
+  member: BackendMember,
+  is: { readonly [state: string]: boolean },
+): Check {
+  return { fact: balancerFact.name, host: on, args: { ...member }, is }
+}
+
+export function setServerState(
+  on: HostName,
+  state: 'drain' | 'ready',
+  { backend, server, address }: BackendMember,
+): Op {
+  return {
+    exec: { argv: ['sh', '-c', SET_STATE_SCRIPT, SET_STATE_SCRIPT_NAME, state, backend, server, address] },
+    timeoutSeconds: 60,
+    on,
+  }
+}
+
+/** Simulates an HAProxy that knows every server and remembers which ones are drained. */
+export const simulateExternalHaproxy: CommandModel = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === STATE_SCRIPT_NAME) {
+    const [backend = '', server = ''] = script.words
+    const isOut = readStepState(estate, host).drained?.includes(`${backend}/${server}`) === true
+    return exit(0, `${server} 2 ${isOut ? '8' : '0'}\nend\n`)
+  }
+  if (script?.name !== SET_STATE_SCRIPT_NAME) return undefined
+  const [state, backend = '', server = ''] = script.words
+  const simulated = editStepState(estate, host)
+  const others = (simulated.drained ?? []).filter(entry => entry !== `${backend}/${server}`)
+  simulated.drained = state === 'drain' ? [...others, `${backend}/${server}`].sort() : others
+  return exit(0)
+}

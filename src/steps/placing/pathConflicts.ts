@@ -1,0 +1,88 @@
+import type { Finding } from '../../plan/finding.ts'
+import type { Check } from '../../plan/step.ts'
+import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
+import type { ExpandedEntry } from '../expand.ts'
+import { stepFinding } from '../pages.ts'
+
+/** The state that a step wants a path to have. */
+interface PathGoal extends Pick<Check, 'host' | 'is'> {
+  readonly entry: ExpandedEntry
+  readonly path: string
+}
+
+const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target'] as const
+
+const PATH_FACTS: ReadonlySet<string> = new Set([
+  'step.path',
+  'step.file',
+  'step.same',
+  'step.link',
+  'step.there',
+  'step.unpacked',
+  'step.git',
+])
+
+/**
+ * Reports steps that set different attributes on one path, or that remove what another step creates. These are only warnings,
+ * because a temporary file may be created and removed on purpose.
+ */
+export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const goals = expanded.flatMap(listPathGoals)
+  return [...findAttributeConflicts(goals), ...findRemovalConflicts(goals)].map(finding => ({
+    ...finding,
+    severity: 'warning',
+  }))
+}
+
+function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
+  // A step with `onChange` does not run on every apply.
+  if (entry.spec.onChange !== undefined) return []
+  return entry.steps.flatMap(({ goal }) =>
+    goal.flatMap(({ fact, host, args, is }): readonly PathGoal[] => {
+      const path = getProperty(args, 'path')
+      return PATH_FACTS.has(fact) && typeof path === 'string'
+        ? [{ entry, host, path: path.replace(/(?<=.)\/$/, ''), is }]
+        : []
+    }),
+  )
+}
+
+function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] {
+  const first = new Map<string, PathGoal>()
+  const found = new Map<ExpandedEntry, Finding>()
+  for (const pathGoal of goals)
+    for (const attribute of PATH_ATTRIBUTES) {
+      const { entry, host, path, is } = pathGoal
+      const value = getProperty(is, attribute)
+      if (value === undefined) continue
+      const key = JSON.stringify([host, path, attribute])
+      const before = first.get(key)
+      const other = getProperty(before?.is, attribute)
+      if (before === undefined) first.set(key, pathGoal)
+      else if (before.entry !== entry && other !== value && !found.has(entry)) {
+        const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
+        found.set(entry, stepFinding('RB0916', entry.path, message, 'set it in one step only'))
+      }
+    }
+  return [...found.values()]
+}
+
+function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
+  const keyOf = (host: string, path: string): string => `${host} ${path}`
+  const removals = new Map(
+    goals.filter(({ is }) => is === null).map(pathGoal => [keyOf(pathGoal.host, pathGoal.path), pathGoal]),
+  )
+  const found = new Map<ExpandedEntry, Finding>()
+  if (removals.size === 0) return []
+  for (const { entry, host, path, is } of goals) {
+    if (is === null) continue
+    for (let ancestor = path; ancestor !== ''; ancestor = ancestor.slice(0, ancestor.lastIndexOf('/'))) {
+      const remover = removals.get(keyOf(host, ancestor))
+      if (remover === undefined || found.has(remover.entry)) continue
+      const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
+      const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
+      found.set(remover.entry, stepFinding('RB0916', remover.entry.path, message, help))
+    }
+  }
+  return [...found.values()]
+}

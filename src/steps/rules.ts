@@ -1,0 +1,365 @@
+import { lookUpAnswer, factQuery, type Facts } from '../plan/fact.ts'
+import type { Finding } from '../plan/finding.ts'
+import type { Check } from '../plan/step.ts'
+import type { StepSpec } from '../playbook/steps.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { getProperty, textArg } from '../catalog/os/text.ts'
+import { serviceFact } from '../catalog/os/facts.ts'
+import { readFactValues, findFactErrors } from './language/playbookFacts.ts'
+import { validateDrain } from './placing/drain.ts'
+import { type StepEntry, listStepEntries, listGroupEntries, groupsInSameFile } from './entries.ts'
+import { type ExpressionLanguage, getUntypedLanguage } from './language/expression.ts'
+import {
+  getPlaybookLanguage,
+  listVarSets,
+  type ExpandedEntry,
+  type Expansion,
+  expandSteps,
+  findingKey,
+} from './expand.ts'
+import { StepError } from './errors.ts'
+import { findUnpinnedBranch } from './kinds/git.ts'
+import { HostScopes } from './language/hostScopes.ts'
+import { validateOnChange } from './placing/onChange.ts'
+import { stepFinding } from './pages.ts'
+import { findBareReference, createNameResolver } from './language/missingDollar.ts'
+import { findUnderstatedRisk } from './kinds/risk.ts'
+import { findLineConflicts } from './placing/lineConflicts.ts'
+import { findPathConflicts } from './placing/pathConflicts.ts'
+import { hasStepTools } from './language/interpreters.ts'
+import { hasExpression } from './language/variables.ts'
+import { withErrorPath, splitExpressions } from './language/reader.ts'
+
+type Path = StepError['path']
+
+/** Keys whose values only root can read on the host, and which may therefore contain secrets. */
+const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
+  /^command\.(env\.|stdin$)/,
+  /^file\.content$/,
+  /^template\.variables\./,
+  /^user\.password$/,
+]
+
+/** Validates the playbook's steps without contacting a host. Returns nothing until the interpreters are loaded. */
+export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
+  const steps = topology.steps ?? []
+  if (steps.length === 0 || !hasStepTools()) return []
+  const entries = listStepEntries(steps)
+  const nameErrors = [...findInvalidNames(topology), ...findBareReferences(entries, topology)]
+  if (nameErrors.length > 0) return nameErrors
+  const factErrors = findFactErrors(topology)
+  if (factErrors.length > 0)
+    return factErrors.map(error => stepFinding(error.code, error.path, error.message, error.help))
+  const language = getPlaybookLanguage(topology)
+  const groups = listGroupEntries(steps)
+  const typeErrors = [...groups, ...entries].flatMap(entry => typeCheckStep(entry, language))
+  const reported = new Set(typeErrors.map(({ path }) => pathKey(path)))
+  // Expanding the steps finds the type errors again, so drop the duplicates.
+  const expansion = expandSteps(topology, new Map())
+  const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(pathKey(path)))
+  return [
+    ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path)),
+    ...groups.flatMap(({ spec, path }) => validateGroupKeys(spec, path)),
+    ...groups.flatMap(group => validateDrain(group, topology)),
+    ...findIdCollisions(expansion.made),
+    ...entries.flatMap(entry => validateOnChange(entry, entries)),
+    ...entries.flatMap(findUnderstatedRisk),
+    ...typeErrors,
+    ...expansionErrors,
+    ...findInvalidVariables(topology).filter(
+      finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
+    ),
+    ...findConflicts(expansion),
+  ]
+}
+
+/** Reports steps that undo each other on every apply. Conditional steps are skipped, because they may apply to different hosts. */
+function findConflicts({ made: expanded, undecided }: Expansion): readonly Finding[] {
+  const undecidedPaths = new Set(undecided.map(({ path }) => pathKey(path)))
+  const unconditional = expanded.filter(
+    entry =>
+      !undecidedPaths.has(pathKey(entry.path)) &&
+      entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
+  )
+  const conflicts = [
+    ...findContentConflicts(unconditional),
+    ...findLineConflicts(unconditional),
+    ...findPathConflicts(unconditional),
+  ]
+  // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
+  const reported = new Set<string>()
+  return conflicts.filter(finding => !reported.has(findingKey(finding)) && reported.add(findingKey(finding)))
+}
+
+function findContentConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const first = new Map<string, { readonly entry: ExpandedEntry; readonly text: string }>()
+  const found = new Map<ExpandedEntry, Finding>()
+  for (const entry of expanded)
+    for (const { host, run } of entry.steps)
+      for (const op of run) {
+        if (!('write' in op)) continue
+        const path = op.replaces ?? op.write
+        const [place, text] = [`${host} ${path}`, JSON.stringify(op.content)]
+        const before = first.get(place)
+        if (before === undefined) first.set(place, { entry, text })
+        else if (before.text !== text && before.entry !== entry && !found.has(entry)) {
+          const message = `it writes another text to ${path} than '${before.entry.spec.name}': each apply would change the file twice`
+          found.set(entry, stepFinding('RB0916', entry.path, message, 'write the file in one step'))
+        }
+      }
+  return [...found.values()]
+}
+
+function pathKey(path: Path): string {
+  return JSON.stringify(path)
+}
+
+/** Reports `{{ name }}` without the `$`, which would reach the host unevaluated. */
+function findBareReferences(entries: readonly StepEntry[], topology: Topology): readonly Finding[] {
+  return entries.flatMap(entry => {
+    const meaning = createNameResolver(entry, topology)
+    return entry.spec.actions
+      .flatMap(action => collectStrings(action, [action.kind]))
+      .flatMap(([text, here]) => {
+        const bare = findBareReference(text, meaning)
+        if (bare === undefined) return []
+        const { words, meant } = bare
+        const message = `'${words}' is no expression and would stay as it is`
+        const help = `write \${{ ${meant} }}, or \${{ "${words}" }} where another program reads it`
+        const found = stepFinding('RB0907', [...entry.path, ...here], message, help)
+        // Only a warning unless it is `vars.NAME`, because other programs use the same syntax.
+        return [/^\{\{ *vars\.\w+ *\}\}$/.test(words) ? found : { ...found, severity: 'warning' }]
+      })
+  })
+}
+
+function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly Finding[] {
+  const sections: readonly (readonly [Path, object])[] = [
+    [['facts'], facts],
+    [['vars'], vars],
+    ...Object.entries(hostVars).map(([host, values]) => [['hosts', host, 'vars'], values] as const),
+  ]
+  return sections.flatMap(([path, values]) =>
+    Object.keys(values)
+      .filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
+      .map(name =>
+        stepFinding(
+          'RB0907',
+          [...path, name],
+          `'${name}' cannot be the name of a ${path[0] === 'facts' ? 'fact' : 'variable'}`,
+          'letters, digits and _',
+        ),
+      ),
+  )
+}
+
+/** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
+function findInvalidVariables(topology: Topology): readonly Finding[] {
+  if (!listVarSets(topology).some(hasExpression)) return []
+  const scopes = new HostScopes(topology, new Map(), host => readFactValues(topology, host, new Map()))
+  const found = new Map<string, Finding>()
+  for (const host of Object.keys(topology.hosts))
+    for (const error of scopes.of(host).failed?.values() ?? []) {
+      if (!(error instanceof StepError) || error.where === undefined || error.code === 'RB0905') continue
+      found.set(pathKey(error.where), stepFinding(error.code, error.where, error.message, error.help))
+    }
+  return [...found.values()]
+}
+
+/** Returns the findings that depend on the hosts' answers, including steps that are undecided because a host did not answer. */
+export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
+  if ((topology.steps ?? []).length === 0) return []
+  const { made: expanded, findings: errors, undecided } = expandSteps(topology, facts)
+  const hostFindings = expanded.flatMap(({ path, steps }) =>
+    steps.flatMap(({ goal, host }) =>
+      goal.flatMap(check => [
+        ...checkUnitCanBeEnabled(check, path, host, facts),
+        ...findUnpinnedBranch(check, path),
+      ]),
+    ),
+  )
+  const staticErrors = new Set(expandSteps(topology, new Map()).findings.map(findingKey))
+  const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)
+  const unanswered = undecided
+    .filter(({ host }) => chosen.includes(host))
+    .map(({ path, host, asked, why }) => {
+      const help = chosen.includes(asked)
+        ? `see that ${asked} answers, then plan again`
+        : `--only leaves ${asked} out, which has to answer: name it too`
+      return { ...stepFinding('RB0909', path, `${why}, and it did not say`, help), host }
+    })
+  return [...errors.filter(finding => !staticErrors.has(findingKey(finding))), ...unanswered, ...hostFindings]
+}
+
+function checkUnitCanBeEnabled(check: Check, path: Path, host: string, facts: Facts): readonly Finding[] {
+  if (check.fact !== 'os.service' || getProperty(check.is, 'enabled') !== true) return []
+  const unit = textArg(check.args, 'name')
+  const state = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
+  if (state === undefined) return []
+  // `systemctl disable` does nothing to a static unit, but removes an init script from the boot sequence.
+  const [why, help] =
+    state === 'generated'
+      ? ['it has no unit file of its own', "write one for it; 'enabled: false' would take it out of the boot"]
+      : ['other units start it', "write 'enabled: false'"]
+  const message = `${unit} is ${state} on ${host}: it cannot be enabled, ${why}`
+  return [{ ...stepFinding('RB0915', [...path, 'service'], message, help), host }]
+}
+
+/** Reports step names that give an empty id or the id of another step. */
+function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const bySlug = new Map<string, ExpandedEntry>()
+  const reported = new Set<StepSpec>()
+  return expanded.flatMap(entry => {
+    const { name, slug, path } = entry
+    const here = [...path, 'name']
+    if (slug === '') {
+      const message = `'${name}' has no letter and no digit, of which the step's id is made`
+      return [stepFinding('RB0902', here, message, 'add a word')]
+    }
+    const earlier = bySlug.get(slug)
+    if (earlier === undefined) {
+      bySlug.set(slug, entry)
+      return []
+    }
+    const at = entry.groups.findIndex((group, i) => group.uses !== undefined && group !== earlier.groups[i])
+    const usesGroup = entry.groups[at]
+    if (usesGroup !== undefined) {
+      // Every step of a file that is used twice collides. Report the `uses` once instead.
+      if (reported.has(usesGroup)) return []
+      reported.add(usesGroup)
+      const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`
+      const help = "give this one a 'name' of its own"
+      return [stepFinding('RB0902', [...path.slice(0, 2 * (at + 1)), 'name'], message, help)]
+    }
+    const message =
+      earlier.name === name
+        ? `a step before it is called '${earlier.name}' already`
+        : `'${earlier.name}' before it comes to the same id: only letters and digits count`
+    return [stepFinding('RB0902', here, message, 'give it a name of its own')]
+  })
+}
+
+/** Reports keys on a group that are only valid on a single step. */
+function validateGroupKeys(spec: StepSpec, path: Path): readonly Finding[] {
+  const { name, actions, whole = [] } = spec
+  const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(name => spec[name] !== undefined)
+  const key = [...actions, ...whole][0]?.kind ?? stepOnlyKey
+  if (key === undefined) return []
+  return [
+    stepFinding(
+      'RB0901',
+      [...path, key],
+      `'${name}' has steps, and '${key}' besides`,
+      `write '${key}' on one of its steps`,
+    ),
+  ]
+}
+
+function validateStepShape(spec: StepSpec, path: Path): readonly Finding[] {
+  const found: Finding[] = []
+  const report = (code: string, keys: Path, message: string, help?: string) =>
+    found.push(stepFinding(code, [...path, ...keys], message, help))
+  const kinds = [...spec.actions, ...(spec.whole ?? [])].map(({ kind }) => kind)
+  const [action] = spec.actions
+  if (kinds.length === 0)
+    report(
+      'RB0901',
+      [],
+      `step '${spec.name}' does nothing`,
+      'name one action, as in file, command or package',
+    )
+  else if (kinds.length > 1)
+    report(
+      'RB0901',
+      [kinds[1] ?? ''],
+      `step '${spec.name}' has ${kinds.length} actions: ${kinds.join(', ')}`,
+      'write a separate step for each',
+    )
+  for (const key of ['atOnce', 'mayFail', 'drain'] as const)
+    if (spec[key] !== undefined)
+      report('RB0903', [key], `'${key}' goes with 'steps'`, 'put the steps that it is meant for into a group')
+  if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
+  if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
+    report(
+      'RB0919',
+      ['download'],
+      `nothing tells whether '${spec.name}' fetches what is meant`,
+      "add 'sha256'",
+    )
+  const isOpaque =
+    action?.kind === 'command' &&
+    spec.onChange === undefined &&
+    action.goal === undefined &&
+    action.creates === undefined &&
+    action.unless === undefined
+  if (isOpaque)
+    report(
+      'RB0913',
+      ['command'],
+      `nothing tells whether '${spec.name}' is needed: opaque, runs every time`,
+      "add 'goal', 'creates' or 'unless'",
+    )
+  return found
+}
+
+function typeCheckStep({ spec, path, groups }: StepEntry, plain: ExpressionLanguage): readonly Finding[] {
+  const isLooped = [...groupsInSameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
+  const base = groups.some(({ uses }) => uses !== undefined) ? getUntypedLanguage() : plain
+  const language = isLooped ? base.looped : base
+  const found: Finding[] = []
+  const check = (here: Path, validate: () => void): void => {
+    try {
+      withErrorPath(here, validate)
+    } catch (error) {
+      if (!(error instanceof StepError)) throw error
+      found.push(stepFinding(error.code, error.path, error.message, error.help))
+    }
+  }
+  const { when } = spec
+  if (when !== undefined) {
+    const here = [...path, 'when']
+    check(here, () => {
+      if (when.includes('${{'))
+        throw new StepError(
+          'RB0904',
+          here,
+          "'when' is an expression as it is, without ${{ }}",
+          'delete ${{ and }}',
+        )
+      const type = language.typeOf(when)
+      if (type !== 'bool' && type !== 'dyn')
+        throw new StepError('RB0904', here, `'${when}' is no condition but gives ${type}`)
+    })
+  }
+  for (const action of spec.actions) {
+    for (const [words, here] of collectStrings(action, [action.kind])) {
+      const full = [...path, ...here]
+      check(full, () => {
+        for (const piece of splitExpressions(words, full)) {
+          if (typeof piece === 'string' || (here[1] === 'validate' && piece.expression === 'file')) continue
+          const type = language.typeOf(piece.expression)
+          if (type.includes('Secret') && !KEYS_ALLOWING_SECRETS.some(place => place.test(here.join('.'))))
+            throw new StepError(
+              'RB0906',
+              full,
+              'a secret is not allowed here, because others could see it',
+              "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables",
+            )
+        }
+      })
+    }
+  }
+  return found
+}
+
+/** Returns every string of an action with its key path, except the text of a template file. */
+function collectStrings(value: unknown, path: Path): readonly (readonly [string, Path])[] {
+  if (typeof value === 'string') return [[value, path]]
+  if (typeof value !== 'object' || value === null) return []
+  if (Array.isArray(value)) return value.flatMap((child, i) => collectStrings(child, [...path, i]))
+  return Object.entries(value).flatMap(([key, child]) =>
+    path[0] === 'template' && path.length === 1 && key === 'text'
+      ? []
+      : collectStrings(child, [...path, key]),
+  )
+}

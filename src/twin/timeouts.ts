@@ -1,0 +1,62 @@
+import { type Connect, type Session, TIMED_OUT } from '../hosts/session.ts'
+import type { Exit } from '../plan/fact.ts'
+import type { CallCounter } from './faults.ts'
+
+/** A fault that makes the remote call with index `at` time out. */
+export interface TimeoutFault {
+  readonly at: number
+  readonly kind: 'timed-out'
+}
+
+const commandTimeoutResult: Exit = {
+  code: TIMED_OUT,
+  stdout: '',
+  stderr: 'stopped at its time limit',
+  timedOut: true,
+}
+const probeTimeoutResult: Exit = {
+  code: undefined,
+  stdout: '',
+  stderr: 'the question was not answered in time',
+}
+
+/**
+ * Wraps `connect` so that the selected call times out. A slow command is stopped halfway. An instant command takes
+ * effect but is still reported as timed out. File transfers are counted but never time out.
+ */
+export function injectTimeout(connect: Connect, calls: CallCounter, fault: TimeoutFault): Connect {
+  const isDue = (): boolean => calls.count++ === fault.at
+  return async host => {
+    const session = await connect(host)
+    const wrapped: Session = {
+      async probe(lines, options) {
+        calls.probes.add(calls.count)
+        return isDue() ? lines.map(() => probeTimeoutResult) : session.probe(lines, options)
+      },
+      async exec(line, options) {
+        if (!isDue()) return session.exec(line, options)
+        const exit = await session.exec(line, { ...options, timeoutMs: 1 })
+        return exit.timedOut === true ? exit : commandTimeoutResult
+      },
+      write(...file) {
+        calls.count += 1
+        return session.write(...file)
+      },
+      ...(session.read && {
+        read(...piece: Parameters<NonNullable<Session['read']>>) {
+          calls.probes.add(calls.count)
+          calls.count += 1
+          return session.read?.(...piece) ?? Promise.resolve(undefined)
+        },
+      }),
+      ...(session.take && {
+        take(...piece: Parameters<NonNullable<Session['take']>>) {
+          calls.count += 1
+          return session.take?.(...piece) ?? Promise.resolve(commandTimeoutResult)
+        },
+      }),
+      close: () => session.close(),
+    }
+    return wrapped
+  }
+}

@@ -1,0 +1,115 @@
+import type { Fact } from '../plan/fact.ts'
+import { estimateStepDuration } from '../plan/pace.ts'
+import { showCheck, showCommand, showOp } from '../plan/show.ts'
+import type { Check, Step } from '../plan/step.ts'
+import * as overview from './overview.ts'
+import { formatApproxDuration, pluralize } from './layout.ts'
+import { chooseFence } from './markdownText.ts'
+import { renderMarkdownTable } from './markup.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
+import type { PlanReport } from './text.ts'
+
+/** Fact definitions by name. They provide the commands that an operator runs to check a step by hand. */
+export type FactDefinitions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
+
+/** Renders the plan as a Markdown checklist for manual execution, with preconditions, commands and checks per step. */
+export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinitions): string {
+  const report = escapeReportForDisplay(rawReport)
+  const pending = overview.listPendingSteps(report)
+  const hosts = Object.values(report.plan.hosts)
+  return [
+    `# ${report.plan.name}: runbook on paper`,
+    '',
+    `Plan \`${report.digest}\`. ${overview.describePlanSource(report)}. ${pluralize(pending.length, 'step')}.`,
+    '',
+    'Do the steps in this order, one at a time. Look first: a step whose end already holds is done. Stop when something is not',
+    'as it says. `secret://…` is a secret to fetch from where it is kept; `fact://…` is what the question of that name answers.',
+    '',
+    '## Hosts',
+    '',
+    ...renderMarkdownTable(
+      ['host', 'address', 'user', 'roles'],
+      hosts.map(({ name, address, port, user, roles }) => [
+        name,
+        port === 22 ? address : `${address}:${port}`,
+        user,
+        roles.join(', '),
+      ]),
+    ),
+    ...pending.flatMap(step => renderManualStep(report, step, facts)),
+  ]
+    .join('\n')
+    .concat('\n')
+}
+
+/**
+ * Omits the internal 'step.decided' check, which blocks steps for hosts that were not inspected. If the goal contains
+ * that check, the real goal is unknown and is omitted too.
+ */
+export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
+  const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
+  return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }
+}
+
+function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions): readonly string[] {
+  const needed = overview
+    .describeRunCondition(report, step)
+    .replace(/^only /, '')
+    .replace(/^owed/, 'as it is owed')
+  const { goal, requires } = getManualChecks(step)
+  return [
+    '',
+    `## ${overview.getStepNumber(report, step)}. ${step.title}`,
+    '',
+    `On **${step.host}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. \`${step.id}\``,
+    ...(step.needs.length === 0
+      ? []
+      : [
+          `After ${overview.formatDependencies(
+            report,
+            step,
+            id => `\`${id}\``,
+            title => title,
+          )}.`,
+        ]),
+    ...(needed === '' ? [] : [`Needed ${needed}${goal.length === 0 ? '' : ': look at its end first'}.`]),
+    ...renderChecklist('Begin only when', requires, facts),
+    ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
+    ...step.run.flatMap(op => {
+      const on = 'await' in op || 'ask' in op ? step.host : (op.on ?? step.host)
+      const instruction =
+        'write' in op ? `${showOp(op)}, content:\n${formatFileContent(op.content)}` : showOp(op)
+      return [`- [ ] on ${on}`, '', ...renderIndentedCode(instruction), '']
+    }),
+    ...renderChecklist('Done when', goal, facts),
+  ]
+}
+
+function formatFileContent(value: Parameters<typeof showCommand>[0]['argv'][number]): string {
+  return showCommand({ argv: [], stdin: value }).replace(/^ ?<<< /, '')
+}
+
+function renderChecklist(title: string, items: readonly Check[], facts: FactDefinitions): readonly string[] {
+  if (items.length === 0) return []
+  return [
+    '',
+    `${title}:`,
+    '',
+    ...items.flatMap(check => {
+      const probe = facts.get(check.fact)?.probe(check.args)
+      return [
+        `- [ ] \`${showCheck(check)}\`, asked on ${check.host} by`,
+        '',
+        ...renderIndentedCode(
+          probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe),
+        ),
+        '',
+      ]
+    }),
+  ]
+}
+
+function renderIndentedCode(body: string): readonly string[] {
+  const ticks = chooseFence(body)
+  return [`${ticks}sh`, ...body.split('\n'), ticks].map(line => `  ${line}`)
+}

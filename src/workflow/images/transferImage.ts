@@ -1,0 +1,166 @@
+import { createHash } from 'node:crypto'
+import { PassThrough, type Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { RegistryError } from '../../run/images.ts'
+import { forEachConcurrently } from './concurrency.ts'
+import {
+  getManifestRejectionAdvice,
+  computeManifestDigest,
+  type Part,
+  listManifestParts,
+} from './manifest.ts'
+import type { Registry } from './registry.ts'
+
+/** Number of layers of one image that are copied in parallel. */
+const PARALLEL_LAYERS = 3
+/** Maximum number of attempts per layer upload. */
+const MAX_UPLOAD_ATTEMPTS = 4
+/** Number of layer locations to cache for cross-repository mounts. */
+const MAX_CACHED_LAYERS = 50_000
+/** Maximum nesting depth of manifest lists. */
+const MAX_MANIFEST_DEPTH = 4
+
+/** Thrown if an image is incomplete or corrupt in the source registry. */
+export class IncompleteImageError extends Error {
+  override readonly name = 'NotWhole'
+}
+
+/** Copies single images from one registry to another. */
+export interface ImageTransfer {
+  /** Uploads the layers that the target registry lacks, then the image's manifest. */
+  readonly image: (repository: string, reference: string, digest: string) => Promise<void>
+  readonly sentBytes: () => number
+}
+
+export function createImageTransfer(from: Registry, into: Registry): ImageTransfer {
+  let sent = 0
+  /** Repositories that have been created in the target registry. */
+  const prepared = new Map<string, Promise<void>>()
+  /** Maps a layer digest to a target repository that already has the layer. */
+  const layerLocations = new Map<string, Promise<string | undefined>>()
+
+  const prepare = (repository: string): Promise<void> => {
+    const known = prepared.get(repository) ?? into.prepare(repository)
+    prepared.set(repository, known)
+    return known
+  }
+  const blob = async (repository: string, part: Part): Promise<void> => {
+    const { digest } = part
+    const before = layerLocations.get(digest)
+    const transfer = (async () => {
+      // Wait for any upload of the same layer that is already in progress.
+      const place = await before
+      if (place === repository || (await into.hasBlob(repository, digest))) return repository
+      if (place !== undefined && (await into.mount(repository, digest, place))) return repository
+      await send(repository, part)
+      return repository
+    })()
+    layerLocations.delete(digest)
+    layerLocations.set(
+      digest,
+      transfer.catch(() => undefined),
+    )
+    const [oldest] = layerLocations.keys()
+    if (layerLocations.size > MAX_CACHED_LAYERS && oldest !== undefined) layerLocations.delete(oldest)
+    await transfer
+  }
+  const send = async (repository: string, { digest, isForeign }: Part): Promise<void> => {
+    for (let left = MAX_UPLOAD_ATTEMPTS - 1; ; left--) {
+      const download = await from.blob(repository, digest)
+      if (download === null) {
+        if (isForeign) return
+        throw new IncompleteImageError(`${from.host} does not have its layer ${digest}`)
+      }
+      const measured = measureStream(download.body)
+      try {
+        await into.upload(repository, digest, measured.body, download.bytes)
+        sent += measured.bytes()
+        return
+      } catch (error) {
+        download.body.destroy()
+        const broken = measured.broken()
+        // If the downloaded bytes do not match the digest, the source registry is at fault.
+        if (measured.isWhole(download.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
+          throw new IncompleteImageError(`${from.host} gives other bytes for ${digest} than were pushed`)
+        if (left > 0 && (broken !== undefined || isRetryableUploadError(error))) continue
+        if (broken === undefined) throw error
+        throw new RegistryError(
+          `${from.host} broke off while it gave ${digest}: ${broken.message}`,
+          'its log says why; then give the same command again',
+        )
+      }
+    }
+  }
+  const image = async (repository: string, reference: string, digest: string, depth = 0): Promise<void> => {
+    const manifest = await from.manifest(repository, digest)
+    if (manifest === null) throw new IncompleteImageError(`${from.host} does not have its manifest ${digest}`)
+    if (digest.startsWith('sha256:') && computeManifestDigest(manifest.bytes) !== digest)
+      throw new IncompleteImageError(`${from.host} gives another manifest for ${digest} than was pushed`)
+    const parts = listManifestParts(manifest)
+    if (parts === undefined || depth > MAX_MANIFEST_DEPTH)
+      throw new RegistryError(
+        `its manifest ${digest} (${manifest.type}) cannot be read`,
+        'push the image again',
+      )
+    await prepare(repository)
+    // If the target already has the manifest, it also has all the layers.
+    if ((await into.digestOf(repository, digest)) === null) {
+      for (const child of parts.manifests) await image(repository, child.digest, child.digest, depth + 1)
+      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => blob(repository, part))
+    }
+    await into.put(repository, reference, { ...manifest, digest }).catch((error: unknown) => {
+      const advice = getManifestRejectionAdvice(manifest)
+      if (advice === undefined || !(error instanceof RegistryError)) throw error
+      const { message, status = 0 } = error
+      throw [400, 415, 500].includes(status)
+        ? new RegistryError(`${message}; ${advice}`, 'then give the same command again', { status })
+        : error
+    })
+  }
+  return { image, sentBytes: () => sent }
+}
+
+/** True for errors that a retry may fix, such as a broken connection, an expired upload or a server error. */
+function isRetryableUploadError(error: unknown): boolean {
+  if (!(error instanceof RegistryError)) return false
+  const { status = 0 } = error
+  return status === 0 || status >= 500 || [401, 404, 408, 416, 429].includes(status)
+}
+
+/** Passes a stream through while counting and hashing its bytes. */
+function measureStream(source: Readable): {
+  readonly body: Readable
+  readonly bytes: () => number
+  readonly digest: () => string
+  readonly isWhole: (expected: number | undefined) => boolean
+  /** Returns the error of the source stream, if it failed. */
+  readonly broken: () => Error | undefined
+} {
+  const hash = createHash('sha256')
+  let bytes = 0
+  let isEnded = false
+  let broken: Error | undefined
+  source.once('error', (error: Error) => {
+    broken = error
+  })
+  const body = new PassThrough()
+  pipeline(
+    source,
+    async function* (chunks: AsyncIterable<Buffer>) {
+      for await (const chunk of chunks) {
+        hash.update(chunk)
+        bytes += chunk.length
+        yield chunk
+      }
+      isEnded = true
+    },
+    body,
+  ).catch(() => undefined)
+  return {
+    body,
+    bytes: () => bytes,
+    digest: () => `sha256:${hash.copy().digest('hex')}`,
+    isWhole: expected => isEnded && (expected === undefined || expected === bytes),
+    broken: () => broken,
+  }
+}

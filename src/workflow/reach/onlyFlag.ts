@@ -1,0 +1,172 @@
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
+import { listMissingHosts } from '../../plan/only.ts'
+import type { HostName, Plan } from '../../plan/step.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import type { SelectedScope, Topology } from '../../playbook/topology.ts'
+import { Quit } from '../terminal/exit.ts'
+
+/** The parsed `--only` selection, and the hosts that the selection does not involve. */
+export interface OnlySelection {
+  readonly only: SelectedScope
+  readonly out: readonly HostName[]
+}
+
+/** One term of `--only`, resolved to hosts or to a step. */
+type OnlyTerm = { readonly word: string } & (
+  | { readonly hosts: readonly HostName[] }
+  | { readonly step: string }
+)
+
+/**
+ * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where, and step names select what.
+ * Other hosts stay involved if the selected steps need them. If hosts are named, that means only balancers to drain
+ * from and the quorum peers of a reboot.
+ * @throws Quit for an unknown or ambiguous term
+ */
+export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
+  const terms = splitOnlyTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
+  if (terms.length === 0)
+    throw new Quit('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
+  const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
+  const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
+  const all = Object.keys(topology.hosts)
+  const stepHosts = new Set(steps.length === 0 ? all : listStepHosts(steps, topology.steps ?? []))
+  const hosts = all.filter(host => stepHosts.has(host) && (named.size === 0 || named.has(host)))
+  if (hosts.length === 0)
+    throw new Quit(
+      'usage',
+      `none of the chosen steps runs on ${[...named].join(', ')}`,
+      `they run on ${[...stepHosts].join(', ')}`,
+    )
+  const only: SelectedScope = {
+    chosen: [...new Set(terms.map(({ word }) => word))].sort(),
+    hosts,
+    ...(steps.length > 0 && { steps }),
+  }
+  const involved = new Set([...hosts, ...(await findSupportingHosts(only, topology, named.size > 0))])
+  return { only, out: all.filter(host => !involved.has(host)) }
+}
+
+/** Lists the other hosts that the selected custom steps need. */
+async function findSupportingHosts(
+  only: SelectedScope,
+  topology: Topology,
+  isDrainOnly: boolean,
+): Promise<readonly HostName[]> {
+  if ((topology.steps ?? []).length === 0) return []
+  const [{ expandSteps: makeSteps }, { products }] = await Promise.all([
+    import('../../steps/expand.ts'),
+    import('../../catalog/index.ts'),
+  ])
+  const { hosts } = topology
+  const making = makeSteps({ ...topology, only }, new Map())
+  const made = making.made.flatMap(({ steps }) => steps)
+  const steps = isDrainOnly ? made.filter(({ kind }) => kind === 'steps.drain') : made
+  // A reboot needs the other members of the host's quorums, to check that the host can be spared.
+  const rebooting = new Set(made.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
+  const quorums =
+    rebooting.size === 0
+      ? []
+      : products
+          .filter(product => product.wanted(topology))
+          .flatMap(product => product.quorums(topology, new Map()))
+          .filter(quorum =>
+            listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
+          )
+  // Include the hosts that provide `facts` for steps on other hosts.
+  return [...listInvolvedHosts({ hosts, steps, quorums }), ...making.undecided.map(({ asked }) => asked)]
+}
+
+/** Returns the `--without` and `--only` values that reproduce the scope of this plan. */
+export function scopeFlagsOf(plan: Plan): { readonly without?: string; readonly only?: string } {
+  const without = listMissingHosts(plan)
+  return {
+    ...(without.length > 0 && { without: without.join(',') }),
+    ...(plan.only && { only: plan.only.chosen.join(',') }),
+  }
+}
+
+/** Builds an `--only` value that selects these hosts and the steps that were selected before. */
+export function formatOnlyFlag(names: readonly HostName[], topology: Topology): string {
+  const steps = collectStepNames(topology.steps ?? [])
+  return [
+    ...names.map(name => (steps.has(name) ? `host:${name}` : name)),
+    ...(topology.only?.steps ?? []).map(name =>
+      resolveHostOrRole(name, topology) === undefined ? name : `step:${name}`,
+    ),
+  ].join(',')
+}
+
+/** Splits `--only` at commas, except for commas inside a known name. */
+function splitOnlyTerms(text: string, topology: Topology): readonly string[] {
+  const parts = text.split(',')
+  const words: string[] = []
+  for (let start = 0; start < parts.length;) {
+    const joined = (to: number): string => parts.slice(start, to).join(',').trim()
+    let end = parts.length
+    while (end > start + 1 && !isKnownTerm(joined(end), topology)) end -= 1
+    words.push(joined(end))
+    start = end
+  }
+  return words.filter(word => word !== '')
+}
+
+function isKnownTerm(word: string, topology: Topology): boolean {
+  const [, kind, name = word] = /^(host|step):(.*)$/.exec(word) ?? []
+  return (
+    (kind !== 'step' && resolveHostOrRole(name, topology) !== undefined) ||
+    (kind !== 'host' && collectStepNames(topology.steps ?? []).has(name))
+  )
+}
+
+function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
+  const { hosts, roles, steps = [] } = topology
+  const names = collectStepNames(steps)
+  const hostNames = [...Object.keys(hosts), ...Object.keys(roles).filter(role => roles[role]?.length)]
+  const resolve = (kind: string | undefined, name: string): OnlyTerm | undefined => {
+    const matchingHosts = kind === 'step' ? undefined : resolveHostOrRole(name, topology)
+    const isStep = kind !== 'host' && names.has(name)
+    if (matchingHosts !== undefined && isStep)
+      throw new Quit(
+        'usage',
+        `--only: '${name}' is a ${hosts[name] === undefined ? 'role' : 'host'} and a step`,
+        `write host:${name} or step:${name}`,
+      )
+    if (matchingHosts !== undefined) return { word, hosts: matchingHosts }
+    return isStep ? { word, step: name } : undefined
+  }
+  const [, kind, rest = ''] = /^(host|step):(.*)$/.exec(word) ?? []
+  // Try the whole term first, because a step's name may itself start with 'host:' or 'step:'.
+  const found = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
+  if (found !== undefined) return found
+  const known = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
+  const what = kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
+  const name = kind === undefined ? word : rest.trim()
+  // Plans show a step's name followed by its item or host, so also match by prefix.
+  const suggestion =
+    findClosestMatch(name, known) ?? known.find(candidate => name.startsWith(`${candidate} `))
+  throw new Quit(
+    'usage',
+    `--only: ${what} called '${name}'`,
+    suggestion === undefined ? `there are ${known.join(', ')}` : `did you mean '${suggestion}'?`,
+  )
+}
+
+function resolveHostOrRole(name: string, { hosts, roles }: Topology): readonly HostName[] | undefined {
+  if (Object.hasOwn(hosts, name)) return [name]
+  const role = Object.hasOwn(roles, name) ? roles[name] : undefined
+  return role !== undefined && role.length > 0 ? role : undefined
+}
+
+/** Collects the names of all custom steps and groups, at any depth. */
+function collectStepNames(specs: readonly StepSpec[]): ReadonlySet<string> {
+  return new Set(specs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
+}
+
+/** Lists the hosts on which the named steps run. */
+function listStepHosts(names: readonly string[], specs: readonly StepSpec[]): readonly HostName[] {
+  return specs.flatMap(({ name, hosts, steps = [] }) =>
+    names.includes(name) ? hosts : listStepHosts(names, steps),
+  )
+}
