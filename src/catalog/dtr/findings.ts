@@ -6,15 +6,13 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askStoppedEngine, findFormerHosts } from '../docker/stoppedEngine.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
-import { compareVersions } from '../../plan/version.ts'
 import { applyAcceptances } from '../accept.ts'
 import { findDtrBackup } from '../backup/fresh.ts'
-import { isEngineStopped, observeMembership } from './members.ts'
+import { observeMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, STORAGE_DIFFERS } from './changes.ts'
 import { askCopyComparison } from './copyComparison.ts'
 import { mountOptionsCheck } from './mount.ts'
-import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { adviseOnHelperContainer } from './facts.ts'
 import { dtrFinding } from './find.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
@@ -22,10 +20,7 @@ import { dtrFindingPages } from './pages.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { askStoreKey } from './storeKey.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
-import { convergeDtr } from './plays/converge.ts'
 import { pickPrimaryManager, getRenewedLicenseExpiry } from '../ucp/cluster.ts'
-import { hostsWithStoppedEngine } from './selfRecovery.ts'
-import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
 import {
   askLoginManager,
   askCluster,
@@ -35,10 +30,10 @@ import {
   askReplica,
   askSettings,
   chooseDonorReplica,
-  replicaRunState,
   type DtrTopology,
   asDtrTopology,
 } from './questions.ts'
+import { removesMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
 
 /** Lists the facts to gather before planning DTR's steps. */
 export function dtrQueries(topology: Topology): readonly FactRef[] {
@@ -84,10 +79,6 @@ export function dtrQueries(topology: Topology): readonly FactRef[] {
     ...mounts,
     ...keys,
   ]
-}
-
-function removesMembers({ prune, absent }: Topology): boolean {
-  return prune === true || absent !== undefined
 }
 
 /** Returns the errors and warnings about the registry's current state. */
@@ -279,177 +270,4 @@ function checkAdminLogin(wanted: DtrTopology, facts: Facts): readonly Finding[] 
       refused.host,
     ),
   ]
-}
-
-function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
-  const { census, diagnosis } = changes
-  const { replicas } = wanted.dtr
-  const path = ['dtr', 'replicas']
-  const results: Finding[] = []
-  const stopped = replicas.filter(
-    replica =>
-      replicaRunState(replica, facts) === 'stopped' || isEngineStopped(wanted.topology, facts, replica.host),
-  )
-  if (diagnosis.verdict === 'lost') {
-    const canStart = stopped.length > 0
-    results.push(
-      dtrFinding(
-        canStart ? 'RB0884' : 'RB0891',
-        path,
-        canStart
-          ? `the registry has lost its majority; ${stopped.map(replica => replica.host).join(', ')} can be started, which apply tries first`
-          : census.kept.length > 0
-            ? `the containers of the registry are gone, and its data is still in volumes on ${census.kept.map(({ host }) => host).join(', ')}`
-            : 'the registry has lost its majority, and no reachable host has a stopped replica to start',
-        census.kept.length > 0
-          ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
-          : ADVICE_BY_VERDICT.lost,
-      ),
-    )
-  }
-  const known = census.members.some(member => replicas.some(replica => replica.id === member.id))
-  const elsewhere = census.carried.filter(
-    candidate => candidate.containers > 0 && !replicas.some(replica => replica.id === candidate.id),
-  )
-  const anyHere = census.carried.some(candidate => replicas.some(replica => replica.id === candidate.id))
-  if (!known && !anyHere && elsewhere.length > 0) {
-    results.push(
-      dtrFinding(
-        'RB0888',
-        path,
-        `a registry is there already (${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')}) and none of the playbook's replicas belongs to it`,
-        'keep at least one existing replica in the playbook, with its id, so that new replicas can join through it. If you changed `name:`, restore it: replica ids are derived from the name',
-      ),
-    )
-  }
-  if (census.database !== 'told' && (known || anyHere) && elsewhere.length > 0)
-    results.push(
-      dtrFinding(
-        'RB0893',
-        path,
-        `the registry does not say who its members are, and ${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')} may be among them`,
-        '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer',
-      ),
-    )
-  const untold = census.database === 'told' ? [] : hostsWithStoppedEngine(wanted, facts)
-  if (removesMembers(wanted.topology) && untold.length > 0)
-    results.push(
-      dtrFinding(
-        'RB0893',
-        path,
-        `the registry does not say who its members are, and any of them may be on ${untold.join(', ')}, where the engine is off`,
-        '`runbook apply FILE` first starts the engines, then plans again',
-      ),
-    )
-  // Port changes run first and need all replicas on the same version.
-  if (census.mixed && changes.moved.length > 0)
-    results.push(
-      dtrFinding(
-        'RB0894',
-        path,
-        'an upgrade stopped halfway, and replicas are to listen on other ports',
-        'set the current ports in the playbook and apply to finish the upgrade, then change the ports',
-      ),
-    )
-  for (const candidate of changes.unlistedReplicas) {
-    const isMember = census.members.some(member => member.id === candidate.id)
-    const where = candidate.host === undefined ? '' : ` on ${candidate.host}`
-    if (isMember)
-      results.push(
-        dtrFinding(
-          'RB0855',
-          path,
-          `the registry has a member ${candidate.id}${where} that is not in the playbook`,
-          `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune`,
-        ),
-      )
-    else if (!replicas.some(replica => replica.host === candidate.host))
-      results.push(
-        dtrFinding(
-          'RB0883',
-          path,
-          `parts of replica ${candidate.id}${where}, which the registry does not know`,
-          `name it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune to delete its containers and volumes`,
-        ),
-      )
-  }
-  replicas.forEach((replica, index) => {
-    if (diagnosis.ghosts.includes(replica.id))
-      results.push(
-        dtrFinding(
-          'RB0856',
-          [...path, index],
-          `replica ${replica.id} is a member of the registry and nothing of it is on ${replica.host}: a ghost`,
-          'apply removes the id through a healthy replica, then joins it again',
-          replica.host,
-        ),
-      )
-    const willBeDestroyed = changes.strays.some(stray => stray.id === replica.id)
-    if (
-      diagnosis.strays.includes(replica.id) &&
-      !willBeDestroyed &&
-      replicaRunState(replica, facts) !== 'absent' &&
-      !lookUpAnswer(askInterruptedRun(replica), facts)?.ours
-    )
-      results.push(
-        dtrFinding(
-          'RB0857',
-          [...path, index],
-          `replica ${replica.id} is on ${replica.host} and the registry does not know it: a stray`,
-          'runbook did not leave this replica behind; use --prune to delete it and join a new replica',
-          replica.host,
-        ),
-      )
-  })
-  const leaving = [...changes.blockingMembers, ...changes.leavers]
-  if (leaving.length > 0 && replicas.length === 1 && census.version !== undefined) {
-    if (compareVersions(census.version, '2.6.1') < 0)
-      results.push(
-        dtrFinding(
-          'RB0890',
-          path,
-          `DTR ${census.version} cannot shrink from two replicas to one`,
-          'upgrade to 2.6.1 or later first, or keep three',
-        ),
-      )
-  }
-  return results
-}
-
-/** Reports the first planned step that is unsafe in the registry's state at that point. */
-function checkForbiddenSteps(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
-  // Skip steps on unreachable hosts, because those steps never run.
-  const isAnswered = (question: FactRef): boolean => lookUpAnswer(question, facts) !== undefined
-  const steps = convergeDtr({ topology: wanted.topology, facts, after: [] }).filter(
-    ({ host }) => isAnswered(askEngine(wanted.topology, host)) || isAnswered(askReplica({ host })),
-  )
-  // Report only the first forbidden step, since the later steps would not run.
-  return findForbiddenSteps(steps, changes, facts)
-    .slice(0, 1)
-    .map(({ step, operation, verdict: predicted }) => {
-      // Prefer the observed state to the state predicted after the starts.
-      const { verdict: current } = changes.diagnosis
-      const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
-      return dtrFinding(
-        'RB0885',
-        ['dtr'],
-        `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
-        adviseOnVerdict(verdict, changes),
-      )
-    })
-}
-
-/** Returns advice for a state that blocks the plan. Stopped replicas are the usual cause, so they come first. */
-function adviseOnVerdict(verdict: Verdict, { census, unlistedReplicas }: DtrChanges): string {
-  const stopped = census.carried.filter(
-    replica => replica.containers > 0 && !replica.running && !replica.half,
-  )
-  if (stopped.length > 0 && ['lost', 'unknown', 'unwell'].includes(verdict))
-    return `containers are stopped on ${stopped.map(({ host }) => host).join(', ')}: \`runbook apply FILE\` first starts them, then plans again`
-  const unwell = census.members.find(
-    member => member.state !== 'healthy' && unlistedReplicas.some(({ id }) => id === member.id),
-  )
-  return unwell
-    ? `member ${unwell.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unwell.id}"]}' or use --prune`
-    : ADVICE_BY_VERDICT[verdict]
 }

@@ -15,7 +15,7 @@ export const formerPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A former member may still take pushes',
     why: 'Its marker is in the shared storage, and the playbook does not name it any more. If its registry still runs, nobody closes it while garbage is collected, and the layers of its pushes are deleted.',
-    fix: 'Keep the host under `hosts`, and let `runbook apply --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
+    fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
   {
@@ -23,7 +23,7 @@ export const formerPages: readonly RulePage[] = [
     severity: 'warning',
     title: 'A former member may still run',
     why: 'A host that leaves `registry.hosts` leaves the balancer, but its registry runs on, with the users and the certificate of that day, and writes to the same storage. runbook contacts only hosts that stand under `hosts`.',
-    fix: 'Keep the host under `hosts` for one `runbook apply --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
+    fix: 'Keep the host under `hosts` for one `runbook apply FILE --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
 ]

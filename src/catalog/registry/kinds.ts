@@ -40,7 +40,7 @@ export const registryStepKinds: readonly KindPage[] = [
   {
     kind: 'registry.remove',
     title: 'Stop a member for good',
-    when: '`runbook reset`, on every member of an open registry; `runbook apply --prune`, on a host of the playbook that is no member any more.',
+    when: '`runbook reset`, on every member of an open registry; `runbook apply FILE --prune`, on a host of the playbook that is no member any more.',
     does: 'Stops and disables the registry, and deletes the files that runbook wrote: its configuration, users, certificate, key and unit.',
     care: 'After a reset clients can neither push nor pull. Images stay, on shared storage and on the disks of the hosts; so do packages and mounts. `runbook apply` brings the registry back with them.',
   },

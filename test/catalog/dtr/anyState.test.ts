@@ -478,11 +478,11 @@ describe('settings that differ', () => {
   })
 
   it('takes a playbook that names no folder and no endpoint for the whole bucket at Amazon', async () => {
-    const s3 = { kind: 's3', bucket: 'b', region: 'r' } as const
+    const s3 = { kind: 's3', bucket: 'b', region: 'eu-west-1' } as const
     const whole: StorageSpec = { ...s3, rootDirectory: '', secure: true, skipVerify: false, v4auth: true }
     const codesFor = async (more: object) =>
       (await will(playbook(['d1', 'd2', 'd3'], { storage: whole }), moved({ ...s3, ...more }, 's3:b'))).codes
-    expect(await codesFor({ rootdirectory: '/', regionendpoint: 's3.r.amazonaws.com' })).toEqual([])
+    expect(await codesFor({ rootdirectory: '/', regionendpoint: 's3.eu-west-1.amazonaws.com' })).toEqual([])
     expect(await codesFor({ rootdirectory: '/dtr' })).toEqual(['RB0858'])
     expect(await codesFor({ regionendpoint: 'https://minio:9000' })).toEqual(['RB0858'])
   })

@@ -12,8 +12,8 @@ const askpass = fileURLToPath(new URL('../../../src/hosts/login/askpass.ts', imp
 /** Ends a process that has two such folders by a signal. Answers how it ended, and what it left. */
 async function ended(more: string): Promise<{ readonly how: unknown; readonly left: readonly string[] }> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-test-'))
-  const script = `const { privateRoom } = await import(${JSON.stringify(askpass)})
-    privateRoom(); privateRoom(); setInterval(() => {}, 1000); ${more}; console.log('ready')`
+  const script = `const { createPrivateFolder } = await import(${JSON.stringify(askpass)})
+    createPrivateFolder(); createPrivateFolder(); setInterval(() => {}, 1000); ${more}; console.log('ready')`
   const child = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script], {
     stdio: ['ignore', 'pipe', 'inherit'],
     env: { ...process.env, TMPDIR: folder, TSX_DISABLE_CACHE: '1' },

@@ -1,4 +1,4 @@
-# at 26: RB0314 of its own
+# at 26: RB0314 its own host
 runbook: 1
 name: Broken  # ! RB0125 dtr-ha
 hosts:

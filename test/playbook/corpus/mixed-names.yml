@@ -6,7 +6,7 @@ hosts:
   d1: { address: 198.51.100.21 }
   d2: { address: 198.51.100.22 }
   d3: { address: 198.51.100.23 }
-  w1.example.com: { address: 198.51.100.31 }  # ! RB0333 one kind
+  w1.example.com: { address: 198.51.100.31 }  # ! RB0333 either short or fully qualified
   lb1: { address: 198.51.100.10 }
 ucp:
   version: 3.2.6

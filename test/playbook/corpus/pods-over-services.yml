@@ -9,7 +9,7 @@ docker:
 ucp:
   version: 3.2.6
   managers: [m1]
-  podCidr: 10.96.0.0/12  # ! RB0703 apart
+  podCidr: 10.96.0.0/12  # ! RB0703 do not overlap
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
   version: 2.7.6

@@ -25,7 +25,7 @@ describe('the pager', () => {
     'is used at a terminal',
     () => {
       const root = findPackageRoot()
-      const show = `const { processIo } = await import('${join(root, 'src/cli/processIo.ts')}'); processIo(undefined).page('a plan\\n')`
+      const show = `const { createProcessIo } = await import('${join(root, 'src/cli/processIo.ts')}'); createProcessIo(undefined).page('a plan\\n')`
       const node = `${process.execPath} --import ${join(root, 'node_modules/tsx/dist/loader.mjs')} --input-type=module -e "${show}"`
       const env = { PATH: process.env['PATH'] ?? '', TERM: 'xterm', RUNBOOK_PAGER: "sed 's/^/page: /'" }
       const seen = spawnSync('script', ['-qec', node, '/dev/null'], { env, encoding: 'utf8' })

@@ -23,7 +23,7 @@ if (!hasPython)
 let interrupt: Interrupt | undefined
 afterEach(() => interrupt?.release())
 
-describe('onInterrupt', () => {
+describe('handleInterrupts', () => {
   it('stops gently at the first signal, at once at the second, and not at all at SIGHUP', () => {
     const told: string[] = []
     interrupt = handleInterrupts(
@@ -55,8 +55,8 @@ describe('onInterrupt', () => {
       try {
         const program = join(folder, 'program.cjs')
         const contents = `
-          import { onInterrupt } from './src/workflow/terminal/signals.ts'
-          onInterrupt(() => {}, () => {})
+          import { handleInterrupts } from './src/workflow/terminal/signals.ts'
+          handleInterrupts(() => {}, () => {})
           process.on('SIGHUP', () => process.exit(7))
           setTimeout(() => {}, 15_000)
           process.stdout.write('ready')`
