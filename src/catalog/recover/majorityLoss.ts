@@ -8,7 +8,7 @@ import { askLastWrite, askDatabaseWorks } from '../dtr/lossFacts.ts'
 import { removeHelperStep } from '../dtr/plays/clear.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { joinReplicaStep } from '../dtr/plays/join.ts'
-import { emergencyRepairStep } from '../dtr/plays/repair.ts'
+import { emergencyRepairStep, repairThenMoveLogins } from '../dtr/plays/repair.ts'
 import { verifyClusterStep } from '../dtr/plays/verify.ts'
 import {
   askCluster,
@@ -52,7 +52,10 @@ export function planRegistryRepair(lost: readonly HostName[]): Play {
     for (const host of usedHosts(wanted.topology).sort())
       if (lookUpAnswer(askHelper({ host }), facts)?.left)
         steps.push(removeHelperStep(context, { host }, needs()))
-    steps.push(emergencyRepairStep(context, needs()))
+    const hasLostManager = (topology.ucp?.managers ?? []).some(host => lost.includes(host))
+    steps.push(
+      ...(hasLostManager ? repairThenMoveLogins(context, needs()) : [emergencyRepairStep(context, needs())]),
+    )
     for (const replica of context.others) steps.push(joinReplicaStep(context, replica, needs(), false, true))
     return [...steps, verifyClusterStep(context, needs())]
   }

@@ -278,6 +278,7 @@ export const losses: readonly Loss[] = [
       'ucp.forget@m3',
       'ucp.nodesBack@m3',
       'dtr.repair@d3',
+      'dtr.login@d3',
       'dtr.whole@d3',
     ],
   },
