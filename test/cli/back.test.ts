@@ -20,6 +20,9 @@ import { rollback } from '../../src/cli/verbs/rollback.ts'
 import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { heard } from './heard.ts'
+import { hideEarlierSigintListeners } from '../ownSignals.ts'
+
+hideEarlierSigintListeners()
 
 /** One story of ways back on one pretend cluster, over real SSH. Each test goes on where the one before ended. */
 

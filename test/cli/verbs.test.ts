@@ -17,6 +17,9 @@ import { status } from '../../src/cli/verbs/status.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { normalizeEstate } from '../../src/twin/outcomes.ts'
 import { heard } from './heard.ts'
+import { hideEarlierSigintListeners } from '../ownSignals.ts'
+
+hideEarlierSigintListeners()
 
 /** One story on one pretend cluster, over real SSH: each test goes on where the one before ended. */
 

@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { buildSync } from 'esbuild'
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Interrupt, handleInterrupts } from '../../../src/workflow/terminal/signals.ts'
+import { hideEarlierSigintListeners } from '../../ownSignals.ts'
+
+hideEarlierSigintListeners()
 
 /** Starts a program at a terminal of its own, closes that once the program has said something, and prints its exit code, or minus the signal. */
 const CLOSED_TERMINAL = `
