@@ -31,7 +31,7 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
   }
 
   /** Runs a printed command. There is no terminal, so the answer to its question is given by a flag. @returns the commands that it advises */
-  async function type(command: string): Promise<readonly string[]> {
+  async function type(command: string, repeats = 2): Promise<readonly string[]> {
     const [program, ...words] = command.split(' ')
     expect(program).toBe('runbook')
     const [verb = ''] = words
@@ -40,6 +40,8 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
     const end = await site.run([...words, ...(!asks ? [] : asksName ? ['--yes-name', 'dtr-ha'] : ['--yes'])])
     const printed = `${end.out}\n${end.err}`
     say(`${command}: exit ${String(end.code)}; ${printed.match(/^dtr-ha: .*/gm)?.join('; ') ?? ''}`)
+    // A cluster that is still coming up by itself may change between the plan and the lock.
+    if (repeats > 0 && printed.includes('run the same command again')) return type(command, repeats - 1)
     if (verb !== 'status') outputOf(end)
     else if (end.code !== 0) console.info(printed.replaceAll(/^ok .*\n(?: {10}.*\n)*/gm, ''))
     // A healthy cluster is advised its overdue drills, which are no repair.
