@@ -1,6 +1,6 @@
 // Bundles src into dist: a small entry point, plus chunks that are loaded when a command needs them.
 import { spawnSync } from 'node:child_process'
-import { chmodSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
@@ -22,6 +22,14 @@ const shellScripts = {
       return { contents, loader: 'ts' }
     })
   },
+}
+
+/** Returns the commit, with `-dirty` if tracked files differ from it, or undefined outside a git checkout. */
+function describeCommit() {
+  if (!existsSync(join(root, '.git'))) return undefined
+  const describe = ['describe', '--always', '--dirty', '--abbrev=12', '--exclude=*']
+  const { status, stdout } = spawnSync('git', describe, { cwd: root, encoding: 'utf8' })
+  return status === 0 ? stdout.trim() : undefined
 }
 
 const common = {
@@ -84,7 +92,8 @@ chmodSync(entry, 0o755)
 
 // Copy the files that runbook reads at run time, so that dist is self-contained.
 const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-writeFileSync(join(outdir, 'package.json'), `${JSON.stringify({ name, version, type: 'commonjs' })}\n`)
+const manifest = { name, version, commit: describeCommit(), type: 'commonjs' }
+writeFileSync(join(outdir, 'package.json'), `${JSON.stringify(manifest)}\n`)
 for (const folder of ['schemas', 'playbooks'])
   cpSync(join(root, folder), join(outdir, folder), { recursive: true })
 writeFileSync(join(outdir, 'licenses.txt'), licenses(root, Object.keys(metafile.inputs)))

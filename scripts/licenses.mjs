@@ -1,6 +1,8 @@
-// Whose code is in the bundle, and on what terms: those want to be told to everybody who gets it.
+// Collects the licences of bundled packages, which must accompany every copy.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
+export const licenseSeparator = `\n${'-'.repeat(80)}\n\n`
 
 /** @param inputs paths of the files that were bundled, from the project's root */
 export function licenses(root, inputs) {
@@ -14,5 +16,5 @@ export function licenses(root, inputs) {
       const text = file === undefined ? '' : `\n${readFileSync(join(root, folder, file), 'utf8').trim()}\n`
       return `${name} ${version} (${license ?? 'see below'})\n${text}`
     })
-    .join(`\n${'-'.repeat(80)}\n\n`)
+    .join(licenseSeparator)
 }

@@ -35,11 +35,21 @@ it('needs nothing but the folder dist, which says its own version in whatever pr
   writeFileSync(join(other, 'package.json'), '{"name":"other","version":"9.9.9","type":"module"}')
   const ask = (...args: readonly string[]): string =>
     execFileSync(process.execPath, [join(dist, 'main.cjs'), ...args], { cwd: other, encoding: 'utf8' })
-  expect(ask('--version')).toBe(`${packageVersion()}\n`)
+  expect(ask('--version').split(/\s/)[0]).toBe(packageVersion())
   expect(JSON.parse(ask('schema', 'playbook'))).toHaveProperty('$id')
   expect(ask('validate', 'bin/playbooks/dtr-ha.yml')).toContain('dtr-ha.yml')
   rmSync(other, { recursive: true })
 }, 60_000)
+
+it('starts itself and reads beside itself only in files that know the single executable', () => {
+  const pattern = String.raw`process\.execPath|findPackageRoot\(|import\.meta\.dirname|new Worker\(`
+  const files = execFileSync('grep', ['-rlE', pattern, 'src'], { cwd: root, encoding: 'utf8' })
+    .trim()
+    .split('\n')
+  const unaware = files.filter(file => !readFileSync(join(root, file), 'utf8').includes('isSea()'))
+  // The build puts the text of these scripts in place of the call that reads them.
+  expect(unaware).toEqual(['src/hosts/agent/scripts.ts'])
+})
 
 it('has shell scripts with line ends that hosts take, also in a checkout on Windows', () => {
   const script = 'src/hosts/agent/base.sh'

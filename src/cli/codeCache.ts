@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
+import { getRawAsset, isSea } from 'node:sea'
 import { pathToFileURL } from 'node:url'
 import { Script } from 'node:vm'
 import { userFolder } from '../hosts/login/home.ts'
@@ -42,7 +43,7 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
     if (existing !== undefined) return existing.module.exports
     const filename = join(folder, name)
     const cachedData = compiled.get(name)
-    const script = new Script(readChunkSource(filename), {
+    const script = new Script(isSea() ? readEmbeddedChunk(name) : readChunkSource(filename), {
       filename,
       ...(cachedData !== undefined && { cachedData }),
     })
@@ -73,6 +74,10 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
       }
     },
   }
+}
+
+function readEmbeddedChunk(name: string): string {
+  return Buffer.from(getRawAsset(name) as ArrayBuffer).toString('latin1')
 }
 
 let readBuffer = Buffer.alloc(0)

@@ -1,7 +1,7 @@
 import { handleSignalsAsPid1 } from '../hosts/signalEnds.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import { addSetFlags } from '../workflow/terminal/setValues.ts'
-import { readPrebuiltHelp, packageVersion } from '../workflow/terminal/package.ts'
+import { describeVersion, readPrebuiltHelp } from '../workflow/terminal/package.ts'
 import { extractSetOptions } from './setOptions.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 
@@ -16,7 +16,7 @@ export async function start(argv: readonly string[]): Promise<number> {
   try {
     // Answer --version and --help without loading yargs, which saves about 150 ms.
     if (argv.length === 1 && (argv[0] === '--version' || argv[0] === '-v')) {
-      process.stdout.write(`${packageVersion()}\n`)
+      process.stdout.write(`${describeVersion()}\n`)
       return exits.ok
     }
     if (argv.length === 1 && (argv[0] === '--help' || argv[0] === '-h')) {
@@ -36,7 +36,7 @@ export async function start(argv: readonly string[]): Promise<number> {
       return await verb(plain.args as never, { ...processIo(undefined), set })
     }
     const { runCommand } = await import('./commands.ts')
-    return await runCommand(words, packageVersion(), set)
+    return await runCommand(words, describeVersion(), set)
   } catch (error) {
     return reportFatalError(error, argv)
   }

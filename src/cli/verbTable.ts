@@ -338,6 +338,13 @@ export const verbTable: readonly VerbEntry[] = [
     load: async () => (await import('./verbs/explain.ts')).explain,
   },
   {
+    typed: 'examples [folder]',
+    does: 'Write the example playbooks and the schemas into a folder',
+    words: { folder: { describe: 'Gets playbooks/ and schemas/ (default: the current folder)' } },
+    flags: [],
+    load: async () => (await import('./verbs/examples.ts')).examples,
+  },
+  {
     typed: 'schema <what>',
     does: 'Print a JSON Schema',
     words: {

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
+import { isSea } from 'node:sea'
 
 export interface ChildResult {
   /** The exit code, or 128 plus the signal number if a signal ended the process. */
@@ -30,7 +31,7 @@ const MAX_TRIES = 5
  * unfinished and another worker picks it up.
  */
 export async function spawnRunbook(args: readonly string[], cwd: string): Promise<ChildResult> {
-  const program = [...process.execArgv, process.argv[1] ?? '', ...args]
+  const program = isSea() ? args : [...process.execArgv, process.argv[1] ?? '', ...args]
   const isReadOnly = READ_ONLY_COMMANDS.some(command => command.every((word, i) => args[i] === word))
   for (let tries = 1; ; tries++) {
     const ended = await spawnProgram(process.execPath, program, cwd, { RUNBOOK_NO_INPUT: '1' })

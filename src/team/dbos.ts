@@ -1,6 +1,8 @@
 import { createRequire } from 'node:module'
+import { isSea } from 'node:sea'
+import { compileFunction } from 'node:vm'
 import type * as Sdk from '@dbos-inc/dbos-sdk'
-import { findPackageRoot } from '../workflow/terminal/package.ts'
+import { findPackageRoot, readShippedFile } from '../workflow/terminal/package.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 
 /** The DBOS workflow engine, an optional dependency that only team mode needs. */
@@ -8,13 +10,27 @@ export type Dbos = typeof Sdk
 
 const DBOS_PACKAGE = '@dbos-inc/dbos-sdk'
 
+let embeddedPackages: Record<string, unknown> | undefined
+
+/** Loads DBOS or its driver `pg`: from node_modules, or from the bundle that scripts/executable.mjs puts into the single executable. */
+function requireTeamPackage(name: typeof DBOS_PACKAGE | 'pg'): unknown {
+  const nodeRequire = createRequire(import.meta.url)
+  if (!isSea()) return createRequire(nodeRequire.resolve(DBOS_PACKAGE))(name)
+  if (embeddedPackages === undefined) {
+    const module = { exports: {} }
+    const run = compileFunction(readShippedFile('team-packages.js').toString(), ['module', 'require'])
+    run.call(undefined, module, nodeRequire)
+    embeddedPackages = module.exports
+  }
+  return embeddedPackages[name]
+}
+
 /** @throws Quit with installation instructions if DBOS is not installed */
 export function loadDbos(): Dbos {
   // Silence deprecation warnings that DBOS triggers in its PostgreSQL driver.
   process.noDeprecation = true
   try {
-    // DBOS is not bundled, so load it from node_modules at run time.
-    return createRequire(import.meta.url)(DBOS_PACKAGE) as Dbos
+    return requireTeamPackage(DBOS_PACKAGE) as Dbos
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
     throw new Quit(
@@ -36,8 +52,9 @@ type Row = { readonly [column: string]: unknown }
 
 /** Creates an unconnected client, using the `pg` package that DBOS depends on. */
 export function createDatabaseConnection(url: string): DatabaseConnection {
-  const requireFromDbos = createRequire(createRequire(import.meta.url).resolve(DBOS_PACKAGE))
-  const { Client } = requireFromDbos('pg') as { readonly Client: new (options: object) => DatabaseConnection }
+  const { Client } = requireTeamPackage('pg') as {
+    readonly Client: new (options: object) => DatabaseConnection
+  }
   const client = new Client({ connectionString: url, keepAlive: true, connectionTimeoutMillis: 30_000 })
   // Without an error listener, a lost connection would crash the process. The next query reports the error.
   client.on('error', () => undefined)

@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -40,9 +40,11 @@ describe('runbook', () => {
     })
   })
 
-  it('answers --version with the version of the package and nothing else', async () => {
+  it('answers --version with the version of the package and the commit of the build', async () => {
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
-    expect(await runbook('--version')).toMatchObject({ code: 0, stdout: `${version}\n`, stderr: '' })
+    const { code, stdout, stderr } = await runbook('--version')
+    expect([code, stdout.split(/\s/)[0], stderr]).toEqual([0, version, ''])
+    expect(stdout).toMatch(existsSync(join(root, '.git')) ? /^\S+ \([0-9a-f]{12}(-dirty)?\)\n$/ : /^\S+\n$/)
   })
 
   it('keeps results and messages apart', async () => {

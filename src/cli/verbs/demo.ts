@@ -10,7 +10,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { hasOtherSignalHandler } from '../../hosts/signalEnds.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OutputKind } from '../../workflow/terminal/options.ts'
-import { findPackageRoot } from '../../workflow/terminal/package.ts'
+import { findExamplesFolder } from '../../workflow/terminal/package.ts'
 import { apply } from './apply.ts'
 import { plan } from './plan.ts'
 import { resume } from './resume.ts'
@@ -40,7 +40,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     if (!hasOtherSignalHandler('SIGINT')) process.exit(exits.interrupted)
   })
   mkdirSync(folder, { recursive: true })
-  const playbooks = join(findPackageRoot(), 'playbooks')
+  const playbooks = findExamplesFolder()
   mkdirSync(join(folder, 'files'), { recursive: true })
   // Copy contents rather than files: copies from a read-only installation could not be deleted.
   for (const name of [file, ...readdirSync(join(playbooks, 'files')).map(one => join('files', one))])

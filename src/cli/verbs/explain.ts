@@ -11,7 +11,7 @@ import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { codePages, factPages, kindPages } from '../explainPages.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { findPackageRoot } from '../../workflow/terminal/package.ts'
+import { findExamplesFolder } from '../../workflow/terminal/package.ts'
 import { surveyOffline } from '../../workflow/reach/survey.ts'
 
 /** Prints the documentation of a finding code, a step kind or a fact. */
@@ -108,7 +108,7 @@ function wrapParagraphs(content: string, width: number, indent = 0): string {
 }
 
 function planExampleSteps(): readonly Step[] {
-  const { topology, digest } = loadPlaybook(join(findPackageRoot(), 'playbooks', 'dtr-ha.yml'))
+  const { topology, digest } = loadPlaybook(join(findExamplesFolder(), 'dtr-ha.yml'))
   return topology === undefined || digest === undefined
     ? []
     : surveyOffline(topology, digest, products).plan.steps

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -11,7 +11,7 @@ import { adoptCluster, createReadOnlyWorldFactory } from '../../workflow/review/
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { findPackageRoot } from '../../workflow/terminal/package.ts'
+import { findSchemaUrl, readShippedFile } from '../../workflow/terminal/package.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
 
 export interface InitArgs {
@@ -73,17 +73,14 @@ export function requireNewFile(out: string, force: boolean, io: Io): void {
     throw new Quit('usage', `${out} is there already`, 'name another one with --out, or say --force')
 }
 
-/** Writes a generated playbook, plus a copy of the JSON schema for editor support. */
+/** Writes a generated playbook, plus a copy of the JSON schema for editors that cannot fetch it from a release. */
 export function writeDraft(draft: Draft, out: string, io: Io): void {
   const path = resolve(io.cwd, out)
   const schema = join('.runbook', 'playbook.schema.json')
   try {
     mkdirSync(join(dirname(path), '.runbook'), { recursive: true })
-    writeFileSync(
-      join(dirname(path), schema),
-      readFileSync(join(findPackageRoot(), 'schemas', 'playbook.schema.json')),
-    )
-    writeFileSync(path, renderDraft(draft, schema))
+    writeFileSync(join(dirname(path), schema), readShippedFile('schemas/playbook.schema.json'))
+    writeFileSync(path, renderDraft(draft, findSchemaUrl() ?? schema))
   } catch (error) {
     throw new Quit('usage', `${out} cannot be written: ${(error as Error).message}`)
   }

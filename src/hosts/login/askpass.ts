@@ -2,8 +2,10 @@ import { accessSync, chmodSync, constants, mkdtempSync, rmSync, writeFileSync } 
 import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isSea } from 'node:sea'
 import { quote } from '../../plan/quote.ts'
 import { exitBySignal, hasOtherSignalHandler } from '../signalEnds.ts'
+import { ASKPASS_FLAG, ASKPASS_SCRIPT } from './askpassScript.ts'
 import { homeFolder } from './home.ts'
 
 /** A temporary folder, readable only by this user, for SSH control sockets and the askpass program. */
@@ -21,15 +23,6 @@ export interface AskpassSession {
   readonly env: NodeJS.ProcessEnv
   end(): void
 }
-
-/** Forwards the prompt of `ssh` to this process and prints the answer. Exits with 1 if there is no answer. */
-const ASKPASS_SCRIPT = `const socket = require('node:net').connect(process.env.RUNBOOK_ASKPASS)
-let answer = ''
-socket.on('error', () => process.exit(1))
-socket.on('data', chunk => (answer += chunk))
-socket.on('end', () => (answer === '' ? process.exit(1) : process.stdout.write(answer.slice(1) + '\\n')))
-socket.end(JSON.stringify([process.env.SSH_ASKPASS_PROMPT || '', process.argv[2] || '']))
-`
 
 const exitHandlers = new Set<() => void>()
 
@@ -76,9 +69,10 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   const folder = createTempFolder(short, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
   const script = join(folder, 'askpass.cjs')
   writeFileSync(script, ASKPASS_SCRIPT, { mode: 0o600 })
+  const command = [process.execPath, isSea() ? ASKPASS_FLAG : script].map(word => quote(word)).join(' ')
   const isExecutable = (place: string): boolean => {
     const path = join(place, 'askpass')
-    writeFileSync(path, `#!/bin/sh\nexec ${quote(process.execPath)} ${quote(script)} "$@"\n`, { mode: 0o700 })
+    writeFileSync(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o700 })
     try {
       accessSync(path, constants.X_OK)
       return true

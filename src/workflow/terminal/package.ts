@@ -1,7 +1,19 @@
-import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join, relative } from 'node:path'
+import { getAsset, isSea } from 'node:sea'
 
-/** Returns the folder that contains schemas/ and playbooks/: the checkout, or `dist` in a build. */
+/** The package.json of a build. Running from source, only `version` is set. */
+interface Manifest {
+  readonly version: string
+  readonly commit?: string
+  /** URL of the folder from which this version's release serves its files. Set only in a release. */
+  readonly releaseUrl?: string
+  /** Paths of the files inside the single executable. */
+  readonly assets?: readonly string[]
+}
+
+/** Returns the folder that contains schemas/ and playbooks/: the checkout, or `dist` in a build. The single executable has none. */
 export function findPackageRoot(): string {
   let folder = import.meta.dirname
   while (!existsSync(join(folder, 'package.json'))) {
@@ -12,17 +24,62 @@ export function findPackageRoot(): string {
   return folder
 }
 
-export function packageVersion(): string {
-  const { version } = JSON.parse(readFileSync(join(findPackageRoot(), 'package.json'), 'utf8')) as {
-    version: string
-  }
-  return version
+/** Reads a file that ships with runbook, such as `schemas/plan.schema.json`. */
+export function readShippedFile(path: string): Buffer {
+  return isSea() ? Buffer.from(getAsset(path)) : readFileSync(join(findPackageRoot(), path))
 }
 
-/** Returns the `--help` text that the build stored next to the bundle, or undefined when running from source. */
+/** Lists the files below a shipped folder, with paths as `readShippedFile` takes them. */
+export function listShippedFiles(folder: 'playbooks' | 'schemas'): readonly string[] {
+  if (isSea()) return (readManifest().assets ?? []).filter(path => path.startsWith(`${folder}/`))
+  const root = findPackageRoot()
+  return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+    .filter(entry => entry.isFile())
+    .map(entry => relative(root, join(entry.parentPath, entry.name)))
+}
+
+export function copyShippedFiles(paths: readonly string[], to: string): void {
+  for (const path of paths) {
+    mkdirSync(dirname(join(to, path)), { recursive: true })
+    // runbook refuses a private key that others can read, also that of an example.
+    const mode = /[.-]key(\.pem)?$/.test(path) ? 0o600 : 0o644
+    writeFileSync(join(to, path), readShippedFile(path), { mode })
+  }
+}
+
+/** Returns a folder with the example playbooks, for reading. The single executable unpacks them for the life of the process. */
+export function findExamplesFolder(): string {
+  if (!isSea()) return join(findPackageRoot(), 'playbooks')
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  copyShippedFiles(listShippedFiles('playbooks'), folder)
+  return join(folder, 'playbooks')
+}
+
+function readManifest(): Manifest {
+  return JSON.parse(readShippedFile('package.json').toString()) as Manifest
+}
+
+export function packageVersion(): string {
+  return readManifest().version
+}
+
+/** Returns the text of `--version`: the version, and the commit if the build knew it. */
+export function describeVersion(): string {
+  const { version, commit } = readManifest()
+  return commit === undefined ? version : `${version} (${commit})`
+}
+
+/** Returns the URL at which this version's release serves the playbook schema, or undefined if this build is no release. */
+export function findSchemaUrl(): string | undefined {
+  const { releaseUrl } = readManifest()
+  return releaseUrl && `${releaseUrl}/playbook.schema.json`
+}
+
+/** Returns the `--help` text that the build stored, or undefined when running from source. */
 export function readPrebuiltHelp(): string | undefined {
   try {
-    return readFileSync(join(import.meta.dirname, 'help.txt'), 'utf8')
+    return readShippedFile('help.txt').toString()
   } catch {
     return undefined
   }

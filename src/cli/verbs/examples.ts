@@ -1,0 +1,23 @@
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { quote } from '../../plan/quote.ts'
+import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import type { Io } from '../../workflow/terminal/io.ts'
+import { copyShippedFiles, listShippedFiles } from '../../workflow/terminal/package.ts'
+
+/** Writes the example playbooks, and the schemas that their first lines name. Overwrites nothing. */
+export function examples({ folder = '.' }: { readonly folder?: string }, io: Io): number {
+  const target = resolve(io.cwd, folder)
+  const paths = [...listShippedFiles('playbooks'), ...listShippedFiles('schemas')]
+  const existing = paths.find(path => existsSync(join(target, path)))
+  if (existing !== undefined)
+    throw new Quit(
+      'usage',
+      `${join(folder, existing)} exists already, so nothing was written`,
+      'name a new folder: runbook examples FOLDER',
+    )
+  copyShippedFiles(paths, target)
+  io.out(`wrote ${paths.length} files to ${join(folder, 'playbooks')} and ${join(folder, 'schemas')}\n`)
+  io.err(`next: runbook plan ${quote(join(folder, 'playbooks/dtr-ha.yml'))} --offline\n`)
+  return exits.ok
+}
