@@ -73,7 +73,10 @@ function changesSetting(
   // A setting can also change through the files that store it, which its step lists in `touches`.
   return (asking.touches?.paths ?? []).some(
     store =>
-      results.some(({ path, is }) => isInFolder(path, store) || (is === null && isInFolder(store, path))) ||
+      results.some(
+        ({ path, is }) =>
+          isInFolder(path, store) || ((is === null || is === 'same') && isInFolder(store, path)),
+      ) ||
       writes.some(path => pathsOverlap(path, store)) ||
       (text !== '' && mentionsPath(text, store, false)),
   )

@@ -5,13 +5,13 @@ const ANSIBLE_KEY_HELP: { readonly [key: string]: string } = {
   authorized_key: "write 'authorizedKeys' under 'user'",
   become: "commands are root's where `ssh.sudo` says how; delete it",
   become_user: "write 'user' under 'command'",
-  block: "write 'steps': a group",
-  blockinfile: "write 'line'",
+  blockinfile: "write 'block'",
   changed_when: "write a 'goal' under 'command': what is so afterwards",
   copy: "write 'file'",
   debug: 'runbook plan shows values; delete it',
   delegate_to: "write 'hosts', or 'drain' around a change behind a balancer",
   dnf: "write 'package'",
+  firewalld: "write 'firewall'",
   get_url: "write 'download'",
   handlers: "write 'onChange' on the step that restarts",
   hostname: "write 'system'",
@@ -30,6 +30,7 @@ const ANSIBLE_KEY_HELP: { readonly [key: string]: string } = {
   tags: 'choose steps by name: runbook apply FILE --only NAME',
   tasks: "write 'steps'",
   timezone: "write 'system'",
+  ufw: "write 'firewall'",
   unarchive: "write 'download' with 'extract'",
   until: "write 'retries', or 'waitFor'",
   uri: "write 'waitFor'",
@@ -61,4 +62,11 @@ export function helpForAnsibleState(word: string, choices: readonly string[]): s
 export function helpForAnsibleKey(key: string): string | undefined {
   const help = Object.hasOwn(ANSIBLE_KEY_HELP, key) ? ANSIBLE_KEY_HELP[key] : undefined
   return help === undefined ? undefined : `that is Ansible's word; ${help}`
+}
+
+/** In Ansible, `block` is a list of tasks. Here it is a map that edits a file. */
+export function helpForAnsibleBlock(path: readonly (string | number)[], value: unknown): string | undefined {
+  return path.at(-1) === 'block' && Array.isArray(value)
+    ? "that is Ansible's word; write 'steps': a group"
+    : undefined
 }

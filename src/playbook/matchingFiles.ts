@@ -25,6 +25,28 @@ export function findMatchingFiles(name: string, { list }: Pick<ReadLocal, 'list'
   return found.slice(0, MAX_FILES)
 }
 
+/**
+ * Lists the files that a name with one expression refers to if the expression gives one of the playbook's own strings. Unlike a
+ * wildcard, such a string may contain folders.
+ */
+export function findFilesNamedByValues(
+  name: string,
+  values: unknown,
+  { size }: Pick<ReadLocal, 'size'>,
+): readonly string[] {
+  const [prefix = '', suffix, ...more] = name.split(/\$\{\{.*?\}\}/s)
+  if (suffix === undefined || more.length > 0) return []
+  const paths = listStrings(values).filter(
+    text => /^[\w.@+-]+(\/[\w.@+-]+)*$/.test(text) && !text.includes('..'),
+  )
+  return [...new Set(paths)].map(text => prefix + text + suffix).filter(file => size?.(file) !== undefined)
+}
+
+function listStrings(value: unknown): readonly string[] {
+  if (typeof value === 'string') return [value]
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(listStrings) : []
+}
+
 function escapeRegExp(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`)
 }

@@ -177,8 +177,12 @@ export function createLocalReader(directory: string): ReadLocal {
 }
 
 function getFileSize(path: string): number | undefined {
-  const stat = statSync(path, { throwIfNoEntry: false })
-  return stat?.isFile() === true ? stat.size : undefined
+  try {
+    const stat = statSync(path)
+    return stat.isFile() ? stat.size : undefined
+  } catch {
+    return undefined
+  }
 }
 
 function listFolder(folder: string): readonly string[] {

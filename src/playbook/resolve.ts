@@ -98,7 +98,7 @@ export function resolvePlaybook(
       facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, resolveFact(fact)])),
     }),
     ...(steps !== undefined && {
-      steps: resolveSteps(playbook, roles, { read, sources }, pinText, find, findings),
+      steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, find, findings),
     }),
   }
   return { topology, findings, placeOf }

@@ -2,7 +2,7 @@ import { ACTION_KINDS, type ActionKind } from '../plan/actionKinds.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { OwnStep } from './schema.gen.ts'
-import type { ActionSpec, FileSpec } from './steps.ts'
+import type { ActionSpec, Template } from './steps.ts'
 import type { LocalFile } from './topology.ts'
 
 /** Gives step actions access to local files next to the playbook. */
@@ -11,8 +11,10 @@ export interface LocalFileAccess {
   readonly text: (file: string, path: Path) => { readonly pinned: LocalFile; readonly text: string }
   /** Hashes a local file of any size, text or binary. */
   readonly copy: (file: string, path: Path) => LocalFile
-  /** Hashes all files that a name containing expressions could refer to. */
-  readonly like: (name: string, path: Path) => NonNullable<FileSpec['sourceOf']>
+  /** Lists the files that a name containing expressions could refer to, and returns them as `text` and `copy` take them. */
+  readonly like: (name: string, path: Path) => readonly string[]
+  /** The folder of the step file with a trailing slash, or '' in the playbook itself. */
+  readonly folder: string
   /** Lists a local folder recursively. Returns undefined if the path is not a folder. */
   readonly tree: (folder: string) => readonly TreeEntry[] | undefined
   /** Warns about Windows line endings in a file that Linux will interpret. */
@@ -33,9 +35,12 @@ type ActionResolvers = {
 /** Applies the defaults of each kind of action, and pins the local files that the action names. */
 const RESOLVERS: ActionResolvers = {
   command: keys => ({ timeoutSeconds: 600, ...keys }),
-  file({ source, prune: _, ...rest }, path, { copy, like, lineEnds }) {
+  file({ source, prune: _, ...rest }, path, { copy, like, lineEnds, folder }) {
     const at = [...path, 'source']
-    const sourceOf = source?.includes('${{') === true ? like(source, at) : undefined
+    const sourceOf =
+      source?.includes('${{') === true
+        ? { name: folder + source, files: like(source, at).map(file => copy(file, at)) }
+        : undefined
     const pinned = source === undefined || sourceOf !== undefined ? undefined : copy(source, at)
     // Check line ends only in executables. Other files may be meant for Windows clients.
     const isExecutable = (text: string): boolean =>
@@ -44,17 +49,27 @@ const RESOLVERS: ActionResolvers = {
     return { state: 'file', ...rest, ...(pinned && { source: pinned }), ...(sourceOf && { sourceOf }) }
   },
   template(keys, path, files) {
-    const { pinned, text } = files.text(keys.source, [...path, 'source'])
-    files.lineEnds(keys.source, [...path, 'source'], () => true)
-    return { variables: {}, ...keys, source: pinned, text }
+    const at = [...path, 'source']
+    const load = (file: string): Template => {
+      const { pinned, text } = files.text(file, at)
+      files.lineEnds(file, at, () => true)
+      return { source: pinned, text }
+    }
+    if (!keys.source.includes('${{')) return { variables: {}, ...keys, ...load(keys.source) }
+    const source = { file: files.folder + keys.source, sha256: '' }
+    return { variables: {}, ...keys, source, text: '', candidates: files.like(keys.source, at).map(load) }
   },
   line: keys => ({ state: 'present', create: false, ...keys }),
+  block: keys => ({ state: 'present', create: false, markerBegin: 'BEGIN', markerEnd: 'END', ...keys }),
+  replace: keys => ({ with: '', ...keys }),
+  permissions: keys => ({ recursive: false, create: false, ...keys }),
+  firewall: keys => ({ state: 'open', enable: false, ...keys }),
   download: keys => keys,
   system: keys => keys,
   cron: keys => ({ state: 'present', user: 'root', ...keys }),
   git: keys => keys,
-  packageSource({ key, ...rest }, path, { text }) {
-    const pinned = key === undefined ? undefined : text(key, [...path, 'key']).pinned
+  packageSource({ key, ...rest }, path, { copy }) {
+    const pinned = key === undefined ? undefined : copy(key, [...path, 'key'])
     return { state: 'present', ...rest, ...(pinned && { key: pinned }) }
   },
   package: keys => ({ state: 'present', names: [], ...keys }),

@@ -6,7 +6,8 @@ import type { HostName } from '../plan/step.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
-import { findMatchingFiles } from './matchingFiles.ts'
+import { findFilesNamedByValues } from './matchingFiles.ts'
+import { pinFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { OwnStep, Playbook } from './schema.gen.ts'
 import { type Actions, actionsOf, type LocalFileAccess } from './resolveActions.ts'
@@ -16,7 +17,8 @@ import type { ResolveContext } from './resolve.ts'
 import type { Sources } from './sources.ts'
 import type { StepSpec, WholeAction } from './steps.ts'
 import type { LocalFile } from './topology.ts'
-import { resolveFilesRelativeTo, type NamedValues, stepNameFromFile, loadStepFile } from './usedFile.ts'
+import { resolveFilesRelativeTo, stepNameFromFile, loadStepFile } from './usedFile.ts'
+import type { NamedValues } from '../plan/valuesByFile.ts'
 
 type Find = ReturnType<typeof createFindingFactory>
 
@@ -30,13 +32,14 @@ interface StepContext extends LocalFileAccess {
 
 /** Resolves the hosts and local files of the user-defined steps. */
 export function resolveSteps(
-  { steps = [], hosts }: Pick<Playbook, 'steps' | 'hosts'>,
+  playbook: Playbook,
   roles: StepContext['roles'],
-  { read, sources }: Pick<ResolveContext, 'read' | 'sources'>,
+  { read, sources, given }: ResolveContext,
   pin: (file: string, path: Path) => LocalFile,
   find: Find,
   findings: Finding[],
 ): readonly StepSpec[] {
+  const { steps = [], hosts } = playbook
   const text = (file: string, path: Path): { pinned: LocalFile; text: string } => {
     const pinned = pin(file, path)
     const content = read(file)
@@ -69,12 +72,34 @@ export function resolveSteps(
     const message = `'${file}' has Windows line ends, and goes to the hosts as it is`
     findings.push(find('RB0219', path, message, 'save it with LF line ends'))
   }
-  const like: StepContext['like'] = (name, path) => ({
-    name,
-    files: findMatchingFiles(name, read).map(file => copy(file, path)),
-  })
+  const like: StepContext['like'] = (name, path) => {
+    const values = [
+      playbook,
+      sources.listContents(),
+      given.map(assignment => assignment.replace(/^.*?=/, '')),
+    ]
+    // A string may name a file for another purpose, such as a private key, so an unusable file is no error here.
+    const named = findFilesNamedByValues(name, values, read).filter(
+      file => read(file) === 'too big' || pinFile(file, 'text', path, read, find).findings.length === 0,
+    )
+    // A wildcard for the whole name would pin everything beside the playbook, including saved plans.
+    const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
+    return [...new Set([...matching, ...named])]
+  }
   const tree: StepContext['tree'] = folder => (folder.includes('${{') ? undefined : read.tree?.(folder))
-  const context: StepContext = { sources, hosts, roles, find, findings, text, copy, like, lineEnds, tree }
+  const context: StepContext = {
+    sources,
+    hosts,
+    roles,
+    find,
+    findings,
+    text,
+    copy,
+    like,
+    lineEnds,
+    tree,
+    folder: '',
+  }
   const names = Object.keys(hosts).sort()
   return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: names, within: [] }, context))
 }

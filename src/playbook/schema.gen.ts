@@ -168,9 +168,9 @@ export type LineAction =
        */
       path: string
       /**
-       * The line as it should be, or several lines. Several are kept between the comments `# BEGIN` and `# END` with the id of the step. May contain `${{ … }}`.
+       * The line as it should be, or several lines. Several are kept between the comments `# BEGIN` and `# END` with the id of the step. Not needed for `state: absent` with `match`. May contain `${{ … }}`.
        */
-      line: string
+      line?: string
       /**
        * Pattern (RE2) of lines that this one replaces: it takes the place of the first, and the others go. May contain `${{ … }}`.
        */
@@ -191,7 +191,201 @@ export type LineAction =
        * Whether to create the file if it is missing. Otherwise the step fails.
        */
       create?: boolean
+      /**
+       * Which match the line replaces. `all`: the line is there once, and other matches go. `first`, `last`: other matches stay. `first` also selects the first match of `insertAfter` or `insertBefore`.
+       */
+      occurrence?: 'last' | 'first' | 'all'
+      /**
+       * Pattern (RE2): new text comes before the last line that it matches. May contain `${{ … }}`.
+       */
+      insertBefore?: string
+      /**
+       * Position of new text in the section or file if no line matches `insertAfter` or `insertBefore`.
+       */
+      insertAt?: 'start' | 'end'
+      /**
+       * Permissions in octal, quoted. Default: unchanged.
+       */
+      mode?: string
+      /**
+       * Owner. Default: unchanged. May contain `${{ … }}`.
+       */
+      owner?: string
+      /**
+       * Group. Default: unchanged. May contain `${{ … }}`.
+       */
+      group?: string
       validate?: ValidateCommand
+    }
+  | string
+/**
+ * Lines of a file that are kept between two marker lines. The rest of the file stays as it is.
+ */
+export type BlockAction =
+  | {
+      /**
+       * Absolute path on the host. Of a link, its target is edited. May contain `${{ … }}`.
+       */
+      path: string
+      /**
+       * The lines between the markers. Empty content removes the block. May contain `${{ … }}`.
+       */
+      content?: string
+      /**
+       * The line above and below the block; `{mark}` stands for `markerBegin` and `markerEnd`. Default: `# {mark}` and the id of the step. May contain `${{ … }}`.
+       */
+      marker?: string
+      /**
+       * Text of `{mark}` above the block. May contain `${{ … }}`.
+       */
+      markerBegin?: string
+      /**
+       * Text of `{mark}` below the block. May contain `${{ … }}`.
+       */
+      markerEnd?: string
+      /**
+       * Only this `[section]` of the file counts. It is added at the end if it is missing. May contain `${{ … }}`.
+       */
+      section?: string
+      /**
+       * Pattern (RE2): a new block comes after the last line that it matches. May contain `${{ … }}`.
+       */
+      insertAfter?: string
+      /**
+       * Pattern (RE2): new text comes before the last line that it matches. May contain `${{ … }}`.
+       */
+      insertBefore?: string
+      /**
+       * Position of new text in the section or file if no line matches `insertAfter` or `insertBefore`.
+       */
+      insertAt?: 'start' | 'end'
+      /**
+       * Whether the block should be there.
+       */
+      state?: 'present' | 'absent'
+      /**
+       * Whether to create the file if it is missing. Otherwise the step fails.
+       */
+      create?: boolean
+      /**
+       * Permissions in octal, quoted. Default: unchanged.
+       */
+      mode?: string
+      /**
+       * Owner. Default: unchanged. May contain `${{ … }}`.
+       */
+      owner?: string
+      /**
+       * Group. Default: unchanged. May contain `${{ … }}`.
+       */
+      group?: string
+      validate?: ValidateCommand
+    }
+  | string
+/**
+ * Replaces every match of a pattern in an existing file. The host needs perl.
+ */
+export type ReplaceAction =
+  | {
+      /**
+       * Absolute path on the host. Of a link, its target is edited. May contain `${{ … }}`.
+       */
+      path: string
+      /**
+       * Pattern (RE2). `^` and `$` match at every line, and a match may span lines. May contain `${{ … }}`.
+       */
+      match: string
+      /**
+       * The new text. `\1` or `\g<1>` is a group of the pattern, `\n` a line break, `\t` a tab and `\\` a backslash. Default: nothing. May contain `${{ … }}`.
+       */
+      with?: string
+      /**
+       * Pattern (RE2): only the text after its first match is changed. May contain `${{ … }}`.
+       */
+      after?: string
+      /**
+       * Pattern (RE2): only the text before its last match is changed, or with `after`, before its next match. May contain `${{ … }}`.
+       */
+      before?: string
+      /**
+       * Permissions in octal, quoted. Default: unchanged.
+       */
+      mode?: string
+      /**
+       * Owner. Default: unchanged. May contain `${{ … }}`.
+       */
+      owner?: string
+      /**
+       * Group. Default: unchanged. May contain `${{ … }}`.
+       */
+      group?: string
+      validate?: ValidateCommand
+    }
+  | string
+/**
+ * The mode, owner or group of an existing file or folder. Its content stays as it is.
+ */
+export type PermissionsAction =
+  | {
+      /**
+       * Absolute path on the host. A link is followed. May contain `${{ … }}`.
+       */
+      path: string
+      /**
+       * Permissions in octal, quoted. Default: unchanged.
+       */
+      mode?: string
+      /**
+       * Owner. Default: unchanged. May contain `${{ … }}`.
+       */
+      owner?: string
+      /**
+       * Group. Default: unchanged. May contain `${{ … }}`.
+       */
+      group?: string
+      /**
+       * Also change everything below the path, except links.
+       */
+      recursive?: boolean
+      /**
+       * With `recursive`: the mode of folders. Default: `mode`.
+       */
+      directoryMode?: string
+      /**
+       * Create an empty file if the path is missing. Otherwise the step fails.
+       */
+      create?: boolean
+    }
+  | string
+/**
+ * Rules that allow incoming connections, in ufw, firewalld or nftables.
+ */
+export type FirewallAction =
+  | {
+      /**
+       * Ports or ranges, with `/udp` or `/tcp` (the default).
+       *
+       * @minItems 1
+       *
+       * Items: One port or range. May contain `${{ … }}`.
+       */
+      ports: (number | string)[]
+      /**
+       * Address or network that may connect. Default: any. May contain `${{ … }}`.
+       */
+      from?: string
+      /**
+       * `absent` deletes the rule for these ports and this `from`.
+       */
+      state?: 'open' | 'absent'
+      /**
+       * The firewall to change. Default: the one that is active, else ufw or firewalld if installed.
+       */
+      backend?: 'ufw' | 'firewalld' | 'nftables'
+      /**
+       * Also switch ufw or firewalld on, which blocks every port without a rule. `ports` must include the SSH port.
+       */
+      enable?: boolean
     }
   | string
 /**
@@ -558,10 +752,8 @@ export interface Playbook {
   backup?: BackupSection
   /**
    * Files with values (YAML or JSON), relative to the playbook. `vars` wins over them. A later file wins over an earlier one.
-   *
-   * Items: One file.
    */
-  varsFiles?: string[]
+  varsFiles?: (string | string[])[]
   vars?: Values
   /**
    * Commands that only read, by the name of their result: asked on each host when a plan is made, and used as `facts.NAME` in conditions, `${{ … }}` and templates. If another result is found before an apply, the plan is refused.
@@ -688,10 +880,8 @@ export interface HostSpec {
   vars?: Values
   /**
    * Files with values (YAML or JSON), relative to the playbook. A later file wins over an earlier one.
-   *
-   * Items: One file.
    */
-  varsFiles?: string[]
+  varsFiles?: (string | string[])[]
 }
 /**
  * Your own values, for conditions, `${{ vars.NAME }}` and templates. The nearest wins: `--set`, then the host, its roles, the playbook, `varsFiles`. Not for secrets: name those where they are used, as `${{ secret("env:NAME") }}`.
@@ -715,10 +905,8 @@ export interface RoleSpec {
   vars?: Values
   /**
    * Files with values (YAML or JSON), relative to the playbook. A later file wins over an earlier one.
-   *
-   * Items: One file.
    */
-  varsFiles?: string[]
+  varsFiles?: (string | string[])[]
 }
 /**
  * Docker Engine, in the same version on every host of the cluster. Optional if the playbook only has `steps`.
@@ -1659,6 +1847,10 @@ export interface OwnStep {
   file?: FileAction
   template?: TemplateAction
   line?: LineAction
+  block?: BlockAction
+  replace?: ReplaceAction
+  permissions?: PermissionsAction
+  firewall?: FirewallAction
   download?: DownloadAction
   system?: SystemAction
   cron?: CronAction
@@ -1787,7 +1979,7 @@ export interface ValidateCommand {
  */
 export interface TemplateAction {
   /**
-   * The template, relative to the playbook.
+   * The template, relative to the playbook. Its name may contain `${{ … }}`, as in `sites/${{ item.kind }}.liquid`.
    */
   source: string
   /**
@@ -1850,9 +2042,29 @@ export interface PackageSourceAction {
    */
   components?: string[]
   /**
-   * File with the public key, as text (`-----BEGIN PGP PUBLIC KEY BLOCK-----`), relative to the playbook.
+   * File with the public key, armoured or binary, relative to the playbook.
    */
   key?: string
+  /**
+   * Architectures for apt. Default: those of the host.
+   *
+   * @minItems 1
+   *
+   * Items: One architecture. May contain `${{ … }}`.
+   */
+  architectures?: string[]
+  /**
+   * URL from which the host downloads the public key, instead of `key`. May contain `${{ … }}`.
+   */
+  keyUrl?: string
+  /**
+   * The sha256 of the file at `keyUrl`. Required for an http:// URL. May contain `${{ … }}`.
+   */
+  keySha256?: string
+  /**
+   * Path of a key that is already on the host, instead of `key`. May contain `${{ … }}`.
+   */
+  signedBy?: string
 }
 /**
  * A URL, requested from the host.

@@ -1,4 +1,4 @@
-import { helpForAnsibleKey, helpForAnsibleState } from './ansibleWords.ts'
+import { helpForAnsibleBlock, helpForAnsibleKey, helpForAnsibleState } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { findKeyNamingRule } from './keyNames.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
@@ -206,7 +206,7 @@ function describeSchemaError(
       return {
         code: 'RB0121',
         message: `${subject} should be ${describeSchemaType(wanted)}, and is ${describeValueType(value)}`,
-        help: helpForWrongType(wanted, value, written, exampleHint),
+        help: helpForAnsibleBlock(path, value) ?? helpForWrongType(wanted, value, written, exampleHint),
         range: shortenCollectionRange(range, value),
       }
     }

@@ -5,6 +5,7 @@ import type { Finding } from '../plan/finding.ts'
 import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
 import { type Lines, findLineStarts } from './lines.ts'
 import { pinFile, type ReadLocal } from './localFile.ts'
+import { findMatchingFiles } from './matchingFiles.ts'
 import { getSeverity } from './pages.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import { parseYaml } from './yaml.ts'
@@ -47,6 +48,16 @@ export class Sources {
     return source
   }
 
+  /** Lists the existing files that a name could refer to. The name may contain expressions. */
+  listExisting(name: string): readonly string[] {
+    return findMatchingFiles(name, this.#read).filter(file => this.#read.size?.(file) !== undefined)
+  }
+
+  /** Returns the content of every file that has been loaded. */
+  listContents(): readonly unknown[] {
+    return [...this.#known.values()].map(source => source?.root.value)
+  }
+
   /** Records that the content below this playbook path comes from a separate file. */
   mount(at: Path, source: Source): void {
     this.#mounts.push({ at, source })
@@ -57,7 +68,8 @@ export class Sources {
     const [nearest] = this.#mounts
       .filter(
         ({ at }) =>
-          at.every((key, i) => path[i] === key) && ['steps', 'vars'].includes(String(path[at.length])),
+          at.every((key, i) => path[i] === key) &&
+          ['steps', 'vars', 'varsFiles'].includes(String(path[at.length])),
       )
       .sort((a, b) => b.at.length - a.at.length)
     return nearest && { path: path.slice(nearest.at.length), source: nearest.source }

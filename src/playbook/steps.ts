@@ -65,6 +65,10 @@ export type ActionSpec =
   | FileSpec
   | TemplateSpec
   | LineSpec
+  | BlockSpec
+  | ReplaceSpec
+  | PermissionsSpec
+  | FirewallSpec
   | DownloadSpec
   | SystemSpec
   | CronSpec
@@ -146,27 +150,76 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }
 
-export interface TemplateSpec extends FileAttributes, Validated {
-  readonly kind: 'template'
+export interface Template {
   readonly source: LocalFile
   /** Template text. Empty if the file could not be read. */
   readonly text: string
+}
+
+export interface TemplateSpec extends Template, FileAttributes, Validated {
+  readonly kind: 'template'
+  /** Set if the name of `source` contains expressions: the templates that the name could refer to. */
+  readonly candidates?: readonly Template[]
   readonly variables: { readonly [name: string]: PlainValue }
 }
 
-export interface LineSpec extends Validated {
-  readonly kind: 'line'
-  readonly path: Interpolated
-  /** One or more lines of text. */
-  readonly line: Interpolated
-  /** Pattern for existing lines that the new line replaces. */
-  readonly match?: Interpolated
+/** The keys of every step that edits an existing file. */
+export interface EditSpec extends FileAttributes, Validated {}
+
+interface PlacedText extends EditSpec {
   readonly section?: Interpolated
-  /** Pattern for positioning: a new line is inserted after the last match. */
+  /** Patterns for positioning: new text is inserted next to the last match. */
   readonly insertAfter?: Interpolated
+  readonly insertBefore?: Interpolated
+  /** Position of new text if no pattern matches. Defaults to the end. */
+  readonly insertAt?: 'start' | 'end'
   readonly state: 'present' | 'absent'
   /** Whether to create the file if it is missing. */
   readonly create: boolean
+}
+
+export interface LineSpec extends PlacedText {
+  readonly kind: 'line'
+  /** One or more lines of text. */
+  readonly line?: Interpolated
+  /** Pattern for existing lines that the new line replaces. */
+  readonly match?: Interpolated
+  readonly occurrence?: 'all' | 'first' | 'last'
+}
+
+export interface BlockSpec extends PlacedText {
+  readonly kind: 'block'
+  readonly content?: Interpolated
+  /** The line around the block, in which `{mark}` stands for `markerBegin` or `markerEnd`. */
+  readonly marker?: Interpolated
+  readonly markerBegin: Interpolated
+  readonly markerEnd: Interpolated
+}
+
+export interface ReplaceSpec extends EditSpec {
+  readonly kind: 'replace'
+  readonly match: Interpolated
+  readonly with: Interpolated
+  /** Patterns that limit the replacement to a part of the file. */
+  readonly after?: Interpolated
+  readonly before?: Interpolated
+}
+
+export interface PermissionsSpec extends FileAttributes {
+  readonly kind: 'permissions'
+  readonly directoryMode?: Interpolated
+  readonly recursive: boolean
+  readonly create: boolean
+}
+
+export interface FirewallSpec {
+  readonly kind: 'firewall'
+  /** Ports such as 443, '53/udp' or '8000-8100/tcp'. */
+  readonly ports: readonly (number | Interpolated)[]
+  readonly from?: Interpolated
+  readonly state: 'open' | 'absent'
+  readonly backend?: 'ufw' | 'firewalld' | 'nftables'
+  readonly enable: boolean
 }
 
 export interface DownloadSpec extends FileAttributes {
@@ -214,7 +267,13 @@ export interface PackageSourceSpec {
   /** Distribution suites, used by apt only. */
   readonly suites?: readonly Interpolated[]
   readonly components?: readonly Interpolated[]
+  readonly architectures?: readonly Interpolated[]
   readonly key?: LocalFile
+  /** URL from which the host downloads the key. */
+  readonly keyUrl?: Interpolated
+  readonly keySha256?: Interpolated
+  /** Path of a key that is already on the host. */
+  readonly signedBy?: Interpolated
 }
 
 export interface PackageSpec {

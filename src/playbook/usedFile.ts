@@ -2,7 +2,6 @@ import { basename, dirname, join } from 'node:path'
 import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import { suggestName } from '../plan/nearest.ts'
-import type { Json } from '../plan/step.ts'
 import { createDiagnostic } from './diagnostic.ts'
 import { getSeverity } from './pages.ts'
 import { findKeyRange, type Path } from './placed.ts'
@@ -12,8 +11,8 @@ import type { OwnStep } from './schema.gen.ts'
 import { describeSchemaErrors } from './shape.ts'
 import type { Source, Sources } from './sources.ts'
 import validate from './validate.gen.js'
-
-export type NamedValues = { readonly [name: string]: Json }
+import type { NamedValues } from '../plan/valuesByFile.ts'
+import { loadSectionLayers, mergeLayers, type VariableSection } from './varsFiles.ts'
 
 /** A step file that a playbook includes with `uses`. */
 export interface UsedFile {
@@ -60,7 +59,8 @@ export function loadStepFile(
   sources.mount(path, source)
   const content = validateStepFile(file, source, sources)
   if (content === undefined) return undefined
-  const { vars, steps } = content
+  const { steps } = content
+  const vars = mergeLayers(loadSectionLayers(content, path, { sources, find, findings }, dirname(file)))
   for (const name of Object.keys(given))
     if (!Object.hasOwn(vars, name)) {
       const help = suggestName(name, Object.keys(vars), 'its vars')
@@ -73,16 +73,16 @@ export function loadStepFile(
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
 }
 
-const STEP_FILE_KEYS = ['vars', 'steps']
+const STEP_FILE_KEYS = ['vars', 'varsFiles', 'steps']
 
 /** Validates a step file by wrapping its `vars` and `steps` in a minimal playbook. */
 function validateStepFile(
   file: string,
   source: Source,
   sources: Sources,
-): Pick<UsedFile, 'vars' | 'steps'> | undefined {
+): (VariableSection & Pick<UsedFile, 'steps'>) | undefined {
   const { root } = source
-  const value = root.value as { readonly vars?: NamedValues; readonly steps?: readonly OwnStep[] }
+  const value = root.value as VariableSection & { readonly steps?: readonly OwnStep[] }
   const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(
       createDiagnostic(source, range, { code, severity: getSeverity(code), message, help }),
@@ -100,13 +100,13 @@ function validateStepFile(
         suggestName(key, STEP_FILE_KEYS, 'keys here'),
         findKeyRange(root, [], key),
       )
-  const { vars = {}, steps } = value
-  const wrapper = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } }, vars, steps }
-  if (validate(wrapper)) return { vars, steps }
+  const { vars = {}, varsFiles = [], steps } = value
+  const wrapper = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } }, vars, varsFiles, steps }
+  if (validate(wrapper)) return { vars, varsFiles, steps }
   const fileKind = { schema: playbookSchema, name: 'playbook' }
   const { problems, isTyped } = describeSchemaErrors(validate.errors ?? [], root, source.source, fileKind)
   for (const { code, message, help, range } of problems) report(code, message, help ?? '', range)
-  return isTyped ? { vars, steps } : undefined
+  return isTyped ? { vars, varsFiles, steps } : undefined
 }
 
 /** Returns file accessors that resolve names relative to the including step file. */
@@ -115,12 +115,13 @@ export function resolveFilesRelativeTo(
   { text, copy, like, lineEnds, tree }: LocalFileAccess,
 ): LocalFileAccess {
   const folder = dirname(within ?? '')
-  if (folder === '.') return { text, copy, like, lineEnds, tree }
+  if (folder === '.') return { text, copy, like, lineEnds, tree, folder: '' }
   return {
+    folder: `${folder}/`,
     text: (file, path) => text(join(folder, file), path),
     copy: (file, path) => copy(join(folder, file), path),
     tree: name => tree(join(folder, name)),
-    like: (name, path) => like(`${folder}/${name}`, path),
+    like: (name, path) => like(`${folder}/${name}`, path).map(file => file.slice(folder.length + 1)),
     lineEnds: (file, path, isForLinux) => lineEnds(join(folder, file), path, isForLinux),
   }
 }

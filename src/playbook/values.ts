@@ -4,19 +4,12 @@ import type { HostName, Json } from '../plan/step.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
 import type { Playbook } from './schema.gen.ts'
-import type { Source, Sources } from './sources.ts'
+import type { Sources } from './sources.ts'
+import { type NamedValues, overlayValues, withFallbacks } from '../plan/valuesByFile.ts'
+import { type Layer, loadSectionLayers, mergeLayers, type VariableSection } from './varsFiles.ts'
 import { parseYaml } from './yaml.ts'
 
 type Find = ReturnType<typeof createFindingFactory>
-type Named = { readonly [name: string]: Json }
-
-/** Variables defined in one place: a `vars` section or a variable file. */
-interface Layer {
-  readonly values: Named
-  /** Path of the variables within the playbook, or within `source` if set. */
-  readonly path: Path
-  readonly source?: Source
-}
 
 /** All variable layers by scope. Each list starts with the highest precedence. */
 interface Layers {
@@ -27,9 +20,9 @@ interface Layers {
 
 export interface Values {
   /** Variables that apply to all hosts. */
-  readonly vars?: Named
+  readonly vars?: NamedValues
   /** Per-host variables, which extend or override `vars`. */
-  readonly hostVars?: { readonly [host: HostName]: Named }
+  readonly hostVars?: { readonly [host: HostName]: NamedValues }
   /** Finds the file and path where a variable such as ['hosts', 'w1', 'vars', 'port'] is actually defined. */
   readonly placeOf: (path: Path) => Pick<Layer, 'path' | 'source'> | undefined
 }
@@ -49,7 +42,7 @@ interface VariableContext {
  */
 export function resolveValues(playbook: Playbook, context: VariableContext): Values {
   const { roles } = context
-  const layersOf = (section: Section, path: Path): readonly Layer[] =>
+  const layersOf = (section: VariableSection, path: Path): readonly Layer[] =>
     loadSectionLayers(section, path, context)
   const layers: Layers = {
     common: layersOf(playbook, []),
@@ -59,7 +52,7 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
   for (const name of Object.keys(playbook.roles ?? {})) checkRoleHasHosts(name, playbook, context)
   const overrides = parseOverrides(layers, context)
   const vars = mergeLayers([{ values: overrides, path: [] }, ...layers.common])
-  const hostVars: { [host: HostName]: Named } = {}
+  const hostVars: { [host: HostName]: NamedValues } = {}
   const ofRole = Object.keys(layers.roles).map(role => ({
     role,
     hosts: new Set(roles[role]),
@@ -71,9 +64,9 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
     if (hostLayers.length + ofRoles.length === 0) continue
     const hostValues = mergeLayers(hostLayers)
     checkRoleConflicts(host, { ...overrides, ...hostValues }, ofRoles, context)
-    const all = { ...mergeLayers(ofRoles.map(({ values }) => ({ values, path: [] }))), ...hostValues }
+    const all = overlayValues(mergeLayers(ofRoles.map(({ values }) => ({ values, path: [] }))), hostValues)
     const remaining = Object.entries(all).filter(([name]) => !Object.hasOwn(overrides, name))
-    if (remaining.length > 0) hostVars[host] = Object.fromEntries(remaining)
+    if (remaining.length > 0) hostVars[host] = withFallbacks(Object.fromEntries(remaining), vars)
   }
   const missing = checkMissingValues(vars, hostVars, playbook, context)
   const hasNone = layers.common.length === 0 && Object.keys(overrides).length === 0
@@ -83,34 +76,6 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
     ...(Object.keys(hostVars).length > 0 && { hostVars }),
     placeOf: path => locateVariable(layers, roles, path),
   }
-}
-
-interface Section {
-  readonly vars?: { readonly [name: string]: unknown }
-  readonly varsFiles?: readonly string[]
-}
-
-function loadSectionLayers(
-  { vars, varsFiles = [] }: Section,
-  path: Path,
-  context: VariableContext,
-): readonly Layer[] {
-  const files = varsFiles.flatMap((file, i): readonly Layer[] => {
-    const here = [...path, 'varsFiles', i]
-    const source = context.sources.open(file, here, context.findings)
-    if (source === undefined) return []
-    if (source.root.members !== undefined) return [{ values: source.root.value as Named, path: [], source }]
-    const message = `'${file}' has no names with values, as in 'port: 80'`
-    context.findings.push(context.find('RB0205', here, message, 'give each value a name'))
-    return []
-  })
-  const own = vars === undefined ? [] : [{ values: vars as Named, path: [...path, 'vars'] }]
-  return [...own, ...files.reverse()]
-}
-
-/** Merges layers so that earlier ones win. The merge is shallow: nested maps are replaced, not combined. */
-function mergeLayers(layers: readonly Layer[]): Named {
-  return Object.fromEntries([...layers].reverse().flatMap(({ values }) => Object.entries(values)))
 }
 
 function mapValuesDroppingEmpty<Value, Made>(
@@ -139,8 +104,8 @@ function checkRoleHasHosts(
 /** Reports variables that two roles of the same host set to different values. */
 function checkRoleConflicts(
   host: HostName,
-  overriding: Named,
-  ofRoles: readonly { readonly role: string; readonly values: Named }[],
+  overriding: NamedValues,
+  ofRoles: readonly { readonly role: string; readonly values: NamedValues }[],
   { find, findings }: VariableContext,
 ): void {
   const first = new Map<string, { readonly role: string; readonly value: Json }>()
@@ -164,7 +129,7 @@ function formatShortValue(value: Json): string {
 
 /** Reports variables that are declared but never given a value, and returns their names. */
 function checkMissingValues(
-  vars: Named,
+  vars: NamedValues,
   hostVars: NonNullable<Values['hostVars']>,
   { hosts }: Playbook,
   { find, findings }: VariableContext,
@@ -186,7 +151,7 @@ function checkMissingValues(
   return missing
 }
 
-function parseOverrides(layers: Layers, { given, find, findings }: VariableContext): Named {
+function parseOverrides(layers: Layers, { given, find, findings }: VariableContext): NamedValues {
   const all = [layers.common, ...Object.values(layers.roles), ...Object.values(layers.hosts)].flat()
   const values: { [name: string]: Json } = {}
   for (const assignment of given) {

@@ -46,13 +46,20 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     }
   }
   let failure: ActionError | undefined
-  const noFiles: LocalFileAccess = new Proxy({} as LocalFileAccess, {
-    get: () => () => {
-      const message = `a file beside the playbook is named in the step itself, not in a value`
-      failure = { code: 'RB0903', path: ['source'], message, help: `write: ${kind}: { source: … }` }
-      return { file: '', sha256: '' }
-    },
-  })
+  const refuse = <Result>(result: Result): Result => {
+    const message = `a file beside the playbook is named in the step itself, not in a value`
+    failure = { code: 'RB0903', path: ['source'], message, help: `write: ${kind}: { source: … }` }
+    return result
+  }
+  const noFile = { file: '', sha256: '' }
+  const noFiles: LocalFileAccess = {
+    folder: '',
+    text: () => refuse({ pinned: noFile, text: '' }),
+    copy: () => refuse(noFile),
+    like: () => refuse([]),
+    tree: () => undefined,
+    lineEnds: () => undefined,
+  }
   const [action] = actionsOf({ [kind]: keys }, [], noFiles)
   if (failure !== undefined || action === undefined)
     return failure ?? { code: 'RB0901', path: [], message: '', help: '' }

@@ -15,7 +15,11 @@ import { fileKind } from './kinds/file.ts'
 import { gitKind } from './kinds/git.ts'
 import { groupKind } from './kinds/group.ts'
 import { laterFact } from './language/laterFact.ts'
-import { lineKind } from './kinds/line.ts'
+import { blockKind, lineKind } from './kinds/line.ts'
+import { firewallKind } from './kinds/firewall.ts'
+import { permissionsKind } from './kinds/permissions.ts'
+import { replaceKind } from './kinds/replace.ts'
+import { simulateUndo, undoableFact } from './kinds/undoNote.ts'
 import type { StepError } from './errors.ts'
 import { mountKind } from './kinds/mount.ts'
 import { simulateNetwork } from './kinds/simulatedNetwork.ts'
@@ -41,6 +45,10 @@ const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, 
   file: fileKind,
   template: templateKind,
   line: lineKind,
+  block: blockKind,
+  replace: replaceKind,
+  permissions: permissionsKind,
+  firewall: firewallKind,
   download: downloadKind,
   system: systemKind,
   cron: cronKind,
@@ -74,7 +82,7 @@ export function deletesData(spec: ActionSpec): boolean {
 /** All facts that playbook steps use, apart from those of the operating system. */
 export const playbookStepFacts: readonly Fact[] = [
   ...[existsFact, pathFact, fileFact, sameContentFact, owedFact, notesFact, leftoverNotesFact, balancerFact],
-  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact],
+  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, undoableFact],
   ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
 ]
 
@@ -108,7 +116,7 @@ export const playbookStepKindPages: readonly KindPage[] = [
 
 const simulators: readonly CommandModel[] = [
   ...[simulateNotes, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
-  ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite],
+  ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite, simulateUndo],
   ...Object.values(STEP_KINDS).flatMap(({ simulate }) => simulate ?? []),
   // The fallback for user-written commands must come last.
   simulateUserCommand,

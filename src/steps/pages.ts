@@ -2,7 +2,7 @@ import { ACTION_KINDS } from '../plan/actionKinds.ts'
 import { createFindingFactory } from '../plan/finder.ts'
 import type { RulePage } from '../plan/finding.ts'
 
-/** Explain pages for findings about playbook steps: RB0901 to RB0939 and RB0960 to RB0979. */
+/** Explain pages for findings about playbook steps: RB0901 to RB0949 and RB0960 to RB0979. */
 export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0901',
@@ -114,8 +114,8 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0916',
     severity: 'error',
     title: 'Two steps undo each other',
-    why: 'Two steps want different states for the same path, so every apply changes it twice and triggers the `onChange` steps again. If the conflict may be intentional, this is only a warning.',
-    fix: 'Let one step alone decide on the path, or give the steps different hosts.',
+    why: 'Two steps want different states for the same path, service, package, account, mount or other setting, so every apply changes it twice and triggers the `onChange` steps again. If the conflict may be intentional, this is only a warning.',
+    fix: 'Let one step alone decide on it, or give the steps different hosts.',
   },
   {
     code: 'RB0917',
@@ -173,6 +173,27 @@ export const playbookStepPages: readonly RulePage[] = [
     title: 'Variables refer to each other in a cycle',
     why: 'Each variable in the cycle needs the value of another one, so none of them can be evaluated.',
     fix: 'Give one of the variables a literal value.',
+  },
+  {
+    code: 'RB0923',
+    severity: 'note',
+    title: 'A `firewall` step runs on a host whose firewall is off',
+    why: 'Without an active firewall every port is reachable, and `from` restricts nothing. If ufw or firewalld is installed, the rules are stored and apply once it is enabled.',
+    fix: 'To filter connections, install ufw or firewalld and write `enable: true` on the step that opens the SSH port.',
+  },
+  {
+    code: 'RB0924',
+    severity: 'error',
+    title: 'Enabling the firewall would block SSH',
+    why: 'A firewall that is switched on rejects every port without a rule. Without a rule for SSH, neither runbook nor you could log in again.',
+    fix: "Add the host's SSH port to the `ports` of the step that has `enable: true`.",
+  },
+  {
+    code: 'RB0925',
+    severity: 'error',
+    title: 'A host has no variable file',
+    why: 'The name of a file under `varsFiles` depends on the host, and no file has the name that results on this host.',
+    fix: 'Write the file, or make the entry a list of names that ends with a default file. The first file that exists is used.',
   },
   {
     code: 'RB0960',

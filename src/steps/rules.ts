@@ -26,6 +26,8 @@ import { findBareReference, createNameResolver } from './language/missingDollar.
 import { findUnderstatedRisk } from './kinds/risk.ts'
 import { findLineConflicts } from './placing/lineConflicts.ts'
 import { findPathConflicts } from './placing/pathConflicts.ts'
+import { findSettingConflicts } from './placing/settingConflicts.ts'
+import { findInactiveFirewalls } from './kinds/firewall.ts'
 import { hasStepTools } from './language/interpreters.ts'
 import { hasExpression } from './language/variables.ts'
 import { withErrorPath, splitExpressions } from './language/reader.ts'
@@ -85,6 +87,7 @@ function findConflicts({ made: expanded, undecided }: Expansion): readonly Findi
     ...findContentConflicts(unconditional),
     ...findLineConflicts(unconditional),
     ...findPathConflicts(unconditional),
+    ...findSettingConflicts(unconditional),
   ]
   // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
   const reported = new Set<string>()
@@ -169,7 +172,8 @@ function findInvalidVariables(topology: Topology): readonly Finding[] {
 /** Returns the findings that depend on the hosts' answers, including steps that are undecided because a host did not answer. */
 export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
-  const { made: expanded, findings: errors, undecided } = expandSteps(topology, facts)
+  const expansion = expandSteps(topology, facts)
+  const { made: expanded, findings: errors, undecided } = expansion
   const hostFindings = expanded.flatMap(({ path, steps }) =>
     steps.flatMap(({ goal, host }) =>
       goal.flatMap(check => [
@@ -178,7 +182,8 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
       ]),
     ),
   )
-  const staticErrors = new Set(expandSteps(topology, new Map()).findings.map(findingKey))
+  const staticExpansion = expandSteps(topology, new Map())
+  const staticErrors = new Set(staticExpansion.findings.map(findingKey))
   const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)
   const unanswered = undecided
     .filter(({ host }) => chosen.includes(host))
@@ -188,7 +193,22 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
         : `--only leaves ${asked} out, which has to answer: name it too`
       return { ...stepFinding('RB0909', path, `${why}, and it did not say`, help), host }
     })
-  return [...errors.filter(finding => !staticErrors.has(findingKey(finding))), ...unanswered, ...hostFindings]
+  return [
+    ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
+    ...unanswered,
+    ...hostFindings,
+    ...findInactiveFirewalls(expanded, facts),
+    ...findLateConflicts(staticExpansion, expansion),
+  ]
+}
+
+/** Warns of conflicts between steps that could not be decided before the hosts answered. */
+function findLateConflicts(before: Expansion, after: Expansion): readonly Finding[] {
+  if (before.undecided.length === 0) return []
+  const reported = new Set(findConflicts(before).map(findingKey))
+  return findConflicts(after)
+    .filter(finding => !reported.has(findingKey(finding)))
+    .map(finding => ({ ...finding, severity: 'warning' }))
 }
 
 function checkUnitCanBeEnabled(check: Check, path: Path, host: string, facts: Facts): readonly Finding[] {
@@ -358,7 +378,7 @@ function collectStrings(value: unknown, path: Path): readonly (readonly [string,
   if (typeof value !== 'object' || value === null) return []
   if (Array.isArray(value)) return value.flatMap((child, i) => collectStrings(child, [...path, i]))
   return Object.entries(value).flatMap(([key, child]) =>
-    path[0] === 'template' && path.length === 1 && key === 'text'
+    path[0] === 'template' && path.length === 1 && (key === 'text' || key === 'candidates')
       ? []
       : collectStrings(child, [...path, key]),
   )

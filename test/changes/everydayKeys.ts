@@ -2,6 +2,8 @@ import { all, set } from './changes.ts'
 import type { Change, Fate } from './keys.ts'
 
 const deed: Fate = { silent: 'what a command does; whether it is needed is told by its goal' }
+const position: Fate = { silent: 'where new text comes' }
+const noMatch: Fate = { silent: 'nothing matches' }
 const test: Fate = { silent: 'how a new text is tested' }
 
 const on = (name: string, action: object): object => ({ name, hosts: ['w1'], ...action })
@@ -35,21 +37,73 @@ export const everyday: {
       on('facts', {
         file: { path: '/srv/facts', content: '${{ facts.one }} ${{ facts.who }} ${{ facts.none }}' },
       }),
+      on('block', { block: { path: '/srv/block', content: 'a\nx', create: true } }),
+      on('replace', { replace: { path: '/srv/block', match: 'y', with: 'z' } }),
+      on('permissions', { permissions: { path: '/srv/tree', mode: '0644', create: true } }),
+      on('firewall', { firewall: { ports: [22] } }),
     ]),
   ),
   keys: {
     ...Object.fromEntries(
-      ['file', 'template', 'line'].flatMap(kind =>
+      Object.entries({ line: 1, file: 2, template: 9, block: 15, replace: 16 }).flatMap(([kind, index]) =>
         [{ argv: ['test', '-s', '${{ file }}'] }, { shell: 'test -s ${{ file }}' }].map(validate => [
           `steps[].${kind}.validate.${Object.keys(validate)[0] ?? ''}`,
-          [
-            `steps.${['', 'line', 'file', '', '', '', '', '', '', 'template'].indexOf(kind)}.${kind}.validate`,
-            validate,
-            test,
-          ] as const,
+          [`steps.${index}.${kind}.validate`, validate, test] as const,
         ]),
       ),
     ),
+    ...Object.fromEntries(
+      Object.entries({ line: 1, block: 15, replace: 16, permissions: 17 }).flatMap(([kind, index]) =>
+        Object.entries({ mode: '0600', owner: 'daemon', group: 'daemon' }).map(([key, value]) => [
+          `steps[].${kind}.${key}`,
+          [`steps.${index}.${kind}.${key}`, value, `step.${kind}`] as const,
+        ]),
+      ),
+    ),
+    'steps[].line.occurrence': ['steps.1.line.occurrence', 'last', { silent: 'no other line matches' }],
+    'steps[].line.insertBefore': ['steps.1.line.insertBefore', 'x', position],
+    'steps[].line.insertAt': ['steps.1.line.insertAt', 'start', position],
+    'steps[].block.path': ['steps.15.block.path', '/srv/other', 'step.block'],
+    'steps[].block.content': ['steps.15.block.content', 'b', 'step.block'],
+    'steps[].block.marker': ['steps.15.block.marker', '; {mark}', 'step.block'],
+    'steps[].block.markerBegin': ['steps.15.block.markerBegin', 'START', 'step.block'],
+    'steps[].block.markerEnd': ['steps.15.block.markerEnd', 'BEGIN', 'RB0907'],
+    'steps[].block.section': ['steps.15.block.section', 'b', 'step.block'],
+    'steps[].block.insertAfter': ['steps.15.block.insertAfter', 'x', position],
+    'steps[].block.insertBefore': ['steps.15.block.insertBefore', 'x', position],
+    'steps[].block.insertAt': ['steps.15.block.insertAt', 'start', position],
+    'steps[].block.state': ['steps.15.block.state', 'absent', 'step.block'],
+    'steps[].block.create': ['steps.15.block.create', false, { silent: 'it is there' }],
+    'steps[].replace.path': ['steps.16.replace.path', '/srv/lines', noMatch],
+    'steps[].replace.match': ['steps.16.replace.match', 'x', 'step.replace'],
+    'steps[].replace.with': ['steps.16.replace.with', 'w', noMatch],
+    'steps[].replace.after': ['steps.16.replace.after', 'a', noMatch],
+    'steps[].replace.before': ['steps.16.replace.before', 'x', noMatch],
+    'steps[].permissions.path': ['steps.17.permissions.path', '/srv/other', 'step.permissions'],
+    'steps[].permissions.recursive': [
+      'steps.17.permissions.recursive',
+      true,
+      { silent: 'nothing is below it' },
+    ],
+    'steps[].permissions.directoryMode': ['steps.17.permissions.directoryMode', '0700', 'RB0903'],
+    'steps[].permissions.create': ['steps.17.permissions.create', false, { silent: 'it is there' }],
+    'steps[].firewall.ports': ['steps.18.firewall.ports', [22, 80], 'step.firewall'],
+    'steps[].firewall.from': ['steps.18.firewall.from', '192.0.2.0/24', 'step.firewall'],
+    'steps[].firewall.state': ['steps.18.firewall.state', 'absent', 'step.firewall'],
+    'steps[].firewall.backend': ['steps.18.firewall.backend', 'ufw', { silent: 'the host uses that one' }],
+    'steps[].firewall.enable': ['steps.18.firewall.enable', true, 'step.firewall'],
+    'steps[].packageSource.architectures': [
+      'steps.12.packageSource.architectures',
+      ['arm64'],
+      'step.packageSource',
+    ],
+    'steps[].packageSource.keyUrl': [
+      'steps.12.packageSource.keyUrl',
+      'https://x.example/k',
+      'step.packageSource',
+    ],
+    'steps[].packageSource.keySha256': ['steps.12.packageSource.keySha256', 'ab'.repeat(32), 'RB0903'],
+    'steps[].packageSource.signedBy': ['steps.12.packageSource.signedBy', '/etc/k.gpg', 'step.packageSource'],
     'facts.*.argv': ['facts.one.argv', ['echo', 'b'], 'step.file'],
     'facts.*.shell': ['facts.one', { shell: 'echo b' }, 'step.file'],
     'facts.*.host': ['facts.who.host', 'm1', 'step.file'],
@@ -100,7 +154,7 @@ export const everyday: {
     'steps[].line.line': ['steps.1.line.line', 'b', 'step.line'],
     'steps[].line.match': ['steps.1.line', { path: '/srv/lines', line: 'b', match: '^a' }, 'step.line'],
     'steps[].line.section': ['steps.1.line.section', 'b', 'step.line'],
-    'steps[].line.insertAfter': ['steps.1.line.insertAfter', 'x', { silent: 'where a new line comes' }],
+    'steps[].line.insertAfter': ['steps.1.line.insertAfter', 'x', position],
     'steps[].line.state': ['steps.1.line.state', 'absent', 'step.line'],
     'steps[].line.create': ['steps.1.line.create', false, { silent: 'it is there' }],
     'steps[].group.name': ['steps.0.group.name', 'dev', 'step.group'],

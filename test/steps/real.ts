@@ -8,7 +8,7 @@ export function runReal({ argv, stdin }: Command): Exit {
   const done = spawnSync(program, words, {
     encoding: 'utf8',
     input: typeof stdin === 'string' ? stdin : '',
-    env: { PATH: process.env['PATH'], LC_ALL: 'C' },
+    env: { PATH: process.env['PATH'], HOME: process.env['HOME'], LC_ALL: 'C' },
   })
   // A program that ends before it has read its input (EPIPE) has an exit status all the same.
   if (done.error !== undefined && done.status === null)

@@ -28,8 +28,18 @@ const specs: readonly ActionSpec[] = [
   { kind: 'system', timezone: 'UTC' },
   { kind: 'package', names: ['a'], state: 'latest', replaces: ['b'] },
   { kind: 'git', url: 'https://x.example/a', path: '/srv/a', version: 'v1' },
-  { kind: 'packageSource', name: 'a', url: 'https://x.example', suites: ['./'], state: 'present' },
+  {
+    kind: 'packageSource',
+    name: 'a',
+    url: 'https://x.example',
+    suites: ['./'],
+    keyUrl: 'https://x.example/k',
+    state: 'present',
+  },
   { kind: 'line', path: '/etc/a', line: 'a', state: 'present', create: false, validate },
+  { kind: 'replace', path: '/etc/a', match: 'a', with: 'b' },
+  { kind: 'permissions', path: '/srv/a', mode: '0600', recursive: true, create: false },
+  { kind: 'firewall', ports: [22], state: 'open', enable: true },
   { kind: 'file', path: '/etc/a', state: 'file', content: 'a', validate },
 ]
 
@@ -39,9 +49,9 @@ beforeAll(loadStepTools)
 function scriptsOf(spec: ActionSpec): readonly string[] {
   const newer = { packages: [{ name: 'a', from: '1', to: '2', security: false }] }
   const known = new Map([...seen, [factKey({ fact: 'step.upgrades', host: 'm1' }), newer]])
-  const { run, goal } = made(spec, {}, known)
+  const { run, goal, undo } = made(spec, {}, known)
   const commands: readonly Command[] = [
-    ...run.flatMap(op => ('exec' in op ? [op.exec] : [])),
+    ...[...run, ...(undo?.run ?? [])].flatMap(op => ('exec' in op ? [op.exec] : [])),
     ...goal.flatMap(({ fact, args }) => facts.get(fact)?.probe(args) ?? []),
   ]
   return commands.flatMap(({ argv: [program, flag, script] }) =>

@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterAll } from 'vitest'
 import { compilePlan } from '../../src/catalog/compile.ts'
 import { products } from '../../src/catalog/index.ts'
@@ -24,8 +24,10 @@ export function writtenPlaybooks(head: string): Written {
   const folder = mkdtempSync(join(tmpdir(), 'written-'))
   afterAll(() => rmSync(folder, { recursive: true }))
   const check = (rest: string, files: Files = {}): Promise<LoadedPlaybook> => {
-    for (const [name, text] of Object.entries({ ...files, 'toy.yml': head + rest }))
+    for (const [name, text] of Object.entries({ ...files, 'toy.yml': head + rest })) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true })
       writeFileSync(join(folder, name), text)
+    }
     return checkPlaybook(join(folder, 'toy.yml'))
   }
   return {

@@ -48,18 +48,24 @@ fi
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 chmod "$mode" "$part" && mv -f -- "$part" "$path"`
 
+/** Returns the operation that downloads a URL to `tempPath`, and moves the file to `path` unless that is empty. */
+export function buildFetchOp(url: string, tempPath: string, sha256: string, mode = '', path = ''): Op {
+  return scriptOp(FETCH_SCRIPT, FETCH_SCRIPT_NAME, [url, tempPath, sha256, mode, path], 3_600)
+}
+
+/** Returns a digest in lower case, or '' if the step has none. @throws StepError */
+export function readSha256({ read }: HostContext, text: string | undefined, at: StepError['path']): string {
+  const sha256 = text === undefined ? '' : read.text(text, at).toLowerCase()
+  if (text === undefined || /^[0-9a-f]{64}$/.test(sha256)) return sha256
+  throw invalidValue(at, `'${sha256}' is not a sha256 digest`, '64 hex digits, as sha256sum prints them')
+}
+
 function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read } = context
   const url = read.text(spec.url, [...at, 'url'])
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
     throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
-  const sha256 = spec.sha256 === undefined ? '' : read.text(spec.sha256, [...at, 'sha256']).toLowerCase()
-  if (spec.sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256))
-    throw invalidValue(
-      [...at, 'sha256'],
-      `'${sha256}' is not a sha256 digest`,
-      '64 hex digits, as sha256sum prints them',
-    )
+  const sha256 = readSha256(context, spec.sha256, [...at, 'sha256'])
   const target = readFileTarget(
     spec,
     '0644',
@@ -69,8 +75,6 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepErr
   )
   const { path } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
-  const fetch = (mode: string, to: string): Op =>
-    scriptOp(FETCH_SCRIPT, FETCH_SCRIPT_NAME, [url, tempPath, sha256, mode, to], 3_600)
   const takes = { p50Seconds: 5, p90Seconds: 60 }
   if (spec.extract !== undefined) {
     const member = validateArchiveMember(read.text(spec.extract, [...at, 'extract']), [...at, 'extract'])
@@ -86,7 +90,7 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepErr
       { part: tempPath, sha256, member },
       host,
     )
-    return { goal, run: [fetch('', ''), op], withinSeconds: 30, takes }
+    return { goal, run: [buildFetchOp(url, tempPath, sha256), op], withinSeconds: 30, takes }
   }
   return {
     goal: [
@@ -94,7 +98,7 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepErr
         ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...expectedAttributes(target) } }
         : buildFileContentCheck(target, { file: url, sha256 }, host),
     ],
-    run: [fetch(target.mode, path), ...buildChownOps(target)],
+    run: [buildFetchOp(url, tempPath, sha256, target.mode, path), ...buildChownOps(target)],
     withinSeconds: 30,
     takes,
   }

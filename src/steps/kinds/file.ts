@@ -1,9 +1,11 @@
+import { posix } from 'node:path'
 import type { Value } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { isKnownOnlyAtRunTime } from '../language/data.ts'
 import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
 import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { isSystemFolder } from './systemFolders.ts'
 import { draftUploadStep } from './upload.ts'
 import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPruneTouches } from './prune.ts'
 import { validateArchiveMember, draftExtraction } from './unpack.ts'
@@ -16,19 +18,6 @@ import {
   readFileTarget,
   expectedAttributes,
 } from './paths.ts'
-
-/** System folders that `state: absent` refuses to delete. */
-const PROTECTED_FOLDERS = [
-  '/var/lib',
-  '/var/log',
-  '/var/run',
-  '/usr/bin',
-  '/usr/lib',
-  '/usr/sbin',
-  '/usr/share',
-  '/usr/local',
-  '/etc/systemd',
-]
 
 function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['path']): StepDraft {
   const { host, read } = context
@@ -76,7 +65,7 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['p
   }
   if (spec.state === 'absent') {
     const { path } = readFileTarget(spec, '0644', context, at)
-    if (/^\/[^/]*$/.test(path) || PROTECTED_FOLDERS.includes(path))
+    if (isSystemFolder(path))
       throw invalidValue(
         [...at, 'path'],
         `'${path}' is protected and cannot be removed`,
@@ -141,14 +130,14 @@ function resolveSourceFile(
   if (sourceOf === undefined) return spec
   const here = [...at, 'source']
   const name = read.text(sourceOf.name, here)
-  const source = sourceOf.files.find(({ file }) => file === name)
+  const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
   // The file name depends on an unknown machine, so show the unresolved name in place of the content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(
       here,
       `file '${name}' is not there`,
-      'paths are relative to the playbook; an expression stands for a name, and not for a folder with one',
+      'paths are relative to the playbook; a computed value stands for a name, and not for a folder with one',
     )
   return { ...spec, source }
 }

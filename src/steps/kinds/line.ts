@@ -1,159 +1,117 @@
-import type { Exit, Fact } from '../../plan/fact.ts'
-import type { Json } from '../../plan/step.ts'
-import type { LineSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
-import {
-  parseComparison,
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { editLines } from './editLines.ts'
-import { EDIT_SCRIPT } from './editScript.ts'
+import type { BlockSpec, LineSpec } from '../../playbook/steps.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
-import { readPath } from './paths.ts'
+import { draftEditStep, type Edit, editedFact, lineFact, simulateEdit } from './editFile.ts'
 import { compileLinePattern } from './pattern.ts'
-import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 
-const EDIT_SCRIPT_NAME = 'runbook-step-line'
+type Path = StepError['path']
 
-/** Reports whether a file already has the wanted lines. The comparison runs on the host, so the file is not transferred. */
-export const lineFact: Fact<'same' | 'other'> = {
-  name: 'step.line',
-  about:
-    "Whether a file has lines as wanted, args {path, text, state?, create?, name?, section?, match?, after?}: 'same' or 'other'; null if there is no file.",
-  scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', EDIT_SCRIPT, EDIT_SCRIPT_NAME, 'look', ...buildEditArguments(args)] }),
-  parse: parseComparison,
-  shellCheck: (_, is) =>
-    is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
-}
-
-/** The content that a file would have after the edit, used for the diff in the plan. */
-export const editedFact: Fact<{ readonly mode: string; readonly text: string }> = {
-  name: 'step.edited',
-  about:
-    'What a file would be with lines as wanted, args as of step.line: {mode, text}, up to 64 KiB. Used only to show what will change.',
-  scope: 'host',
-  volatile: true,
-  probe: args => ({ argv: ['sh', '-c', EDIT_SCRIPT, EDIT_SCRIPT_NAME, 'show', ...buildEditArguments(args)] }),
-  parse({ code, stdout }: Exit) {
-    const [, mode, text] = /^([0-7]{1,4})\n([^]*)$/.exec(stdout) ?? []
-    return code === 0 && mode !== undefined && text !== undefined
-      ? { mode: mode.padStart(4, '0'), text }
-      : undefined
-  },
-}
-
-/** Returns the arguments of the edit script that follow the operation. */
-function buildEditArguments(args: Json | undefined): readonly string[] {
-  const path = textArg(args, 'path')
-  const stringArg = (name: string, fallback = ''): string => {
-    const value = getProperty(args, name)
-    return typeof value === 'string' ? value : fallback
-  }
-  return [
-    ...[
-      path,
-      tempPathFor(path),
-      stringArg('state', 'present'),
-      getProperty(args, 'create') === true ? 'yes' : 'no',
-    ],
-    ...['name', 'section', 'match', 'after', 'text'].map(name => stringArg(name)),
-  ]
-}
-
-function draftLineStep(spec: LineSpec, context: HostContext, at: StepError['path']): StepDraft {
-  const { host, read, slug } = context
-  const path = readPath(read, spec.path, [...at, 'path'])
-  const text = read.text(spec.line, [...at, 'line']).replace(/\n$/, '')
+function draftLineStep(spec: LineSpec, context: HostContext, at: Path): StepDraft {
+  const { read, slug } = context
+  const { occurrence = 'all', state } = spec
+  const text = read.text(spec.line ?? '', [...at, 'line']).replace(/\n$/, '')
   const isBlock = text.includes('\n')
-  if (text.trim() === '') throw invalidValue([...at, 'line'], "'line' must not be empty")
+  if (spec.line === undefined && (state !== 'absent' || spec.match === undefined))
+    throw invalidKeys(
+      at,
+      "the step has no 'line'",
+      "add 'line'; only 'state: absent' with 'match' needs none",
+    )
+  if (spec.line !== undefined && text.trim() === '')
+    throw invalidValue([...at, 'line'], "'line' must not be empty")
   if (isBlock && spec.match !== undefined)
     throw invalidKeys(
       [...at, 'match'],
       'match cannot be used with more than one line',
       "they are kept between two comments; delete 'match', or write a separate step for each line",
     )
-  const pattern = (key: 'match' | 'insertAfter'): string | undefined => {
-    const words = spec[key]
-    if (words === undefined) return undefined
-    const found = read.text(words, [...at, key])
-    compileLinePattern(found, [...at, key])
-    return found
+  if (occurrence !== 'all' && state === 'absent')
+    throw invalidKeys([...at, 'occurrence'], "'state: absent' removes every match", "delete 'occurrence'")
+  const edit: Edit = {
+    text,
+    ...readPlacement(spec, context, at),
+    ...(isBlock && { name: slug }),
+    ...(spec.match !== undefined && { match: readLinePattern(spec.match, context, [...at, 'match']) }),
+    ...(occurrence !== 'all' && { occurrence }),
   }
-  const match = pattern('match')
-  const after = pattern('insertAfter')
-  const section = spec.section === undefined ? undefined : read.text(spec.section, [...at, 'section'])
+  return draftEditStep(spec, edit, context, at)
+}
+
+function draftBlockStep(spec: BlockSpec, context: HostContext, at: Path): StepDraft {
+  const { read, slug } = context
+  if (spec.content === undefined && spec.state !== 'absent')
+    throw invalidKeys(at, "the block has no 'content'", "add 'content', or 'state: absent'")
+  const text = read.text(spec.content ?? '', [...at, 'content']).replace(/\n$/, '')
+  const marker = read.text(spec.marker ?? `# {mark} ${slug}`, [...at, 'marker'])
+  const [begin = '', end = ''] = (['markerBegin', 'markerEnd'] as const).map(key =>
+    marker.replaceAll('{mark}', () => read.text(spec[key], [...at, key])),
+  )
+  if (begin === end || begin === '' || end === '' || /[\r\n]/.test(begin + end))
+    throw invalidValue(
+      [...at, 'marker'],
+      `'${marker}' does not give two different lines for the start and the end of the block`,
+      "write one line with {mark} in it, as in '# {mark} backends'",
+    )
+  if (text.split('\n').some(line => line === begin || line === end))
+    throw invalidValue(
+      [...at, 'content'],
+      "the content has one of the block's marker lines",
+      "choose another 'marker'",
+    )
+  const placement = readPlacement(text === '' ? { ...spec, state: 'absent' } : spec, context, at)
+  return draftEditStep(spec, { text, begin, end, ...placement }, context, at)
+}
+
+/** Evaluates the keys that say whether the text is in the file, and where new text goes. @throws StepError */
+function readPlacement(spec: LineSpec | BlockSpec, context: HostContext, at: Path): Edit {
+  const { insertAfter, insertBefore } = spec
+  if (insertAfter !== undefined && insertBefore !== undefined)
+    throw invalidKeys(
+      [...at, 'insertBefore'],
+      "'insertAfter' and 'insertBefore' exclude each other",
+      'delete one of them',
+    )
+  const section = spec.section === undefined ? undefined : context.read.text(spec.section, [...at, 'section'])
   if (section !== undefined && !/^[^[\]\r\n]+$/.test(section))
     throw invalidValue(
       [...at, 'section'],
       `'${section}' is not a valid section name`,
       'its name without the brackets',
     )
-  const args = {
-    path,
-    text,
+  return {
     ...(spec.state === 'absent' && { state: spec.state }),
     ...(spec.create && { create: true }),
-    ...(isBlock && { name: slug }),
     ...(section !== undefined && { section }),
-    ...(match !== undefined && { match }),
-    ...(after !== undefined && { after }),
-  }
-  const words = buildEditArguments(args)
-  const test =
-    spec.validate === undefined
-      ? undefined
-      : buildValidateArgv(spec.validate, tempPathFor(path), context, [...at, 'validate'])
-  return {
-    goal: [{ fact: lineFact.name, host, args, is: 'same' }],
-    run: [
-      ...(test === undefined
-        ? []
-        : [scriptOp(EDIT_SCRIPT, VALIDATE_SCRIPT_NAME, ['try', ...words, ...test], VALIDATE_SECONDS)]),
-      scriptOp(EDIT_SCRIPT, EDIT_SCRIPT_NAME, ['set', ...words], 30),
-    ],
-    withinSeconds: 5,
-    takes: { p50Seconds: 1, p90Seconds: 2 },
+    ...(insertAfter !== undefined && {
+      after: readLinePattern(insertAfter, context, [...at, 'insertAfter']),
+    }),
+    ...(insertBefore !== undefined && {
+      before: readLinePattern(insertBefore, context, [...at, 'insertBefore']),
+    }),
+    ...(spec.insertAt === 'start' && { at: 'start' }),
   }
 }
 
-const simulateLineEdit: CommandSimulator = (line, host, estate) => {
-  const script = parseScriptCall(line)
-  if (script?.name !== EDIT_SCRIPT_NAME) return undefined
-  const [operation, path = '', , state, , name = '', section = '', match = '', after = '', text = ''] =
-    script.words
-  const files = estate.hosts[host]?.files ?? {}
-  const file = files[path]
-  if (file === undefined && state === 'absent') return exit(0, operation === 'look' ? 'same\n' : '')
-  // Simulated hosts lack the files that packages install, so a missing file counts as empty.
-  const before = file?.content ?? ''
-  const edited = editLines(before, {
-    state: state === 'absent' ? 'absent' : 'present',
-    name,
-    text,
-    ...(section !== '' && { section }),
-    ...(match !== '' && { match: compileLinePattern(match, []) }),
-    ...(after !== '' && { after: compileLinePattern(after, []) }),
-  })
-  if (operation === 'look') return exit(0, edited === before ? 'same\n' : 'other\n')
-  const mode = file?.mode ?? '0644'
-  if (operation === 'show') return exit(0, `${mode}\n${edited}`)
-  files[path] = { content: edited, mode }
-  return exit(0)
+function readLinePattern(text: string, { read }: HostContext, at: Path): string {
+  const pattern = read.text(text, at)
+  compileLinePattern(pattern, at)
+  return pattern
 }
 
 export const lineKind: StepKind<LineSpec> = {
   title: 'Edit lines of a file',
-  does: 'Ensures that the file contains the line exactly once. The line replaces the first line that `match` finds, and further matches are removed. A multi-line block is wrapped in two comments that name the step. The host edits a copy, tests it with `validate`, and then replaces the file, which keeps owner and mode.',
+  does: 'Ensures that the file contains the line exactly once. The line replaces the first line that `match` finds, and further matches are removed; with `occurrence`, one match is replaced and the others stay. Several lines are wrapped in two comments that name the step. The host edits a copy, tests it with `validate`, and then replaces the file, which keeps owner and mode unless the step sets them. `rollback` puts the previous file back.',
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
   draft: draftLineStep,
   touches: () => ({ goalPaths: true }),
-  simulate: simulateLineEdit,
+  simulate: simulateEdit,
+}
+
+export const blockKind: StepKind<BlockSpec> = {
+  title: 'Keep a block of lines between two markers',
+  does: 'Replaces the lines between the two marker lines with `content`, or inserts markers and content if the file has none. The host edits a copy, tests it with `validate`, and then replaces the file. `rollback` puts the previous file back.',
+  care: 'The default marker has the name of the step, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.',
+  draft: draftBlockStep,
+  touches: () => ({ goalPaths: true }),
 }

@@ -1,8 +1,6 @@
-import type { Check, Op } from '../../plan/step.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { formatJsonValue } from '../../catalog/os/text.ts'
 import {
   parseScriptCall,
   scriptOp,
@@ -13,6 +11,7 @@ import {
 } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type StepError, UndecidedError } from '../errors.ts'
 import { buildFileContentCheck, pathFact } from './paths.ts'
+import { draftSigningKey, simulateKeyInstall } from './signingKey.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
@@ -32,27 +31,27 @@ rm -f -- "$file"
 echo "the package source $name cannot be used, and was taken away again" >&2
 exit 1`
 
-const RED_HAT = /^(rhel|centos|rocky|almalinux|ol|fedora|amzn)$/
-
 function draftPackageSourceStep(
   spec: PackageSourceSpec,
-  { host, read }: HostContext,
+  context: HostContext,
   at: StepError['path'],
 ): StepDraft {
+  const { host, read } = context
   const { machine } = read.scope
   if (machine === undefined)
     throw new UndecidedError(`where a package source is written depends on what ${host} is`)
-  const isRedHat = RED_HAT.test(formatJsonValue(machine['distribution']))
+  const isRedHat = machine['family'] === 'redhat'
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9][a-z0-9-]*$/.test(name))
     throw invalidValue([...at, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
   const file = isRedHat ? `/etc/yum.repos.d/${name}.repo` : `/etc/apt/sources.list.d/${name}.list`
-  const key = isRedHat ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
+  const keyPath = isRedHat ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
+  const allPaths = [file, keyPath, ...(isRedHat ? [] : [keyPath.replace(/asc$/, 'gpg')])]
   if (spec.state === 'absent')
     return {
-      goal: [file, key].map(path => ({ fact: pathFact.name, host, args: { path }, is: null })),
-      run: [file, key].map(path => ({ exec: { argv: ['rm', '-f', '--', path] }, timeoutSeconds: 30 })),
+      goal: allPaths.map(path => ({ fact: pathFact.name, host, args: { path }, is: null })),
+      run: [{ exec: { argv: ['rm', '-f', '--', ...allPaths] }, timeoutSeconds: 30 }],
       withinSeconds: 5,
       takes,
     }
@@ -60,10 +59,14 @@ function draftPackageSourceStep(
   const url = read.text(spec.url, [...at, 'url'])
   if (!/^(https?|file):\/\/?[^\s/]\S*$/.test(url))
     throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
-  const readWords = (given: readonly string[], part: 'suites' | 'components'): readonly string[] =>
+  const readWords = (given: readonly string[], part: keyof PackageSourceSpec): readonly string[] =>
     read.list(given, [...at, part]).map((word, i) => {
       if (/^[A-Za-z0-9.][A-Za-z0-9._/-]*$/.test(word)) return word
-      throw invalidValue([...at, part, i], `'${word}' is none`, 'one word')
+      throw invalidValue(
+        [...at, part, i],
+        `'${word}' is not valid under '${part}'`,
+        'one word of letters, digits and . _ / -',
+      )
     })
   const suites = readWords(spec.suites ?? [], 'suites')
   const components = readWords(spec.components ?? ['main'], 'components')
@@ -73,28 +76,30 @@ function draftPackageSourceStep(
       "Debian and Ubuntu need 'suites'",
       "as in [bookworm], or ['./'] for a folder of packages",
     )
-  const signed = spec.key === undefined ? '' : `[signed-by=${key}] `
+  const key = draftSigningKey(spec, keyPath, context, at)
+  const architectures = readWords(spec.architectures ?? [], 'architectures')
+  const options = [
+    ...(architectures.length === 0 ? [] : [`arch=${architectures.join(',')}`]),
+    ...(key === undefined ? [] : [`signed-by=${key.path}`]),
+  ]
+  const prefix = options.length === 0 ? '' : `[${options.join(' ')}] `
   const text = isRedHat
     ? [
         `[${name}]`,
         `name=${name}`,
         `baseurl=${url}`,
         'enabled=1',
-        ...(spec.key ? ['gpgcheck=1', `gpgkey=file://${key}`] : ['gpgcheck=0']),
+        ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : ['gpgcheck=0']),
       ]
     : suites.map(
-        suite => `deb ${signed}${url} ${[suite, ...(suite.endsWith('/') ? [] : components)].join(' ')}`,
+        suite => `deb ${prefix}${url} ${[suite, ...(suite.endsWith('/') ? [] : components)].join(' ')}`,
       )
-  const files = [
-    ...(spec.key === undefined ? [] : [{ path: key, content: spec.key }]),
-    { path: file, content: text.map(line => `${line}\n`).join('') },
-  ]
+  const content = [...(key?.comments ?? []), ...text].map(line => `${line}\n`).join('')
   return {
-    goal: files.map(({ path, content }): Check =>
-      buildFileContentCheck({ path, mode: '0644' }, content, host),
-    ),
+    goal: [...(key?.goal ?? []), buildFileContentCheck({ path: file, mode: '0644' }, content, host)],
     run: [
-      ...files.map(({ path, content }): Op => ({ write: path, content, mode: '0644' })),
+      ...(key?.run ?? []),
+      { write: file, content, mode: '0644' },
       scriptOp(REFRESH_SCRIPT, REFRESH_SCRIPT_NAME, [file, name], 600),
     ],
     withinSeconds: 5,
@@ -109,7 +114,7 @@ const simulateSourceRefresh: CommandSimulator = line =>
 export const packageSourceKind: StepKind<PackageSourceSpec> = {
   title: 'Add or remove a package source',
   does: 'Writes the repository definition and its signing key for apt, dnf or yum, and fetches its index. If that fails, the definition is removed again.',
-  care: 'Without `key`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
+  care: 'Without `key`, `keyUrl` or `signedBy`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
   draft: draftPackageSourceStep,
   touches: () => ({
     goalPaths: true,
@@ -117,5 +122,6 @@ export const packageSourceKind: StepKind<PackageSourceSpec> = {
     paths: ['/var/lib/apt/lists', '/var/cache/dnf', '/var/cache/yum'],
   }),
   deletesData: spec => spec.state === 'absent',
-  simulate: simulateSourceRefresh,
+  simulate: (line, host, estate) =>
+    simulateSourceRefresh(line, host, estate) ?? simulateKeyInstall(line, host, estate),
 }

@@ -123,21 +123,26 @@ export function readFileTarget(
   at: StepError['path'],
   validatePath: typeof validateAbsolutePath = validateAbsolutePath,
 ): FileTarget {
-  const mode = spec.mode === undefined ? defaultMode : read.text(spec.mode, [...at, 'mode'])
-  if (!/^[0-7]{3,4}$/.test(mode))
-    throw invalidValue(
-      [...at, 'mode'],
-      `'${mode}' is not a valid file mode`,
-      "three or four octal digits in quotes, as in '0644'",
-    )
+  const mode = spec.mode === undefined ? defaultMode : readMode(read, spec.mode, [...at, 'mode'])
   const owner = spec.owner === undefined ? undefined : readAccountName(read, spec.owner, [...at, 'owner'])
   const group = spec.group === undefined ? undefined : readAccountName(read, spec.group, [...at, 'group'])
   return {
     path: validatePath(read.text(spec.path, [...at, 'path']), [...at, 'path']),
-    mode: mode.padStart(4, '0'),
+    mode,
     ...(owner !== undefined && { owner }),
     ...(group !== undefined && { group }),
   }
+}
+
+/** Returns a mode as four octal digits. @throws StepError */
+export function readMode(read: ValueReader, text: string, at: StepError['path']): string {
+  const mode = read.text(text, at)
+  if (/^[0-7]{3,4}$/.test(mode)) return mode.padStart(4, '0')
+  throw invalidValue(
+    at,
+    `'${mode}' is not a valid file mode`,
+    "three or four octal digits in quotes, as in '0644'",
+  )
 }
 
 /** Returns the path without trailing slashes. @throws StepError unless it is absolute and free of `.`, `..` and `//` */

@@ -25,6 +25,16 @@ export interface SimulatedStepState {
   drained?: readonly string[]
   /** Number of reboots. */
   boots?: number
+  /** Whether each firewall rule exists, by its text. The key `active` is true once the firewall is enabled. */
+  firewall?: { readonly [rule: string]: boolean }
+  /** The state that each undo note restores. A null file did not exist. */
+  undo?: {
+    readonly [note: string]: {
+      readonly files?: { readonly [path: string]: { readonly content: string; readonly mode: string } | null }
+      readonly owners?: { readonly [path: string]: string }
+      readonly firewall?: { readonly [rule: string]: boolean }
+    }
+  }
 }
 
 const INITIAL_STATE: SimulatedStepState = {

@@ -1,4 +1,5 @@
 import type { Value } from '../../plan/step.ts'
+import { getFileChoice } from '../../plan/valuesByFile.ts'
 import { invalidValue, StepError } from '../errors.ts'
 
 interface Deferred {
@@ -73,7 +74,7 @@ export function inferCelType(value: Data): string {
   if (typeof value === 'string') return value.startsWith('${{') ? 'dyn' : 'string'
   if (typeof value === 'boolean') return 'bool'
   if (typeof value === 'number') return Number.isInteger(value) ? 'int' : 'double'
-  if (value === null) return 'dyn'
+  if (value === null || getFileChoice(value) !== undefined) return 'dyn'
   if (isDeferred(value)) return 'Secret'
   if (!isList(value)) return 'map<string, dyn>'
   return `list<${findCommonType(value.map(inferCelType))}>`

@@ -11,7 +11,7 @@ import { listStepEntries, listGroupEntries } from '../entries.ts'
 export interface StepTools {
   readonly cel: typeof Cel
   readonly liquid: typeof Liquid
-  /** Regular expressions for `matches` and `line`. RE2 runs in linear time for any pattern. */
+  /** Regular expressions for `matches` and for edits of files. RE2 runs in linear time for any pattern. */
   readonly re2js: typeof Re2
 }
 
@@ -27,7 +27,7 @@ export async function loadToolsFor({ steps = [], vars, hostVars }: Topology): Pr
   await loadInterpreters(
     specs.some(hasExpression) || JSON.stringify([vars, hostVars]).includes('${{'),
     specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template')),
-    JSON.stringify([steps, vars, hostVars]).includes('matches') || specs.some(hasLineAction),
+    JSON.stringify([steps, vars, hostVars]).includes('matches') || specs.some(hasEditAction),
   )
 }
 
@@ -43,8 +43,8 @@ async function loadInterpreters(cel: boolean, liquid: boolean, re2js: boolean): 
   if (re2js) tools.re2js ??= await import('re2js')
 }
 
-function hasLineAction({ actions, whole = [] }: StepSpec): boolean {
-  return [...actions, ...whole].some(({ kind }) => kind === 'line')
+function hasEditAction({ actions, whole = [] }: StepSpec): boolean {
+  return [...actions, ...whole].some(({ kind }) => ['line', 'block', 'replace'].includes(kind))
 }
 
 function hasExpression({ when, forEach, whole, uses, actions }: StepSpec): boolean {

@@ -59,6 +59,7 @@ export const HOST_TYPES = {
 export const MACHINE_TYPES = {
   hostname: 'string',
   distribution: 'string',
+  family: 'string',
   release: 'string',
   cpus: 'int',
   memoryMb: 'int',
@@ -67,7 +68,17 @@ export const MACHINE_TYPES = {
 } as const
 
 export function readMachineFacts(host: HostName, facts: Facts): Scope['machine'] {
-  return lookUpAnswer(askMachine(host), facts) ?? undefined
+  const machine = lookUpAnswer(askMachine(host), facts)
+  if (!machine) return undefined
+  const [family = 'other'] = Object.entries(FAMILIES).find(([, ids]) => ids.test(machine.distribution)) ?? []
+  return { ...machine, family }
+}
+
+/** The families of distributions, by the `ID` in /etc/os-release. */
+const FAMILIES = {
+  debian: /^(debian|ubuntu|raspbian|linuxmint|pop|kali|devuan)$/,
+  redhat: /^(rhel|centos|rocky|almalinux|ol|fedora|amzn)$/,
+  suse: /^(sles|sled|opensuse)/,
 }
 
 export function toHostView({ name, address, port, user, roles, site }: Host): HostView {

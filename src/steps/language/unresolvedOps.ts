@@ -52,7 +52,7 @@ function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonl
   } catch (error) {
     if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
   }
-  if (action.kind !== 'template')
+  if (action.kind !== 'template' || action.candidates !== undefined)
     return [
       {
         ask: `By hand on ${host}, with what the machine is: ${JSON.stringify(action)}`,

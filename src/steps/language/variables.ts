@@ -1,5 +1,7 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
+import { formatJsonValue } from '../../catalog/os/text.ts'
+import { getFileChoice } from '../../plan/valuesByFile.ts'
 import type { Data, DataMap } from './data.ts'
 import { getUntypedLanguage } from './expression.ts'
 import { StepError, UndecidedError } from '../errors.ts'
@@ -91,7 +93,8 @@ class VariableResolver {
       throw new StepError('RB0930', [], message, 'give one of them a literal value')
     }
     try {
-      this.#done.set(name, this.#filled(this.#raw[name] ?? null, [], chain))
+      const value = this.#chosen(this.#raw[name] ?? null, chain)
+      if (value !== null) this.#done.set(name, this.#filled(value, [], chain))
     } catch (error) {
       if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
       const needsLocation = error instanceof StepError && error.where === undefined
@@ -101,6 +104,26 @@ class VariableResolver {
         needsLocation ? new StepError(error.code, [], error.message, error.help, where) : error,
       )
     }
+  }
+
+  /** Selects the value from this host's variable file. Returns null if the variable is not defined on the host. */
+  #chosen(value: Json, chain: readonly string[]): Json {
+    const choice = getFileChoice(value)
+    if (choice === undefined) return value
+    const tried: string[] = []
+    for (const name of choice.names) {
+      const file = formatJsonValue(this.#filled(name, [], chain) as Json)
+      if (Object.hasOwn(choice.files, file))
+        return choice.files[file] ?? this.#chosen(choice.otherwise ?? null, chain)
+      tried.push(`'${file}'`)
+    }
+    const message = `${this.#around.host.name} needs the variable file ${tried.join(' or ')}, which is not there`
+    throw new StepError(
+      'RB0925',
+      [],
+      message,
+      'write that file, or make the entry a list that ends with a default file',
+    )
   }
 
   #filled(value: Json, path: Path, chain: readonly string[]): Data {

@@ -1,11 +1,13 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
 import { getProperty, formatJsonValue, textArg } from '../../catalog/os/text.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
+import { applyEdit } from '../kinds/editFile.ts'
 import { compileLinePattern } from '../kinds/pattern.ts'
 
-/** Reports `line` steps that remove each other's lines, or that edit a file which another step overwrites. */
+/** Reports edits that undo each other, or that change a file which another step overwrites. */
 export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const edits = expanded.flatMap(entry =>
     entry.steps.flatMap(({ host, goal }) =>
@@ -42,11 +44,52 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
         "let 'match' of each find its own line alone",
       )
   }
+  const verdicts = new Map<string, readonly number[]>()
+  for (const ofFile of byPlace.values()) {
+    if (ofFile.length < 2 || ofFile.some(({ entry }) => found.has(entry))) continue
+    const args = ofFile.map(({ check }) => check.args)
+    const repeated = getOrCompute(verdicts, JSON.stringify(args), () => listRepeatedEdits(args)).flatMap(
+      i => ofFile[i] ?? [],
+    )
+    const last = repeated.at(-1)
+    if (last === undefined) continue
+    const names = repeated.map(({ entry }) => `'${entry.name}'`).join(' and ')
+    const message = `${names} would change ${textArg(last.check.args, 'path')} on every apply, because the edits of that file undo each other`
+    const finding = stepFinding(
+      'RB0916',
+      last.entry.path,
+      message,
+      "give each edit its own 'match' or 'marker'",
+    )
+    found.set(last.entry, { ...finding, severity: 'warning' })
+  }
   return [...found.values()]
+}
+
+/** Applies the edits to an empty file until they should have settled, and returns the indexes of those that still change it. */
+function listRepeatedEdits(edits: readonly Check['args'][]): readonly number[] {
+  let text = ''
+  const applyAll = (): readonly number[] =>
+    edits.flatMap((args, i) => {
+      const before = text
+      text = applyEdit(before, args)
+      return text === before ? [] : [i]
+    })
+  try {
+    applyAll()
+    applyAll()
+    return applyAll()
+  } catch {
+    // An edit removed the end marker of a block, which makes that block's step fail with a message of its own.
+    return []
+  }
 }
 
 /** True if the first edit removes the line that the second edit adds. */
 function removesLineOf({ args: edit }: Check, { args: wanted }: Check): boolean {
+  const isPlainLine = (args: Check['args']): boolean =>
+    ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
+  if (!isPlainLine(edit) || !isPlainLine(wanted)) return false
   const text = textArg(wanted, 'text')
   const differs = (name: string): boolean =>
     formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(wanted, name))

@@ -1,5 +1,8 @@
+import { getOrCompute } from '../../plan/cached.ts'
+import { isObject } from '../../plan/check.ts'
+import { isInFolder } from '../../plan/commandPaths.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { Check } from '../../plan/step.ts'
+import type { Check, Json } from '../../plan/step.ts'
 import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
@@ -8,9 +11,11 @@ import { stepFinding } from '../pages.ts'
 interface PathGoal extends Pick<Check, 'host' | 'is'> {
   readonly entry: ExpandedEntry
   readonly path: string
+  /** The permissions that the step wants for everything below the path. */
+  readonly tree?: Json
 }
 
-const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target'] as const
+const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target', 'sha256'] as const
 
 const PATH_FACTS: ReadonlySet<string> = new Set([
   'step.path',
@@ -20,6 +25,7 @@ const PATH_FACTS: ReadonlySet<string> = new Set([
   'step.there',
   'step.unpacked',
   'step.git',
+  'step.permissions',
 ])
 
 /**
@@ -28,7 +34,10 @@ const PATH_FACTS: ReadonlySet<string> = new Set([
  */
 export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const goals = expanded.flatMap(listPathGoals)
-  return [...findAttributeConflicts(goals), ...findRemovalConflicts(goals)].map(finding => ({
+  return [
+    ...findAttributeConflicts([...goals, ...listInheritedGoals(goals)]),
+    ...findRemovalConflicts(goals),
+  ].map(finding => ({
     ...finding,
     severity: 'warning',
   }))
@@ -40,9 +49,25 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
   return entry.steps.flatMap(({ goal }) =>
     goal.flatMap(({ fact, host, args, is }): readonly PathGoal[] => {
       const path = getProperty(args, 'path')
+      const tree = getProperty(args, 'tree')
       return PATH_FACTS.has(fact) && typeof path === 'string'
-        ? [{ entry, host, path: path.replace(/(?<=.)\/$/, ''), is }]
+        ? [{ entry, host, path: path.replace(/(?<=.)\/$/, ''), is, ...(tree !== undefined && { tree }) }]
         : []
+    }),
+  )
+}
+
+/** Applies recursive permissions to the files and folders that other steps put below their path. */
+function listInheritedGoals(goals: readonly PathGoal[]): readonly PathGoal[] {
+  const trees = new Map<string, PathGoal[]>()
+  for (const goal of goals) if (goal.tree !== undefined) getOrCompute(trees, goal.host, () => []).push(goal)
+  return goals.flatMap(({ host, path, is }) =>
+    (trees.get(host) ?? []).flatMap(({ entry, path: top, tree }) => {
+      const kind = getProperty(is, 'kind')
+      if (kind === undefined || !isInFolder(path, top) || !isObject(tree)) return []
+      const { mode: fileMode, directoryMode, ...ownership } = tree
+      const mode = kind === 'directory' ? directoryMode : fileMode
+      return [{ entry, host, path, is: { ...ownership, ...(mode !== undefined && { mode }) } }]
     }),
   )
 }

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import {
+  existsSync,
   lstatSync,
   mkdtempSync,
   readdirSync,
@@ -9,13 +10,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { homedir, tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { editLines } from '../../../src/steps/kinds/editLines.ts'
-import { editedFact, lineFact } from '../../../src/steps/kinds/line.ts'
-import { compileLinePattern } from '../../../src/steps/kinds/pattern.ts'
+import { applyEdit, editedFact, lineFact } from '../../../src/steps/kinds/editFile.ts'
+import { nameUndoNote } from '../../../src/steps/kinds/undoNote.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import { showValue } from '../../../src/plan/show.ts'
@@ -33,7 +33,14 @@ describe('lines of a file', () => {
     await loadStepTools()
     folder = mkdtempSync(join(tmpdir(), 'line-'))
   })
-  afterAll(() => rmSync(folder, { recursive: true }))
+  afterAll(() => {
+    rmSync(folder, { recursive: true })
+    for (const name of ['file', 'link', 'new/file'])
+      for (const base of ['/var/lib/runbook', join(homedir(), '.runbook')]) {
+        const notes = join(base, 'undo', dirname(nameUndoNote('try-it', `${folder}/${name}`, null)))
+        if (existsSync(notes)) rmSync(notes, { recursive: true })
+      }
+  })
 
   const line = (text: string, more: Partial<LineSpec> = {}): LineSpec => ({
     kind: 'line',
@@ -68,6 +75,20 @@ describe('lines of a file', () => {
       'UseDNS no\nPort 22\n',
     ],
     ['comes behind others', 'a\nb\na\nd\n', { line: 'c', insertAfter: '^a' }, 'a\nb\na\nc\nd\n'],
+    [
+      'replaces the last match alone',
+      'x 1\nx 3\nx 2\ny\n',
+      { line: 'x 3', match: '^x', occurrence: 'last' },
+      'x 1\nx 3\nx 3\ny\n',
+    ],
+    [
+      'replaces the first match alone',
+      'x 1\nx 2\n',
+      { line: 'x 3', match: '^x', occurrence: 'first' },
+      'x 3\nx 2\n',
+    ],
+    ['comes before others', 'a\nb\na\n', { line: 'c', insertBefore: '^a' }, 'a\nb\nc\na\n'],
+    ['comes at the start', 'a\n', { line: 'c', insertAt: 'start' }, 'c\na\n'],
     ['goes', 'a\nb = 1\nb\n', { line: 'b', match: '^b =', state: 'absent' }, 'a\n'],
     [
       'belongs to its section',
@@ -171,16 +192,24 @@ describe('lines of a file', () => {
       section: fc.option(fc.constantFrom('s', 'u'), { nil: undefined }),
       match: fc.option(fc.constantFrom('^#?a', 'b'), { nil: undefined }),
       after: fc.option(fc.constantFrom('a', 'T'), { nil: undefined }),
+      more: fc.constantFrom<{ readonly [name: string]: string }>(
+        {},
+        { occurrence: 'first' },
+        { occurrence: 'last' },
+        { before: 'b' },
+        { at: 'start' },
+      ),
     })
     fc.assert(
-      fc.property(some, ({ lines, text, state, section, match, after }) => {
+      fc.property(some, ({ lines, text, state, section, match, after, more }) => {
         const before = lines.map(one => `${one}\n`).join('')
         put(before)
         const args = {
           path: `${folder}/file`,
           text,
           state,
-          name: 'n',
+          ...more,
+          ...(text.includes('\n') && { name: 'n' }),
           ...(section !== undefined && { section }),
           ...(match !== undefined && { match }),
           ...(after !== undefined && { after }),
@@ -188,14 +217,7 @@ describe('lines of a file', () => {
         const real = editedFact.parse(runReal(editedFact.probe(args)), args)
         let pretended: string | undefined
         try {
-          pretended = editLines(before, {
-            text,
-            state,
-            name: 'n',
-            ...(section !== undefined && { section }),
-            ...(match !== undefined && { match: compileLinePattern(match, []) }),
-            ...(after !== undefined && { after: compileLinePattern(after, []) }),
-          })
+          pretended = applyEdit(before, args)
         } catch {
           // Its comment has no end.
         }

@@ -1,0 +1,162 @@
+/** The part that `line`, `block` and `replace` share: the host edits a copy of the file, validates it and moves it into place. */
+import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Json } from '../../plan/step.ts'
+import type { EditSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty, textArg } from '../../catalog/os/text.ts'
+import {
+  parseComparison,
+  parseScriptCall,
+  scriptOp,
+  type CommandSimulator,
+  type StepDraft,
+  type HostContext,
+} from '../stepKind.ts'
+import type { StepError } from '../errors.ts'
+import { editLines } from './editLines.ts'
+import { EDIT_LINES_SCRIPT, EDIT_OPTIONS, REPLACE_TEXT_SCRIPT, RESTORE_FILE_SCRIPT } from './editScript.ts'
+import { compileLinePattern } from './pattern.ts'
+import { permissionsFact, readPermissions, setSimulatedPermissions } from './permissions.ts'
+import { replaceText } from './replaceText.ts'
+import { buildUndo, nameUndoNote } from './undoNote.ts'
+import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
+
+/** The arguments of the `step.line` fact that describe an edit. An edit with `with` replaces text; any other edits lines. */
+export type Edit = { readonly [name: string]: string | true }
+
+const LINES_SCRIPT_NAME = 'runbook-step-line'
+const REPLACE_SCRIPT_NAME = 'runbook-step-replace-text'
+
+/** Reports whether a file already has the wanted lines. The comparison runs on the host, so the file is not transferred. */
+export const lineFact: Fact<'same' | 'other'> = {
+  name: 'step.line',
+  about:
+    "Whether an edit would leave a file as it is, args {path, text or with, state?, create?, name?, section?, match?, after?, before?, at?, occurrence?, begin?, end?}: 'same' or 'other'; null if there is no file.",
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', ...selectScript(args), 'look', ...buildEditArguments(args)] }),
+  parse: parseComparison,
+  shellCheck: (_, is) =>
+    is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
+}
+
+/** The content that a file would have after the edit, used for the diff in the plan. */
+export const editedFact: Fact<{ readonly mode: string; readonly text: string }> = {
+  name: 'step.edited',
+  about:
+    'What a file would be after an edit, args as of step.line: {mode, text}, up to 64 KiB. Used only to show what will change.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({ argv: ['sh', '-c', ...selectScript(args), 'show', ...buildEditArguments(args)] }),
+  parse({ code, stdout }: Exit) {
+    const [, mode, text] = /^([0-7]{1,4})\n([^]*)$/.exec(stdout) ?? []
+    return code === 0 && mode !== undefined && text !== undefined
+      ? { mode: mode.padStart(4, '0'), text }
+      : undefined
+  },
+}
+
+function selectScript(args: Json | undefined): readonly [script: string, name: string] {
+  return getProperty(args, 'with') === undefined
+    ? [EDIT_LINES_SCRIPT, LINES_SCRIPT_NAME]
+    : [REPLACE_TEXT_SCRIPT, REPLACE_SCRIPT_NAME]
+}
+
+/** Returns the arguments of the edit script that follow the operation. */
+function buildEditArguments(args: Json | undefined): readonly string[] {
+  const path = textArg(args, 'path')
+  const stringArg = (name: string, fallback = ''): string => {
+    const value = getProperty(args, name)
+    return typeof value === 'string' ? value : fallback
+  }
+  return [
+    ...[path, tempPathFor(path), stringArg('state', 'present')],
+    getProperty(args, 'create') === true ? 'yes' : 'no',
+    ...['name', 'section', 'match', 'after'].map(name => stringArg(name)),
+    stringArg('with', stringArg('text')),
+    ...EDIT_OPTIONS.filter(name => stringArg(name) !== '').map(name => `--${name}=${stringArg(name)}`),
+  ]
+}
+
+/** Builds the step that makes an edit and sets the file's permissions. @throws StepError */
+export function draftEditStep(
+  spec: EditSpec,
+  edit: Edit,
+  context: HostContext,
+  at: StepError['path'],
+): StepDraft {
+  const { host, slug } = context
+  const { path, permissions } = readPermissions(spec, context, at)
+  const args = { path, ...edit }
+  const note = nameUndoNote(slug, path, { ...args, ...permissions })
+  const words = buildEditArguments({ ...args, ...permissions, note })
+  const [script, name] = selectScript(args)
+  const test =
+    spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...at, 'validate'])
+  // Removing lines from a missing file is no change, so that file cannot have the permissions.
+  const permissionsArgs = { path, ...(edit['state'] === 'absent' && { ifMissing: permissions }) }
+  return {
+    goal: [
+      { fact: lineFact.name, host, args, is: 'same' },
+      ...(Object.keys(permissions).length === 0
+        ? []
+        : [{ fact: permissionsFact.name, host, args: permissionsArgs, is: permissions }]),
+    ],
+    run: [
+      ...(test ? [scriptOp(script, VALIDATE_SCRIPT_NAME, ['try', ...words, ...test], VALIDATE_SECONDS)] : []),
+      scriptOp(script, name, ['set', ...words], 30),
+    ],
+    undo: buildUndo(host, note, RESTORE_FILE_SCRIPT, [path, tempPathFor(path)]),
+    withinSeconds: 5,
+    takes: { p50Seconds: 1, p90Seconds: 2 },
+  }
+}
+
+/** Applies the edit of a `step.line` check to a text, as the host would. @throws Error if a block has no end marker */
+export function applyEdit(text: string, args: Json | undefined): string {
+  const [, name] = selectScript(args)
+  return applyEditArguments(text, name, buildEditArguments(args))
+}
+
+function applyEditArguments(content: string, scriptName: string, words: readonly string[]): string {
+  const [, , state, , name = '', section = '', match = '', after = '', text = ''] = words
+  const { before = '', at, occurrence, begin, end } = parseEditOptions(words)
+  if (scriptName === REPLACE_SCRIPT_NAME) return replaceText(content, { match, with: text, after, before })
+  return editLines(content, {
+    state: state === 'absent' ? 'absent' : 'present',
+    text,
+    ...((begin ?? name) !== '' && { markers: [begin ?? `# BEGIN ${name}`, end ?? `# END ${name}`] }),
+    ...(section !== '' && { section }),
+    ...(match !== '' && { match: compileLinePattern(match, []) }),
+    ...((occurrence === 'first' || occurrence === 'last') && { occurrence }),
+    ...(before + after !== '' && { anchor: compileLinePattern(before || after, []) }),
+    isBeforeAnchor: before !== '',
+    isAtStart: at === 'start',
+  })
+}
+
+function parseEditOptions(words: readonly string[]): {
+  readonly [name in (typeof EDIT_OPTIONS)[number]]?: string
+} {
+  return Object.fromEntries(
+    words.slice(9).map(word => [word.slice(2, word.indexOf('=')), word.slice(word.indexOf('=') + 1)]),
+  )
+}
+
+export const simulateEdit: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== LINES_SCRIPT_NAME && script?.name !== REPLACE_SCRIPT_NAME) return undefined
+  const [operation, ...words] = script.words
+  const [path = '', , state] = words
+  const files = estate.hosts[host]?.files ?? {}
+  const file = files[path]
+  if (file === undefined && state === 'absent') return exit(0, operation === 'look' ? 'same\n' : '')
+  // Simulated hosts lack the files that packages install, so a missing file counts as empty.
+  const before = file?.content ?? ''
+  const edited = applyEditArguments(before, script.name, words)
+  if (operation === 'look') return exit(0, edited === before ? 'same\n' : 'other\n')
+  if (operation === 'show') return exit(0, `${file?.mode ?? '0644'}\n${edited}`)
+  const options = parseEditOptions(words)
+  setSimulatedPermissions(estate, host, path, options, options.note ?? '')
+  files[path] = { mode: '0644', ...files[path], content: edited }
+  return exit(0)
+}

@@ -1,0 +1,202 @@
+import { type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { FirewallSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
+import {
+  type CommandSimulator,
+  type HostContext,
+  parseScriptCall,
+  scriptOp,
+  type StepDraft,
+  type StepKind,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, StepError } from '../errors.ts'
+import type { ExpandedEntry } from '../expand.ts'
+import { stepFinding } from '../pages.ts'
+import { LOOK_SCRIPT, RESTORE_SCRIPT, SET_SCRIPT } from './firewallScript.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+import { buildUndo, nameUndoNote } from './undoNote.ts'
+
+const LOOK_SCRIPT_NAME = 'runbook-step-firewall'
+const SET_SCRIPT_NAME = 'runbook-step-firewall-set'
+
+type FirewallState = {
+  readonly backend: string
+  readonly active: boolean
+  readonly rule: boolean
+  /** True if the rule exists, or if the host has no firewall and the step does not name one. */
+  readonly open: boolean
+}
+
+export const firewallFact: Fact<FirewallState> = {
+  name: 'step.firewall',
+  about:
+    "The host's firewall, and whether it has a rule that allows args {port, from?, backend?}: {backend, active, rule, open}. `open` is also true on a host without a firewall.",
+  scope: 'host',
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', LOOK_SCRIPT, LOOK_SCRIPT_NAME],
+      ...['backend', 'from', 'port'].map(name => formatJsonValue(getProperty(args, name) ?? '')),
+    ],
+  }),
+  parse({ code, stdout }, args) {
+    const [, backend, active, rule] = /^(\w+) (yes|no) (yes|no)\n$/.exec(stdout) ?? []
+    if (code !== 0 || backend === undefined) return undefined
+    const isUnfiltered = backend === 'none' && getProperty(args, 'backend') === undefined
+    return { backend, active: active === 'yes', rule: rule === 'yes', open: rule === 'yes' || isUnfiltered }
+  },
+}
+
+interface PortRange {
+  readonly first: number
+  readonly last: number
+  readonly protocol: string
+}
+
+function draftFirewallStep(spec: FirewallSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { host, read, slug } = context
+  const { backend, enable } = spec
+  const ranges = read
+    .list(spec.ports.map(String), [...at, 'ports'])
+    .map(text => parsePortRange(text, [...at, 'ports']))
+  if (ranges.length === 0)
+    throw invalidKeys([...at, 'ports'], 'no port is named', "add one, or a 'when' that skips the step")
+  const from =
+    spec.from === undefined ? undefined : parseNetwork(read.text(spec.from, [...at, 'from']), [...at, 'from'])
+  const isOpening = spec.state === 'open'
+  if (enable) requireSafeEnable(spec, ranges, read.scope.host.port, [...at, 'enable'])
+  const ports = [
+    ...new Set(
+      ranges.map(({ first, last, protocol }) => `${first}${last === first ? '' : `-${last}`}/${protocol}`),
+    ),
+  ]
+  const words = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
+  const note = nameUndoNote(slug, 'firewall', [...words, ...ports])
+  return {
+    goal: ports.map(port => ({
+      fact: firewallFact.name,
+      host,
+      args: { port, ...(from !== undefined && { from }), ...(backend !== undefined && { backend }) },
+      is: isOpening ? { open: true, ...(enable && { active: true }) } : { rule: false },
+    })),
+    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...words, note, ...ports], 300)],
+    undo: buildUndo(host, note, RESTORE_SCRIPT, [from ?? '', isOpening ? 'remove' : 'add']),
+    withinSeconds: 30,
+    takes: { p50Seconds: 2, p90Seconds: 15 },
+    ...((enable || !isOpening) && { risk: 'interrupts' }),
+  }
+}
+
+function requireSafeEnable(
+  spec: FirewallSpec,
+  ranges: readonly PortRange[],
+  sshPort: number,
+  at: StepError['path'],
+): void {
+  if (spec.state !== 'open' || spec.backend === 'nftables')
+    throw invalidKeys(
+      at,
+      "'enable' needs 'state: open' and ufw or firewalld",
+      "delete 'enable'; a 'service' step starts nftables with the host's own rules",
+    )
+  if (!ranges.some(({ first, last, protocol }) => protocol === 'tcp' && first <= sshPort && sshPort <= last))
+    throw new StepError(
+      'RB0924',
+      at,
+      `enabling the firewall would block SSH on port ${sshPort}`,
+      `add ${sshPort} to 'ports'`,
+    )
+}
+
+function parsePortRange(text: string, at: StepError['path']): PortRange {
+  const [, start, end = start, protocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? []
+  const [first, last] = [Number(start), Number(end)]
+  if (first >= 1 && first <= last && last <= 65_535) return { first, last, protocol }
+  throw invalidValue(at, `'${text}' is not a port`, 'write 443, 53/udp or 8000-8100/tcp')
+}
+
+/** Returns an address or network in the form in which firewalls print it. */
+function parseNetwork(text: string, at: StepError['path']): string {
+  const [, address = '', prefix] = /^([\da-f:.]+)(?:\/(\d+))?$/i.exec(text) ?? []
+  const bits = address.includes(':') ? 128 : 32
+  const url = bits === 32 ? `http://${address}` : `http://[${address}]`
+  const canonical = URL.canParse(url) ? new URL(url).hostname.replaceAll(/[[\]]/g, '') : ''
+  const isAddress = bits === 32 ? canonical === address && /^[\d.]+$/.test(address) : canonical !== ''
+  const length = Number(prefix ?? bits)
+  if (!isAddress || length < 1 || length > bits)
+    throw invalidValue(
+      at,
+      `'${text}' is not an address or a network`,
+      "write 192.0.2.0/24, or delete 'from' to allow every address",
+    )
+  if (
+    bits === 32 &&
+    address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0) % 2 ** (32 - length) !== 0
+  )
+    throw invalidValue(
+      at,
+      `'${text}' is not the first address of its network`,
+      'write the network, as in 192.0.2.0/24',
+    )
+  return length === bits ? canonical : `${canonical}/${length}`
+}
+
+/** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. */
+export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {
+  const checks = expanded.flatMap(({ path, steps }) =>
+    steps.flatMap(({ goal }) =>
+      goal.filter(({ fact }) => fact === firewallFact.name).map(check => ({ path, check })),
+    ),
+  )
+  const settled = new Set(
+    checks.filter(({ check }) => getProperty(check.is, 'active')).map(({ check }) => check.host),
+  )
+  return checks.flatMap(({ path, check }) => {
+    const { host } = check
+    if (settled.has(host) || lookUpAnswer<FirewallState>(check, facts)?.active !== false) return []
+    settled.add(host)
+    const message = `no firewall is active on ${host}, so all its ports are reachable`
+    return [
+      { ...stepFinding('RB0923', path, message, "install ufw or firewalld, and write 'enable: true'"), host },
+    ]
+  })
+}
+
+/** Every simulated host has a firewall, which is inactive until a step enables it. */
+const simulateFirewall: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== LOOK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
+  const [backend = '', from = '', ...rest] = script.words
+  const { firewall = {} } = readStepState(estate, host)
+  if (script.name === LOOK_SCRIPT_NAME) {
+    const answers = ['active', `${rest[0] ?? ''} ${from}`].map(key => (firewall[key] ? 'yes' : 'no'))
+    return exit(0, `${backend || 'ufw'} ${answers.join(' ')}\n`)
+  }
+  const [change, enable, note = '', ...ports] = rest
+  const changes = {
+    ...Object.fromEntries(ports.map(port => [`${port} ${from}`, change === 'add'])),
+    ...(enable === 'yes' && { active: true }),
+  }
+  const state = editStepState(estate, host)
+  const before = Object.fromEntries(Object.keys(changes).map(key => [key, firewall[key] ?? false]))
+  state.undo = { [note]: { firewall: before }, ...state.undo }
+  state.firewall = { ...firewall, ...changes }
+  return exit(0)
+}
+
+export const firewallKind: StepKind<FirewallSpec> = {
+  title: 'Open ports in the firewall',
+  does: 'Adds or removes rules that allow incoming connections, in ufw, firewalld or nftables, whichever is active. The rules apply at once and after a reboot. `enable` also switches ufw or firewalld on. `rollback` reverts exactly the rules that the step changed.',
+  care: 'On a host without a firewall the step has nothing to do (RB0923). Other rules stay, so `state: absent` does not close a port that another rule allows. Ports that Docker publishes bypass these rules. With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
+  facts: [firewallFact],
+  draft: draftFirewallStep,
+  touches: ({ goal }) => ({
+    paths: ['/etc/ufw', '/etc/firewalld', '/etc/nftables.conf', '/etc/sysconfig/nftables.conf'],
+    ...(goal.some(({ is }) => getProperty(is, 'active')) && {
+      facts: [firewallFact.name],
+      names: ['ufw', 'firewalld'],
+    }),
+  }),
+  simulate: simulateFirewall,
+}

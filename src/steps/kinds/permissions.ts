@@ -1,0 +1,199 @@
+import type { Fact } from '../../plan/fact.ts'
+import type { PermissionsSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { getProperty, textArg } from '../../catalog/os/text.ts'
+import type { Estate } from '../../twin/estate.ts'
+import {
+  type CommandSimulator,
+  type HostContext,
+  listGoalArguments,
+  parseScriptCall,
+  scriptOp,
+  type StepDraft,
+  type StepKind,
+} from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
+import { editStepState, readStepState } from './simulatedState.ts'
+import { holdsSystemFiles } from './systemFolders.ts'
+import { buildUndo, nameUndoNote, NOTE_FUNCTIONS } from './undoNote.ts'
+
+/** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
+export type Permissions = { readonly [name in 'mode' | 'owner' | 'group']?: string }
+
+const LOOK_SCRIPT_NAME = 'runbook-step-permissions'
+const SET_SCRIPT_NAME = 'runbook-step-permissions-set'
+
+/** Prints `TYPE|MODE|OWNER|GROUP` of a path, then each distinct such line of a tree. Arguments: path, `yes` for the tree. */
+const LOOK_SCRIPT = `LC_ALL=C stat -L -c '%F|%a|%U|%G' -- "$1" || exit
+[ "$2" = yes ] || exit 0
+tree=$(find -H "$1" ! -type l -printf '%y|%m|%u|%g\\n') && printf '%s\\n' "$tree" | sort -u`
+
+/** Changes only the entries that differ. The owner comes first, because chown clears the setuid and setgid bits. */
+const SET_SCRIPT = `path=$1 mode=$2 folder_mode=$3 owner=$4 group=$5 recursive=$6 create=$7
+${NOTE_FUNCTIONS}
+each() { if [ "$recursive" = yes ]; then find -H "$path" ! -type l "$@"; else find -H "$path" -maxdepth 0 "$@"; fi; }
+if [ ! -e "$path" ] && [ "$create" = no ]; then echo "there is no $path; 'create: true' makes an empty file" >&2; exit 1; fi
+begin_note "$8" || exit
+if [ ! -e "$path" ]; then : >"$note/created" && mkdir -p -- "\${path%/*}/" && (umask 022 && : >>"$path") || exit; fi
+path=$(readlink -f -- "$path") || exit
+[ -e "$note/before" ] || { each -printf '0%#m\\0%U:%G\\0%p\\0' >"$note/new" && mv "$note/new" "$note/before"; } || exit
+[ -z "$owner" ] || each ! -user "$owner" -exec chown -h -- "$owner" {} + || exit
+[ -z "$group" ] || each ! -group "$group" -exec chgrp -h -- "$group" {} + || exit
+[ -z "$mode" ] || each ! -type d ! -perm "$mode" -exec chmod -- "$mode" {} + || exit
+[ -z "$folder_mode" ] || each -type d ! -perm "$folder_mode" -exec chmod -- "0$folder_mode" {} + || exit
+end_note`
+
+const RESTORE_SCRIPT = `[ ! -e "$note/before" ] || xargs -0 -r -n 3 sh -c '[ -L "$3" ] || [ ! -e "$3" ] || { chown -h -- "$2" "$3" && chmod -- "00$1" "$3"; }' sh <"$note/before" || exit
+[ ! -e "$note/created" ] || [ -s "$1" ] || rm -f -- "$1" || exit`
+
+export const permissionsFact: Fact = {
+  name: 'step.permissions',
+  about:
+    'Mode, owner and group of args {path}, or of its target if it is a link: null, or {mode, owner, group}. With args {tree: {mode?, directoryMode?, owner?, group?}} also {tree: true} if everything below the path has those. Args {ifMissing} is the answer for a missing path.',
+  scope: 'host',
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', LOOK_SCRIPT, LOOK_SCRIPT_NAME, textArg(args, 'path')],
+      getProperty(args, 'tree') === undefined ? 'no' : 'yes',
+    ],
+  }),
+  parse({ code, stdout, stderr }, args) {
+    if (code !== 0)
+      return stdout === '' && /No such file or directory/.test(stderr)
+        ? (getProperty(args, 'ifMissing') ?? null)
+        : undefined
+    const [top, ...entries] = stdout.trim().split('\n').map(parseStatusLine)
+    if (top === undefined || entries.includes(undefined)) return undefined
+    const { mode, owner, group } = top
+    const tree = getProperty(args, 'tree')
+    if (tree === undefined) return { mode, owner, group }
+    const allows = (name: string, value?: string): boolean => (getProperty(tree, name) ?? value) === value
+    const isAsWanted = entries.every(
+      entry =>
+        allows(entry?.type === 'd' ? 'directoryMode' : 'mode', entry?.mode) &&
+        allows('owner', entry?.owner) &&
+        allows('group', entry?.group),
+    )
+    return entries.length === 0 ? undefined : { mode, owner, group, tree: isAsWanted }
+  },
+}
+
+function parseStatusLine(line: string): (Required<Permissions> & { readonly type: string }) | undefined {
+  const [, type = '', mode, owner = '', group = ''] =
+    /^([^|]+)\|([0-7]{1,4})\|([^|]+)\|([^|]+)$/.exec(line) ?? []
+  return mode === undefined ? undefined : { type, mode: mode.padStart(4, '0'), owner, group }
+}
+
+/** Evaluates `path`, and those of `mode`, `owner` and `group` that the step has. @throws StepError */
+export function readPermissions(
+  spec: FileTargetSpec,
+  context: HostContext,
+  at: StepError['path'],
+): { readonly path: string; readonly permissions: Permissions } {
+  const { path, mode, ...ownership } = readFileTarget(spec, '0644', context, at)
+  return { path, permissions: { ...(spec.mode !== undefined && { mode }), ...ownership } }
+}
+
+function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { host, read, slug } = context
+  const { path, permissions } = readPermissions(spec, context, at)
+  const { mode, ...ownership } = permissions
+  if (spec.directoryMode !== undefined && !spec.recursive)
+    throw invalidKeys([...at, 'directoryMode'], "'directoryMode' needs 'recursive: true'", "write 'mode'")
+  const directoryMode =
+    spec.directoryMode === undefined ? mode : readMode(read, spec.directoryMode, [...at, 'directoryMode'])
+  if (Object.keys(permissions).length === 0 && directoryMode === undefined && !spec.create)
+    throw invalidKeys(at, 'the step sets no permission', "add 'mode', 'owner' or 'group'")
+  if (spec.recursive && holdsSystemFiles(path))
+    throw invalidValue(
+      [...at, 'path'],
+      `'${path}' is a system folder, which cannot be changed recursively`,
+      'name a folder inside it',
+    )
+  const tree = { ...permissions, ...(directoryMode !== undefined && { directoryMode }) }
+  const words = [
+    ...[path, mode ?? '', directoryMode ?? '', ownership.owner ?? '', ownership.group ?? ''],
+    ...[spec.recursive, spec.create].map(flag => (flag ? 'yes' : 'no')),
+  ]
+  const note = nameUndoNote(slug, path, words)
+  return {
+    goal: [
+      spec.recursive
+        ? { fact: permissionsFact.name, host, args: { path, tree }, is: { ...ownership, tree: true } }
+        : { fact: permissionsFact.name, host, args: { path }, is: permissions },
+    ],
+    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...words, note], spec.recursive ? 1_200 : 30)],
+    undo: buildUndo(host, note, RESTORE_SCRIPT, [path]),
+    withinSeconds: 5,
+    takes: { p50Seconds: 1, p90Seconds: spec.recursive ? 30 : 2 },
+  }
+}
+
+/** Sets permissions of a simulated file or folder, and records the previous state under the undo note. */
+export function setSimulatedPermissions(
+  estate: Estate,
+  host: string,
+  entry: string,
+  { mode = '', owner = '', group = '' }: Permissions,
+  noteName: string,
+): void {
+  const state = editStepState(estate, host)
+  const files = estate.hosts[host]?.files ?? {}
+  const path = entry.replace(/\/$/, '')
+  const before = state.owners[path] ?? 'root:root'
+  const note = state.undo?.[noteName]
+  state.undo = {
+    ...state.undo,
+    [noteName]: {
+      files: { [entry]: files[entry] ?? null, ...note?.files },
+      owners: { [path]: before, ...note?.owners },
+    },
+  }
+  files[entry] = { content: '', mode: '0644', ...files[entry], ...(mode !== '' && { mode }) }
+  const [oldOwner = '', oldGroup = ''] = before.split(':')
+  if (owner + group !== '') state.owners[path] = `${owner || oldOwner}:${group || oldGroup}`
+}
+
+const simulatePermissions: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== LOOK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
+  const files = estate.hosts[host]?.files ?? {}
+  const [path = '', mode = '', folderMode = '', owner = '', group = '', , , note = ''] = script.words
+  const isRecursive = script.words[script.name === LOOK_SCRIPT_NAME ? 1 : 5] === 'yes'
+  const top = files[`${path}/`] === undefined ? path : `${path}/`
+  const below = Object.keys(files).filter(entry => isRecursive && entry.startsWith(`${path}/`))
+  if (script.name === SET_SCRIPT_NAME) {
+    // Simulated hosts lack the files that packages install, so a missing file is created.
+    for (const entry of [top, ...below])
+      setSimulatedPermissions(
+        estate,
+        host,
+        entry,
+        { mode: entry.endsWith('/') ? folderMode : mode, owner, group },
+        note,
+      )
+    return exit(0)
+  }
+  if (files[top] === undefined)
+    return exit(1, '', `stat: cannot statx '${path}': No such file or directory\n`)
+  const { owners } = readStepState(estate, host)
+  const lines = [top, ...(isRecursive ? [top, ...below] : [])].map(entry => {
+    const ownership = (owners[entry.replace(/\/$/, '')] ?? 'root:root').replace(':', '|')
+    return `${entry.endsWith('/') ? 'd' : 'f'}|${files[entry]?.mode ?? ''}|${ownership}\n`
+  })
+  return exit(0, lines.join(''))
+}
+
+export const permissionsKind: StepKind<PermissionsSpec> = {
+  title: 'Set the mode, owner or group of an existing path',
+  does: 'Changes the permissions that the step names, and leaves the content and the other permissions as they are. `recursive` includes everything below the path. `rollback` restores the previous permissions.',
+  care: 'A link at `path` is followed; links below it are skipped. The step fails if the path is missing, unless it has `create: true`.',
+  facts: [permissionsFact],
+  draft: draftPermissionsStep,
+  touches: draft =>
+    draft.goal.some(({ args }) => getProperty(args, 'tree') !== undefined)
+      ? { paths: listGoalArguments(draft, 'path') }
+      : { goalPaths: true },
+  simulate: simulatePermissions,
+}

@@ -1,0 +1,37 @@
+import type { ReplaceSpec } from '../../playbook/steps.ts'
+import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
+import { invalidValue, type StepError } from '../errors.ts'
+import { draftEditStep } from './editFile.ts'
+import { compilePattern } from './pattern.ts'
+import { REPLACEMENT_ESCAPE } from './replaceText.ts'
+
+function draftReplaceStep(spec: ReplaceSpec, context: HostContext, at: StepError['path']): StepDraft {
+  const { read } = context
+  const patterns: { [key: string]: string } = {}
+  for (const key of ['match', 'after', 'before'] as const) {
+    if (spec[key] === undefined) continue
+    const pattern = read.text(spec[key], [...at, key])
+    if (pattern === '') throw invalidValue([...at, key], `'${key}' must not be empty`)
+    compilePattern(pattern, [...at, key])
+    patterns[key] = pattern
+  }
+  const replacement = read.text(spec.with, [...at, 'with'])
+  const groupCount = compilePattern(patterns['match'] ?? '', at).groupCount()
+  for (const [reference, long, short] of replacement.matchAll(REPLACEMENT_ESCAPE))
+    if (Number(long ?? short) > groupCount)
+      throw invalidValue(
+        [...at, 'with'],
+        `'${reference}' refers to a group that 'match' does not have`,
+        String.raw`put that part of the pattern in parentheses, or write \\ for a backslash`,
+      )
+  return draftEditStep(spec, { ...patterns, with: replacement }, context, at)
+}
+
+export const replaceKind: StepKind<ReplaceSpec> = {
+  title: 'Replace text in a file by a pattern',
+  does: 'Replaces every match of `match` in the file, or between `after` and `before`. The host edits a copy, tests it with `validate`, and then replaces the file. `rollback` puts the previous file back.',
+  care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
+  draft: draftReplaceStep,
+  // A replacement may produce or remove the text that a later edit of the same file looks for.
+  touches: draft => ({ goalPaths: true, paths: listGoalArguments(draft, 'path') }),
+}

@@ -1,0 +1,91 @@
+import type { Change } from '../../plan/step.ts'
+import type { PackageSourceSpec } from '../../playbook/steps.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { type CommandSimulator, type HostContext, parseScriptCall, scriptOp } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { buildFetchOp, readSha256 } from './download.ts'
+import { buildFileContentCheck, pathFact, readPath } from './paths.ts'
+import { draftUploadStep } from './upload.ts'
+
+/** The part of a `packageSource` step that puts the signing key on the host. */
+interface SigningKey extends Pick<Change, 'goal' | 'run'> {
+  readonly path: string
+  /** Lines for the source's file that name a downloaded key, so that another URL or digest downloads the key again. */
+  readonly comments?: readonly string[]
+}
+
+const INSTALL_SCRIPT_NAME = 'runbook-step-source-key'
+
+/** Installs a downloaded key. A binary key is armoured, because apt expects text in a `.asc` file. Arguments: download, path, URL. */
+const INSTALL_SCRIPT = `part=$1 path=$2
+trap 'rm -f -- "$part" "$part.asc"' EXIT
+if grep -aq -e '-----BEGIN PGP PUBLIC KEY BLOCK-----' "$part"; then cat -- "$part"
+else
+  # The first byte of a public key packet, in the old and the new format (RFC 4880, section 4.2).
+  case $(od -An -tx1 -N1 "$part") in *98 | *99 | *9a | *c6) ;; *) echo "$3 is not an OpenPGP public key" >&2; exit 1 ;; esac
+  printf '%s\\n\\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' && base64 -w 64 "$part" && echo '-----END PGP PUBLIC KEY BLOCK-----'
+fi >"$part.asc" && chmod 0644 "$part.asc" && mv -f -- "$part.asc" "$path"`
+
+/** Returns undefined for a source without a key. @param path destination of an armoured key @throws StepError */
+export function draftSigningKey(
+  spec: PackageSourceSpec,
+  path: string,
+  context: HostContext,
+  at: StepError['path'],
+): SigningKey | undefined {
+  const { host, read } = context
+  const { key, keyUrl, signedBy } = spec
+  const [first, second] = (['key', 'keyUrl', 'signedBy'] as const).filter(name => spec[name] !== undefined)
+  if (second !== undefined)
+    throw invalidKeys(
+      [...at, second],
+      `'${first ?? ''}' and '${second}' exclude each other`,
+      'delete one of them',
+    )
+  if (spec.keySha256 !== undefined && keyUrl === undefined)
+    throw invalidKeys([...at, 'keySha256'], "'keySha256' needs 'keyUrl'", "delete 'keySha256'")
+  if (signedBy !== undefined) {
+    const existing = readPath(read, signedBy, [...at, 'signedBy'])
+    if (!/[\s\],]/.test(existing)) return { path: existing, goal: [], run: [] }
+    throw invalidValue([...at, 'signedBy'], `apt cannot read the path '${existing}'`, 'no blank, comma or ]')
+  }
+  if (key?.bytes !== undefined) {
+    const binaryPath = path.replace(/\.asc$/, '.gpg')
+    return { ...draftUploadStep(key, key.bytes, { path: binaryPath }, context, at), path: binaryPath }
+  }
+  if (key !== undefined) {
+    const goal = [buildFileContentCheck({ path, mode: '0644' }, key, host)]
+    return { path, goal, run: [{ write: path, content: key, mode: '0644' }] }
+  }
+  if (keyUrl === undefined) return undefined
+  const url = read.text(keyUrl, [...at, 'keyUrl'])
+  const sha256 = readSha256(context, spec.keySha256, [...at, 'keySha256'])
+  if (!/^https?:\/\/[^\s/]\S*$/.test(url))
+    throw invalidValue([...at, 'keyUrl'], `'${url}' is not a URL`, 'it begins with https://')
+  if (url.startsWith('http:') && sha256 === '')
+    throw invalidKeys(
+      [...at, 'keyUrl'],
+      'a key from an http:// URL can be replaced on its way to the host',
+      "add 'keySha256', or use https://",
+    )
+  const download = `${path}.runbook-download`
+  return {
+    path,
+    comments: [`# key: ${url} ${sha256}`.trimEnd()],
+    goal: [{ fact: pathFact.name, host, args: { path }, is: { kind: 'file', mode: '0644' } }],
+    run: [
+      buildFetchOp(url, download, sha256),
+      scriptOp(INSTALL_SCRIPT, INSTALL_SCRIPT_NAME, [download, path, url], 30),
+    ],
+  }
+}
+
+export const simulateKeyInstall: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== INSTALL_SCRIPT_NAME) return undefined
+  const [download = '', path = '', url = ''] = script.words
+  const files = estate.hosts[host]?.files ?? {}
+  Reflect.deleteProperty(files, download)
+  files[path] = { content: url, mode: '0644' }
+  return exit(0)
+}
