@@ -1,6 +1,6 @@
-import type { Phase } from '../../plan/drill.ts'
+import type { Drill, Phase } from '../../plan/drill.ts'
 import type { Json } from '../../plan/step.ts'
-import { type DrillEvent, type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
+import { type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
 import { type CanaryContext, type RunningCanaries, startCanaries, runCanaryOnce } from './canaries.ts'
 import { verifyCanaryWrites } from './verifyWrites.ts'
 import { runPhase, undoActiveFaults } from './phase.ts'
@@ -12,8 +12,9 @@ import {
   Unanswered,
   pollUntil,
 } from './context.ts'
+import { DrillRecorder } from './recorder.ts'
 import { computeDrillState, filterEventsOfRun } from './state.ts'
-import { createDrillMonitor, formatAbortRule, type DrillMonitor } from './watch.ts'
+import { createDrillMonitor, formatAbortRule } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 
 /**
@@ -22,127 +23,112 @@ import type { Event } from '../../run/event.ts'
  * @throws any error that `emit` throws
  */
 export async function runDrill(stage: DrillContext): Promise<DrillOutcome> {
-  const { drill, id, world, sessions, identity, past } = stage
-  const { clock } = world
-  const events: Event[] = [...past]
-  const ending = new AbortController()
-  let broken: { readonly error: unknown } | undefined
-  let abortReason: string | undefined
-  const fail = (error: unknown): void => {
-    broken ??= { error }
-    ending.abort()
-  }
-  const emit = (event: Event): void => {
-    events.push(event)
-    stage.emit(event)
-  }
-  const monitor: { watch?: DrillMonitor } = {}
-  // After an operator has undone a fault by hand, no further faults may be injected.
-  let isCalledOff = false
-  let isInjecting = false
-  const abort = (rule: string, detail: string): void => {
-    if (abortReason !== undefined || ending.signal.aborted) return
-    abortReason = rule
-    record({ kind: 'aborted', rule, detail })
-    ending.abort()
-  }
-  const record = (event: DrillEvent): void => {
-    if (broken) return
-    try {
-      emit(world.redact.event({ at: new Date(clock.now()).toISOString(), ...event }))
-      monitor.watch?.note(event, clock.now())
-      if (event.kind === 'fault' && event.by === 'stop') isCalledOff = true
-      if (isCalledOff && isInjecting) abort('`drill stop` was called', '')
-    } catch (error) {
-      fail(error)
-    }
-  }
-  const state = () => computeDrillState(events)
+  const { drill, id, world, sessions, identity, past, by } = stage
+  const recorder = new DrillRecorder(stage)
+  const { events, record, emit, state, fail } = recorder
   const before = state()
-  record({
-    kind: 'drill-started',
-    drill: id,
-    name: drill.name,
-    mode: drill.mode,
-    ...identity,
-    by: stage.by,
-    resumed: past.length > 0,
-  })
+  const resumed = past.length > 0
+  record({ kind: 'drill-started', drill: id, name: drill.name, mode: drill.mode, ...identity, by, resumed })
+  const watch = attachMonitor(stage, recorder)
+  const startedMs = before.startedAt === undefined ? world.clock.now() : Date.parse(before.startedAt)
+  const signal = AbortSignal.any([stage.signal, recorder.signal])
+  const context: PhaseContext = { stage, events, record, emit, state, signal, watch }
   const canaryContext = { id, drill, canaries: stage.canaries, world, sessions, record, napMs: stage.napMs }
-  const groupsBefore = past.find(event => event.kind === 'quorums')?.groups
-  const watch = createDrillMonitor({
-    ...{ drill, quorums: stage.quorums, world, sessions, record },
-    faults: () => state().faults,
-    ...(groupsBefore && { before: groupsBefore }),
-  })
-  // When resuming, replay earlier events so that the monitor knows about faults and failures so far.
-  for (const event of past) if (isDrillEvent(event)) watch.note(event, Date.parse(event.at))
-  monitor.watch = watch
-  const startedMs = Date.parse(before.startedAt ?? new Date(clock.now()).toISOString())
-  let over = false
-  const isOver = (): boolean => over
-  const monitorUntilOver = async (): Promise<void> => {
-    while (!isOver()) {
-      await watch.look()
-      const rule = watch.broken(clock.now())
-      if (rule) abort(formatAbortRule(rule), watch.trouble() ?? '')
-      if (clock.now() - startedMs > drill.maxDurationSeconds * 1000)
-        abort(`it takes longer than ${drill.maxDurationSeconds} s`, '')
-      const nextMs = clock.now() + stage.watchSeconds * 1000
-      while (!isOver() && clock.now() < nextMs) await clock.sleep(Math.min(nextMs - clock.now(), stage.napMs))
-    }
-  }
-  const stopSignal = AbortSignal.any([stage.signal, ending.signal])
-  let outcome: DrillOutcome = 'done'
-  let detail: string | undefined
+  const backgroundChecks: Promise<void>[] = []
+  let isOver = false
   let canaries: RunningCanaries | undefined
-  let pendingChecks: Promise<void> | undefined
-  const parts = { stage, events, record, emit, state, signal: stopSignal, watch }
+  let ending: { readonly outcome: DrillOutcome; readonly detail?: string } = { outcome: 'done' }
   try {
     await prepareCanaries(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
-    pendingChecks = monitorUntilOver().catch(fail)
-    if (before.done.size === 0 && !hasStartedFault(stage)) await checkPreconditions(parts)
+    backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
+    if (before.done.size === 0 && !hasStartedFault(stage)) await checkPreconditions(context)
     for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
       if (state().done.has(phase.id)) continue
-      isInjecting = phase.kind === 'fault'
-      if (isInjecting) await watch.look()
-      record({ kind: 'phase-started', phase: phase.id, title: phase.title })
-      try {
-        await runPhase(phase, parts)
-      } catch (error) {
-        if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
-        const ended = error instanceof PhaseEnd ? error.outcome : 'stopped'
-        record({ kind: 'phase-ended', phase: phase.id, outcome: ended, detail: error.message })
-        if (ended === 'failed' && wasFaultUndoneTooEarly(phase, events))
-          abort('its faults were undone before the recovery', '')
-        throw error
-      }
-      record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
+      await runRecordedPhase(phase, context, recorder)
       // Check the cluster in the background, because waiting for dead hosts would delay the recovery.
-      pendingChecks = Promise.all([pendingChecks, watch.look()]).then(() => undefined, fail)
+      backgroundChecks.push(watch.look().then(() => undefined, fail))
       if (phase.checkpoint !== undefined)
         record({ kind: 'checkpoint', phase: phase.id, name: phase.checkpoint })
     }
-    if (state().faults.length > 0) await undoActiveFaults(parts, 'end')
+    if (state().faults.length > 0) await undoActiveFaults(context, 'end')
     await watch.look()
     // Stop the test clients first, so that the list of writes to verify is complete.
     await canaries.stop()
     await verifyCanaryWrites(canaryContext, state())
   } catch (error) {
-    if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
-    outcome = abortReason !== undefined ? 'aborted' : error instanceof PhaseEnd ? error.outcome : 'stopped'
-    detail = abortReason ?? error.message
+    if (!isPhaseEnd(error)) throw error
+    const { abortReason } = recorder
+    ending =
+      abortReason === undefined
+        ? { outcome: getPhaseOutcome(error), detail: error.message }
+        : { outcome: 'aborted', detail: abortReason }
     if (abortReason !== undefined && !stage.signal.aborted)
-      await undoActiveFaults({ ...parts, signal: stage.signal }, 'abort')
+      await undoActiveFaults({ ...context, signal: stage.signal }, 'abort')
   } finally {
-    over = true
+    isOver = true
     await canaries?.stop()
-    await pendingChecks
+    await Promise.all(backgroundChecks)
   }
-  if (broken !== undefined) throw broken.error
-  record({ kind: 'drill-ended', outcome, ...(detail !== undefined && { detail }) })
-  return outcome
+  if (recorder.fatal) throw recorder.fatal.error
+  record({ kind: 'drill-ended', ...ending })
+  return ending.outcome
+}
+
+const isPhaseEnd = (error: unknown): error is PhaseEnd | Unanswered =>
+  error instanceof PhaseEnd || error instanceof Unanswered
+
+const getPhaseOutcome = (error: PhaseEnd | Unanswered) =>
+  error instanceof PhaseEnd ? error.outcome : 'stopped'
+
+function attachMonitor({ drill, quorums, world, sessions, past }: DrillContext, recorder: DrillRecorder) {
+  const groupsBefore = past.find(event => event.kind === 'quorums')?.groups
+  const monitor = createDrillMonitor({
+    ...{ drill, quorums, world, sessions, record: recorder.record },
+    faults: () => recorder.state().faults,
+    ...(groupsBefore && { before: groupsBefore }),
+  })
+  // When resuming, replay earlier events so that the monitor knows about faults and failures so far.
+  for (const event of past) if (isDrillEvent(event)) monitor.note(event, Date.parse(event.at))
+  recorder.monitor = monitor
+  return monitor
+}
+
+/** Polls the cluster until the drill is over, and aborts it when an abort rule triggers or the time limit passes. */
+async function enforceAbortRules(
+  { stage, watch }: PhaseContext,
+  recorder: DrillRecorder,
+  startedMs: number,
+  isOver: () => boolean,
+): Promise<void> {
+  const { clock } = stage.world
+  const { maxDurationSeconds } = stage.drill
+  while (!isOver()) {
+    await watch.look()
+    const rule = watch.broken(clock.now())
+    if (rule) recorder.abort(formatAbortRule(rule), watch.trouble() ?? '')
+    if (clock.now() - startedMs > maxDurationSeconds * 1000)
+      recorder.abort(`it takes longer than ${maxDurationSeconds} s`)
+    const nextMs = clock.now() + stage.watchSeconds * 1000
+    while (!isOver() && clock.now() < nextMs) await clock.sleep(Math.min(nextMs - clock.now(), stage.napMs))
+  }
+}
+
+async function runRecordedPhase(phase: Phase, context: PhaseContext, recorder: DrillRecorder): Promise<void> {
+  recorder.isInjectingFault = phase.kind === 'fault'
+  if (recorder.isInjectingFault) await context.watch.look()
+  recorder.record({ kind: 'phase-started', phase: phase.id, title: phase.title })
+  try {
+    await runPhase(phase, context)
+  } catch (error) {
+    if (!isPhaseEnd(error)) throw error
+    const outcome = getPhaseOutcome(error)
+    recorder.record({ kind: 'phase-ended', phase: phase.id, outcome, detail: error.message })
+    if (outcome === 'failed' && wasFaultUndoneTooEarly(phase, recorder.events))
+      recorder.abort('its faults were undone before the recovery')
+    throw error
+  }
+  recorder.record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
 }
 
 async function prepareCanaries(context: CanaryContext, sequence: number): Promise<void> {
@@ -181,21 +167,24 @@ async function checkPreconditions({ stage, record, watch, signal }: PhaseContext
   let isGood: boolean | undefined
   const servicesAreGood = async (): Promise<boolean> =>
     (isGood ??= await pollUntil(() => watch.servicesAreGood(), 120, world, signal))
-  for (const guard of drill.require) {
-    const [ok, detail] =
-      guard === 'canaries-good'
-        ? (await servicesAreGood())
+  const checkGuard = async (guard: Drill['require'][number]): Promise<readonly [boolean | null, string]> => {
+    switch (guard) {
+      case 'canaries-good':
+        return (await servicesAreGood())
           ? [true, 'every service could be used']
           : [false, 'a service fails before anything is broken']
-        : guard === 'quorums-full'
-          ? [
-              watch.groupsAreFull() &&
-                Object.values(watch.groups()).every(group => group.up === group.members),
-              formatGroupCounts(watch.groups()),
-            ]
-          : guard === 'business-hours'
-            ? [stage.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
-            : [...((await confirmOnCallInformed(stage)) ?? [null, 'not asked in this mode'])]
+      case 'quorums-full': {
+        const areAllUp = Object.values(watch.groups()).every(group => group.up === group.members)
+        return [watch.groupsAreFull() && areAllUp, formatGroupCounts(watch.groups())]
+      }
+      case 'business-hours':
+        return [stage.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
+      default:
+        return (await confirmOnCallInformed(stage)) ?? [null, 'not asked in this mode']
+    }
+  }
+  for (const guard of drill.require) {
+    const [ok, detail] = await checkGuard(guard)
     record({ kind: 'guard', guard, ok, detail })
     if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
   }
@@ -210,9 +199,9 @@ async function confirmOnCallInformed({
   if (drill.mode === 'rehearse' || drill.mode === 'readiness') return undefined
   const { by, answer: reply } = await answer({
     id: 'on-call',
-    title: 'Whoever is on call knows',
+    title: 'Confirm that the on-call engineer knows about the drill',
     kind: 'manual',
-    prompt: 'Does whoever is on call know that this drill begins?',
+    prompt: 'Does the on-call engineer know that this drill begins?',
     expect: { ok: 'boolean' },
   })
   const isYes = typeof reply === 'object' && reply !== null && (reply as { ok?: Json }).ok === true

@@ -60,64 +60,39 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   )
   let known: GroupCounts = {}
   let baseline = context.before
-  const successStreaks = new Map<Service, number>()
-  const unknownStreaks = new Map<Service, number>()
-  const failing = new Map<Service, number>()
+  const services = createServiceTracker(drill.canaries)
   const violatedSinceMs = new Map<AbortRule, number>()
   let isFaultInjected = false
   let trouble: string | undefined
-  const wanted = (Object.keys(drill.canaries.everySeconds) as Service[]).filter(
-    service => drill.canaries.everySeconds[service] !== undefined,
-  )
   const isBroken = (rule: AbortRule): boolean => {
-    if (rule.canary !== undefined) return failing.has(rule.canary)
+    if (rule.canary !== undefined) return services.isFailing(rule.canary)
     const group = known[rule.quorum ?? '']
     return group !== undefined && group.up < (rule.below ?? 1)
   }
   return {
     async look() {
       const activeFaults = faults()
-      const asked = [
-        ...refs,
-        ...[...new Set(activeFaults.map(active => active.host))].map(host => ({ fact: FAULTS_FACT, host })),
-      ]
-      const { facts } = await readFactsFromHosts(asked, world, sessions)
+      const faultyHosts = [...new Set(activeFaults.map(active => active.host))]
+      const faultQueries = faultyHosts.map(host => ({ fact: FAULTS_FACT, host }))
+      const { facts } = await readFactsFromHosts([...refs, ...faultQueries], world, sessions)
       // If no host answered, the counts are unknown rather than zero.
       if (refs.some(ref => facts.has(factKey(ref)))) {
-        known = Object.fromEntries(
-          Object.entries(computeMargins(quorums, facts)).map(([name, { up, members }]) => [
-            name,
-            { up, members },
-          ]),
-        )
+        known = countGroups(quorums, facts)
         baseline ??= known
         record({ kind: 'quorums', groups: known })
       }
-      for (const { fault, host } of activeFaults) {
-        const status = getObservedFaults(facts, host)?.[fault]
-        if (status?.state !== 'undone') continue
-        const by = status.by === 'timer' ? 'timer' : status.by === 'drill' ? 'drill' : 'stop'
-        record({ kind: 'fault', fault, host, state: 'undone', by, ...(status.off && { off: true }) })
-      }
+      for (const active of activeFaults) recordIfUndone(active, facts, record)
       return known
     },
     groups: () => known,
     note(event, nowMs) {
       if (event.kind === 'fault' && event.state === 'on') {
         isFaultInjected = true
-        successStreaks.clear()
+        services.forgetSuccesses()
       }
       if (event.kind === 'canary') {
-        // After too many inconclusive attempts, earlier successes no longer count.
-        const times = event.ok === null ? (unknownStreaks.get(event.service) ?? 0) + 1 : 0
-        unknownStreaks.set(event.service, times)
-        if (times >= drill.canaries.goodRun) successStreaks.delete(event.service)
-      }
-      if (event.kind === 'canary' && event.ok !== null) {
-        successStreaks.set(event.service, event.ok ? (successStreaks.get(event.service) ?? 0) + 1 : 0)
-        if (event.ok) failing.delete(event.service)
-        else if (!failing.has(event.service)) failing.set(event.service, nowMs)
-        if (!event.ok && isFaultInjected)
+        services.note(event.service, event.ok)
+        if (event.ok === false && isFaultInjected)
           trouble ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
       }
       if (event.kind === 'quorums' && isFaultInjected)
@@ -131,10 +106,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         else if (!violatedSinceMs.has(rule)) violatedSinceMs.set(rule, nowMs)
       }
     },
-    servicesAreGood: () =>
-      wanted.every(
-        service => (successStreaks.get(service) ?? 0) >= (service === 'pull' ? drill.canaries.goodRun : 1),
-      ),
+    servicesAreGood: services.areGood,
     groupsAreFull: () => {
       // Compare with the original sizes: a group that has shrunk is not full. A group without members does not exist.
       const all = Object.entries(baseline ?? {})
@@ -152,6 +124,48 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         return isFaultInjected && from !== undefined && nowMs - from >= rule.forSeconds * 1000
       }),
     trouble: () => trouble,
+  }
+}
+
+function countGroups(quorums: readonly Quorum[], facts: Facts): GroupCounts {
+  const margins = Object.entries(computeMargins(quorums, facts))
+  return Object.fromEntries(margins.map(([name, { up, members }]) => [name, { up, members }]))
+}
+
+function recordIfUndone(
+  { fault, host }: { readonly fault: string; readonly host: HostName },
+  facts: Facts,
+  record: MonitorContext['record'],
+): void {
+  const status = getObservedFaults(facts, host)?.[fault]
+  if (status?.state !== 'undone') return
+  const by = status.by === 'timer' || status.by === 'drill' ? status.by : 'stop'
+  record({ kind: 'fault', fault, host, state: 'undone', by, ...(status.off && { off: true }) })
+}
+
+/** Counts the consecutive results of the test clients for each service. A result of null is inconclusive. */
+function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
+  const tested = (Object.keys(everySeconds) as Service[]).filter(
+    service => everySeconds[service] !== undefined,
+  )
+  const successStreaks = new Map<Service, number>()
+  const inconclusiveStreaks = new Map<Service, number>()
+  const failing = new Set<Service>()
+  return {
+    note(service: Service, ok: boolean | null): void {
+      const inconclusive = ok === null ? (inconclusiveStreaks.get(service) ?? 0) + 1 : 0
+      inconclusiveStreaks.set(service, inconclusive)
+      // After too many inconclusive attempts, earlier successes no longer count.
+      if (inconclusive >= goodRun) successStreaks.delete(service)
+      if (ok === null) return
+      successStreaks.set(service, ok ? (successStreaks.get(service) ?? 0) + 1 : 0)
+      if (ok) failing.delete(service)
+      else failing.add(service)
+    },
+    forgetSuccesses: () => successStreaks.clear(),
+    isFailing: (service: Service) => failing.has(service),
+    areGood: () =>
+      tested.every(service => (successStreaks.get(service) ?? 0) >= (service === 'pull' ? goodRun : 1)),
   }
 }
 

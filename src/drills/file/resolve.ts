@@ -61,7 +61,7 @@ export function resolveDrill(
       severity: 'warning',
       path: ['canaries'],
       message: `the canaries (test clients) run on ${from}, which the drill breaks, so they may fail while the registry still works`,
-      help: "name another host as 'canaries.from'",
+      help: "set 'canaries.from' to a host that the drill does not break",
     })
   if (topology.dtr === undefined && topology.registry === undefined)
     report(
@@ -195,65 +195,75 @@ function resolvePhases(
       ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
       ...(settings.planned !== undefined && { plannedSeconds: parseDurationSeconds(settings.planned) }),
     }
-    const path: Path = ['phases', i, kind]
-    if (entry.fault)
-      return {
-        ...common,
-        kind: 'fault',
-        faults: entry.fault.faults.map((fault, j) =>
-          resolveFault(fault, [...path, 'faults', j], hostsOf, report),
-        ),
-      }
-    if (entry.backup) return { ...common, kind: 'backup' }
-    if (entry.detect)
-      return {
-        ...common,
-        kind: 'detect',
-        by: entry.detect.by ?? 'monitor',
-        prompt: entry.detect.prompt ?? 'How did you notice, and who was told?',
-        timeoutSeconds: parseDurationSeconds(entry.detect.timeout ?? '30m'),
-      }
-    if (entry.declare)
-      return {
-        ...common,
-        kind: 'declare',
-        prompt: entry.declare.prompt ?? 'Is it a disaster, and may the recovery begin?',
-        approve: entry.declare.approve ?? [],
-        pointOfNoReturn: entry.declare.pointOfNoReturn ?? false,
-      }
-    const recovery = entry.recover ?? entry.failback
-    if (recovery) {
-      if (!recipes.includes(recovery.recipe))
-        report(
-          'RB0955',
-          [...path, 'recipe'],
-          `there is no recipe '${recovery.recipe}'`,
-          suggestName(recovery.recipe, recipes, 'recipes'),
-        )
-      return {
-        ...common,
-        kind: entry.recover ? 'recover' : 'failback',
-        recipe: recovery.recipe,
-        hosts: hostsOf(recovery.on, [...path, 'on']),
-        undoFaults: recovery.undoFaults ?? false,
-      }
-    }
-    if (entry.verify)
-      return {
-        ...common,
-        kind: 'verify',
-        withinSeconds: parseDurationSeconds(entry.verify.within ?? '10m'),
-        soakSeconds: parseDurationSeconds(entry.verify.soak ?? '0s'),
-        groups: entry.verify.groups ?? 'full',
-      }
+    return resolvePhase(entry, common, ['phases', i, kind], hostsOf, recipes, report)
+  })
+}
+
+function resolvePhase(
+  entry: PhaseFile,
+  common: Pick<Phase, 'id' | 'title' | 'checkpoint' | 'plannedSeconds'>,
+  path: Path,
+  hostsOf: SelectHosts,
+  recipes: readonly string[],
+  report: ReportError,
+): Phase {
+  if (entry.fault)
     return {
       ...common,
-      kind: 'manual',
-      prompt: entry.manual?.prompt ?? '',
-      ...(entry.manual?.assignee !== undefined && { assignee: entry.manual.assignee }),
-      expect: entry.manual?.expect ?? {},
+      kind: 'fault',
+      faults: entry.fault.faults.map((fault, j) =>
+        resolveFault(fault, [...path, 'faults', j], hostsOf, report),
+      ),
     }
-  })
+  if (entry.backup) return { ...common, kind: 'backup' }
+  if (entry.detect)
+    return {
+      ...common,
+      kind: 'detect',
+      by: entry.detect.by ?? 'monitor',
+      prompt: entry.detect.prompt ?? 'How did you notice, and who was told?',
+      timeoutSeconds: parseDurationSeconds(entry.detect.timeout ?? '30m'),
+    }
+  if (entry.declare)
+    return {
+      ...common,
+      kind: 'declare',
+      prompt: entry.declare.prompt ?? 'Is it a disaster, and may the recovery begin?',
+      approve: entry.declare.approve ?? [],
+      pointOfNoReturn: entry.declare.pointOfNoReturn ?? false,
+    }
+  const recovery = entry.recover ?? entry.failback
+  if (recovery) {
+    if (!recipes.includes(recovery.recipe))
+      report(
+        'RB0955',
+        [...path, 'recipe'],
+        `there is no recipe '${recovery.recipe}'`,
+        suggestName(recovery.recipe, recipes, 'recipes'),
+      )
+    return {
+      ...common,
+      kind: entry.recover ? 'recover' : 'failback',
+      recipe: recovery.recipe,
+      hosts: hostsOf(recovery.on, [...path, 'on']),
+      undoFaults: recovery.undoFaults ?? false,
+    }
+  }
+  if (entry.verify)
+    return {
+      ...common,
+      kind: 'verify',
+      withinSeconds: parseDurationSeconds(entry.verify.within ?? '10m'),
+      soakSeconds: parseDurationSeconds(entry.verify.soak ?? '0s'),
+      groups: entry.verify.groups ?? 'full',
+    }
+  return {
+    ...common,
+    kind: 'manual',
+    prompt: entry.manual?.prompt ?? '',
+    ...(entry.manual?.assignee !== undefined && { assignee: entry.manual.assignee }),
+    expect: entry.manual?.expect ?? {},
+  }
 }
 
 const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {

@@ -57,35 +57,26 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
     deviated: report.passed === false,
     ...buildTimeSpan(report.startedAt, report.endedAt),
     steady_states: { ...(before && { before }), ...(after && { after }) },
-    run: report.phases.flatMap(phase =>
-      phase.startedAt === undefined
-        ? []
-        : [
-            {
-              activity: ofPhase(phase),
-              status: phase.outcome === 'done' ? 'succeeded' : 'failed',
-              ...buildTimeSpan(
-                phase.startedAt,
-                phase.seconds === undefined
-                  ? report.endedAt
-                  : new Date(Date.parse(phase.startedAt) + phase.seconds * 1000).toISOString(),
-              ),
-              output: phase.detail ?? null,
-            },
-          ],
-    ),
-    rollbacks: report.faults.flatMap(fault =>
-      fault.undone === undefined
-        ? []
-        : [
-            {
-              activity: ofFault(fault),
-              status: 'succeeded',
-              ...buildTimeSpan(fault.undone, fault.undone),
-              output: fault.by ?? null,
-            },
-          ],
-    ),
+    run: report.phases.flatMap(phase => {
+      const { startedAt, seconds, outcome, detail } = phase
+      if (startedAt === undefined) return []
+      const endedAt =
+        seconds === undefined
+          ? report.endedAt
+          : new Date(Date.parse(startedAt) + seconds * 1000).toISOString()
+      const status = outcome === 'done' ? 'succeeded' : 'failed'
+      return {
+        activity: ofPhase(phase),
+        status,
+        ...buildTimeSpan(startedAt, endedAt),
+        output: detail ?? null,
+      }
+    }),
+    rollbacks: report.faults.flatMap(fault => {
+      const { undone, by = null } = fault
+      if (undone === undefined) return []
+      return { activity: ofFault(fault), status: 'succeeded', ...buildTimeSpan(undone, undone), output: by }
+    }),
   }
   return `${JSON.stringify(journal, null, 1)}\n`
 }
