@@ -6,10 +6,9 @@ import { isAdminLogin, connectionRefusedExit } from '../dtr/modelApi.ts'
 import { reachesUcp } from '../dtr/modelTrust.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
 import { simulatePing, findReplicaOnPort, blobStoreId, type TwinDtr, twinDtr } from '../dtr/state.ts'
-import { parseConfiguredServers, simulateServerStatus } from '../loadBalancer/model.ts'
-import { getSimulatedBalancer } from '../loadBalancer/state.ts'
+import { listUpServers } from '../loadBalancer/model.ts'
+import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
-import { getOsState } from '../os/bareHost.ts'
 import { getStoredLicense, getSimulatedUcp } from '../ucp/estate.ts'
 
 /** Simulates the acceptance scripts: creating the repository, pushing and pulling. */
@@ -53,19 +52,8 @@ function findServingReplica(estate: Estate, dtr: TwinDtr): string | undefined {
     })
   }
   for (const lb of balancers) {
-    const found = getSimulatedBalancer(estate, lb)
-    if (
-      !found ||
-      estate.hosts[lb]?.up !== true ||
-      getOsState(estate, lb).services[found.kind]?.active !== true
-    )
-      continue
-    const up =
-      found.kind === 'haproxy'
-        ? (parseConfiguredServers(found.config)['dtr_https'] ?? [])
-            .filter(server => simulateServerStatus(estate, lb, 'dtr_https', server) === 'UP')
-            .map(server => server.host)
-        : Object.values(dtr.members).map(member => member.host)
+    if (!findRunningBalancer(estate, lb)) continue
+    const up = listUpServers(estate, lb, 'dtr_https') ?? Object.values(dtr.members).map(member => member.host)
     const id = Object.keys(dtr.members).find(key => up.includes(dtr.members[key]?.host ?? ''))
     if (id !== undefined) return id
   }

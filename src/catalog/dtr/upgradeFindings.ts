@@ -1,6 +1,7 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { downgradeIfBackedUp } from '../backup/wanted.ts'
+import { findRuntimeApi } from '../loadBalancer/programs.ts'
 import { getContentTrustSetting, getContentTrustOffConfig } from '../ucp/trust.ts'
 import { dtrFinding } from './find.ts'
 import type { DtrChanges } from './changes.ts'
@@ -48,7 +49,7 @@ export function checkDtrUpgrade(wanted: DtrTopology, changes: DtrChanges, facts:
       dtrFinding(
         'RB0882',
         path,
-        'an upgrade cannot be undone: only a backup leads back',
+        'an upgrade can only be undone by restoring a backup',
         "back up the registry's metadata and its images by hand, then accept this finding with the place and time of the backup as its reason",
       ),
       wanted.topology,
@@ -65,13 +66,13 @@ export function checkDtrUpgrade(wanted: DtrTopology, changes: DtrChanges, facts:
           ),
         ]
       : []),
-    ...(balancer !== undefined && balancer.kind !== 'haproxy' && balancer.dtr !== undefined
+    ...(balancer?.dtr !== undefined && findRuntimeApi(balancer) === null
       ? [
           dtrFinding(
             'RB0889',
             ['loadBalancer'],
-            'replicas restart one by one, and nothing tells this balancer: clients meet a restarting one for seconds',
-            'haproxy asks each member; with another balancer choose a quiet hour',
+            'replicas restart one by one, and this load balancer does not notice: requests to a restarting replica fail for some seconds',
+            'use haproxy, which checks the health of each replica; with another load balancer, upgrade at a quiet time',
           ),
         ]
       : []),

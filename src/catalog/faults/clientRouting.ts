@@ -1,8 +1,7 @@
 import type { Estate } from '../../twin/estate.ts'
 import { listReachableBalancers } from '../loadBalancer/address/state.ts'
-import { parseConfiguredServers, simulateServerStatus } from '../loadBalancer/model.ts'
-import { hasBrokenHealthChecks, getSimulatedBalancer } from '../loadBalancer/state.ts'
-import { getOsState } from '../os/bareHost.ts'
+import { listUpServers } from '../loadBalancer/model.ts'
+import { findRunningBalancer, hasBrokenHealthChecks, getSimulatedBalancer } from '../loadBalancer/state.ts'
 
 /** Simulated duration of a request that no server answers. */
 export const CLIENT_TIMEOUT_MS = 3_000
@@ -20,20 +19,9 @@ export function pickBackendHost(
   const balancers = Object.keys(estate.hosts).filter(host => getSimulatedBalancer(estate, host) !== undefined)
   if (balancers.length === 0) return healthyHosts[0]
   for (const lb of listReachableBalancers(estate, balancers)) {
-    const balancer = getSimulatedBalancer(estate, lb)
-    if (
-      !balancer ||
-      estate.hosts[lb]?.up !== true ||
-      getOsState(estate, lb).services[balancer.kind]?.active !== true
-    )
-      continue
-    if (hasBrokenHealthChecks(estate, lb)) continue
-    const isUp = (host: string): boolean =>
-      balancer.kind !== 'haproxy' ||
-      (parseConfiguredServers(balancer.config)[pool] ?? []).some(
-        server => server.host === host && simulateServerStatus(estate, lb, pool, server) === 'UP',
-      )
-    const host = healthyHosts.find(isUp)
+    if (!findRunningBalancer(estate, lb) || hasBrokenHealthChecks(estate, lb)) continue
+    const upServers = listUpServers(estate, lb, pool) ?? healthyHosts
+    const host = healthyHosts.find(candidate => upServers.includes(candidate))
     if (host !== undefined) return host
   }
   return undefined

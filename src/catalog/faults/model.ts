@@ -10,6 +10,7 @@ import {
 } from '../docker/estate.ts'
 import { twinDtr } from '../dtr/state.ts'
 import { updateAddressHeldSince } from '../loadBalancer/address/state.ts'
+import { programNames } from '../loadBalancer/programs.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { resolveFolderStore } from '../registry/state.ts'
@@ -131,7 +132,7 @@ function injectFault(estate: Estate, host: string, kind: string, args: readonly 
       return []
     }
     case 'stop-balancer': {
-      const units = ['haproxy', 'nginx'].filter(name => os.services[name]?.active === true)
+      const units = programNames.filter(name => os.services[name]?.active === true)
       if (units.length === 0) return 'no balancer runs here'
       for (const name of units) Object.assign(os.services[name] ?? {}, { active: false })
       return units

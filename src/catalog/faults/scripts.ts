@@ -1,3 +1,5 @@
+import { programNames } from '../loadBalancer/programs.ts'
+
 /**
  * Each fault has a folder under this path on the host, with these files:
  * - `state`: `armed` or `on`. Only the injecting script writes it.
@@ -71,7 +73,7 @@ END
     echo 'systemctl start docker' >"$dir/undo"
     strike() { systemctl stop docker.socket >/dev/null 2>&1; systemctl stop docker; } ;;
   stop-balancer)
-    for unit in haproxy nginx keepalived; do systemctl is-active -q $unit && echo $unit; done >"$dir/list"
+    for unit in ${programNames.join(' ')} keepalived; do systemctl is-active -q $unit && echo $unit; done >"$dir/list"
     [ -s "$dir/list" ] || refuse "no balancer runs here"
     echo "xargs systemctl start <$dir/list" >"$dir/undo"
     strike() { xargs systemctl stop <"$dir/list"; } ;;

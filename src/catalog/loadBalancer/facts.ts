@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '.
 import type { Check, HostName } from '../../plan/step.ts'
 import { haproxyFact } from './haproxy.ts'
 import type { ExternalSpec, ManagedSpec, Pool } from './pools.ts'
-import type { LoadedConfig, RuntimeApi, ServerState } from './program.ts'
+import type { LoadedConfig, RuntimeApi, RuntimeState, ServerState } from './program.ts'
 import { type ProgramName, programNames, programs } from './programs.ts'
 
 export const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
@@ -31,6 +31,16 @@ export const balancerFacts: readonly Fact[] = [
 
 export function askHaproxy(host: HostName) {
   return factQuery(haproxyFact, host)
+}
+
+/** Returns the state that each balancer host reports. The list is empty if the balancer has no runtime API. */
+export function readRuntimeStates(
+  spec: ManagedSpec | ExternalSpec | undefined,
+  facts: Facts,
+): readonly (RuntimeState | null | undefined)[] {
+  if (spec === undefined || spec.kind === 'external') return []
+  const { runtime } = programs[spec.kind]
+  return runtime ? spec.hosts.map(host => lookUpAnswer(factQuery(runtime.fact, host), facts)) : []
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */

@@ -1,4 +1,6 @@
+import type { Exit } from '../../plan/fact.ts'
 import type { Estate, MutableJson } from '../../twin/estate.ts'
+import { getOsState } from '../os/bareHost.ts'
 import type { ProgramName } from './programs.ts'
 
 /** Simulated state of a balancer, stored in `estate.hosts[h].state.loadBalancer`. */
@@ -10,6 +12,25 @@ export interface TwinBalancer {
   admin: { [server: string]: string }
   /** Simulated time of the last reload. */
   loadedMs: number
+}
+
+/** The behaviour of one balancer program on a simulated host. */
+export interface ProgramModel {
+  /** Simulates the scripts of the program's runtime API. Returns undefined for any other script. */
+  runScript?(estate: Estate, host: string, scriptName: string, args: readonly string[]): Exit | undefined
+  /** Returns the response of the loopback status port, or undefined if this configuration does not listen there. */
+  renderStatusPage(config: string): string | undefined
+  /** Returns the servers of a pool that pass their health checks. Null if the program has no health checks. */
+  readonly listUpServers: ((estate: Estate, host: string, pool: string) => readonly string[]) | null
+}
+
+export function isProgramRunning(estate: Estate, host: string, program: ProgramName): boolean {
+  return estate.hosts[host]?.up === true && getOsState(estate, host).services[program]?.active === true
+}
+
+export function findRunningBalancer(estate: Estate, host: string): TwinBalancer | undefined {
+  const balancer = getSimulatedBalancer(estate, host)
+  return balancer && isProgramRunning(estate, host, balancer.kind) ? balancer : undefined
 }
 
 export function getSimulatedBalancer(estate: Estate, host: string): TwinBalancer | undefined {

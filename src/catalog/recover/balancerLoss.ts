@@ -1,7 +1,7 @@
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askHaproxy } from '../loadBalancer/facts.ts'
+import { readRuntimeStates } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { balancerStatus } from '../loadBalancer/status.ts'
 import { isChangeUnfinished } from '../registry/rollout.ts'
@@ -59,13 +59,11 @@ function hasMissingBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
   if (isChangeUnfinished(topology, facts)) return false
   if (spec?.kind === 'external') return balancerStatus(topology, facts).some(row => row.state === 'degraded')
-  if (spec?.kind !== 'haproxy') return false
-  return spec.hosts.some(host => {
-    const haproxyState = lookUpAnswer(askHaproxy(host), facts)
+  return readRuntimeStates(spec, facts).some(state => {
     const isOut = (pool: string, server: HostName): boolean =>
-      !['up', 'down'].includes(haproxyState?.servers[pool]?.[server] ?? '')
+      !['up', 'down'].includes(state?.servers[pool]?.[server] ?? '')
     return (
-      !!haproxyState &&
+      !!state &&
       listPools(topology).some(({ name, servers }) => servers.some(server => isOut(name, server.host)))
     )
   })

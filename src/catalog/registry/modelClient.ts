@@ -1,13 +1,12 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate } from '../../twin/estate.ts'
-import { parseConfiguredServers, simulateServerStatus } from '../loadBalancer/model.ts'
-import { getSimulatedBalancer } from '../loadBalancer/state.ts'
+import { listUpServers } from '../loadBalancer/model.ts'
 import { exit } from '../os/model.ts'
 import { getStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
 import { isStoreFull, NO_SPACE, getLoadedFiles, resolveStoreName } from './state.ts'
 
-/** Simulates the test push and pull of `status`. Requests reach every member that a HAProxy has up, or without HAProxy every running member. */
+/** Simulates the test push and pull of `status`. Requests reach every member that a balancer has up, or without health checks every running member. */
 export function simulateClient(
   estate: Estate,
   from: string,
@@ -37,13 +36,9 @@ export function simulateClient(
 
 function listReachableMembers(estate: Estate): readonly string[] {
   const hosts = Object.keys(estate.hosts)
-  const haproxies = hosts.filter(host => getSimulatedBalancer(estate, host)?.kind === 'haproxy')
-  if (haproxies.length === 0) return hosts
-  return haproxies
-    .filter(on => estate.hosts[on]?.up === true)
-    .flatMap(on =>
-      (parseConfiguredServers(getSimulatedBalancer(estate, on)?.config ?? '')['registry'] ?? [])
-        .filter(server => simulateServerStatus(estate, on, 'registry', server) === 'UP')
-        .map(server => server.host),
-    )
+  const checkingBalancers = hosts.filter(host => listUpServers(estate, host, 'registry') !== undefined)
+  if (checkingBalancers.length === 0) return hosts
+  return checkingBalancers
+    .filter(balancer => estate.hosts[balancer]?.up === true)
+    .flatMap(balancer => listUpServers(estate, balancer, 'registry') ?? [])
 }

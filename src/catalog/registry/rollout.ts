@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { inServiceChecks } from '../loadBalancer/drain.ts'
-import { askHaproxy } from '../loadBalancer/facts.ts'
+import { readRuntimeStates } from '../loadBalancer/facts.ts'
 import { type BalancerOps, planRestartOps, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
 import { askMember, schemeOf } from './facts.ts'
@@ -42,7 +42,8 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
   const member = lookUpAnswer(askMember(spec, host), facts)
   if (member === undefined) {
     const port =
-      readHaproxyStates(topology, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ?? spec.port
+      readRuntimeStates(topology.loadBalancer, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ??
+      spec.port
     const oldEndpoint = { port, scheme: schemeOf(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }
@@ -73,11 +74,6 @@ export function wantedStorageLocation(topology: Topology, spec: RegistrySpec): s
   const config = renderRegistryConfig(topology, spec)
   const parts = typeof config === 'object' && 'join' in config ? config.join : [config]
   return storageLocation(parts.filter(part => typeof part === 'string').join(''))
-}
-
-function readHaproxyStates({ loadBalancer }: Topology, facts: Facts) {
-  const hosts = loadBalancer?.kind === 'haproxy' ? loadBalancer.hosts : []
-  return hosts.map(on => lookUpAnswer(askHaproxy(on), facts))
 }
 
 /** True if this member cannot share clients with an updated member, because its secret, storage or scheme differs. */
@@ -111,7 +107,9 @@ export function balancerOpsFor(
   order: readonly MemberState[],
   host: HostName,
 ): BalancerOps {
-  const balancerViews = readHaproxyStates(topology, facts).map(haproxy => haproxy?.servers['registry'] ?? {})
+  const balancerViews = readRuntimeStates(topology.loadBalancer, facts).map(
+    state => state?.servers['registry'] ?? {},
+  )
   const isNew = ({ host: name }: MemberState): boolean =>
     !lookUpAnswer(askMember(spec, name), facts) && balancerViews.every(servers => servers[name] === undefined)
   const isOff = ({ host: name, state }: MemberState): boolean =>

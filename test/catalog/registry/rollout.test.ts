@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { parseConfiguredServers, simulateServerStatus } from '../../../src/catalog/loadBalancer/model.ts'
+import { listUpServers } from '../../../src/catalog/loadBalancer/model.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { occupyPort } from '../../../src/catalog/os/listener.ts'
@@ -36,9 +36,7 @@ beforeAll(async () => {
 /** The members to which lb1 sends clients, once its checks have run. */
 function inService(estate: Estate): readonly string[] {
   const later = { ...estate, clockMs: estate.clockMs + 5_000 }
-  return (parseConfiguredServers(getSimulatedBalancer(later, 'lb1')?.config ?? '')['registry'] ?? [])
-    .filter(server => simulateServerStatus(later, 'lb1', 'registry', server) === 'UP')
-    .map(server => server.host)
+  return listUpServers(later, 'lb1', 'registry') ?? []
 }
 
 /** Applies a playbook, with the steps that `edit` makes of the planned ones. */

@@ -1,0 +1,134 @@
+import type { Exit } from '../../plan/fact.ts'
+import type { Estate } from '../../twin/estate.ts'
+import { simulatePing } from '../dtr/state.ts'
+import { getOsState } from '../os/bareHost.ts'
+import { exit } from '../os/model.ts'
+import { registryPaths } from '../registry/paths.ts'
+import { simulateHttpStatus, getLoadedFiles } from '../registry/state.ts'
+import { findControllerOnHost } from '../ucp/estate.ts'
+import { getSimulatedBalancer, isProgramRunning, type ProgramModel, setSimulatedBalancer } from './state.ts'
+
+/** Time that HAProxy's health checks need to settle a server's status (`inter 1s fall 2 rise 2`). */
+const CHECKED_AFTER_MS = 2_000
+
+export const haproxyModel: ProgramModel = {
+  runScript(estate, host, scriptName, args) {
+    switch (scriptName) {
+      case 'runbook-haproxy-state':
+        return simulateShowStat(estate, host)
+      case 'runbook-haproxy-set':
+        return simulateSetState(estate, host, args)
+      // Connections and steering are not simulated; only the final state of the servers is.
+      case 'runbook-haproxy-idle':
+      case 'runbook-haproxy-steer':
+        return exit(isProgramRunning(estate, host, 'haproxy') ? 0 : 1)
+      case 'runbook-haproxy-steer-end':
+        return simulateSetState(estate, host, ['ready', ...args])
+      default:
+        return undefined
+    }
+  },
+  renderStatusPage: config =>
+    config.includes('monitor-uri')
+      ? '<html><body><h1>200 OK</h1>\nService ready.\n</body></html>\n'
+      : undefined,
+  listUpServers: (estate, host, pool) =>
+    (parseConfiguredServers(getSimulatedBalancer(estate, host)?.config ?? '')[pool] ?? [])
+      .filter(server => simulateServerStatus(estate, host, pool, server) === 'UP')
+      .map(server => server.host),
+}
+
+/** A `server` line of haproxy.cfg. */
+interface ConfiguredServer {
+  readonly host: string
+  /** Port used for the health check. */
+  readonly port: number
+  /** Address and port to which clients are sent. */
+  readonly endpoint: string
+  readonly checksOverTls: boolean
+}
+
+/** Parses the `server` lines of haproxy.cfg, grouped by backend. */
+function parseConfiguredServers(config: string): {
+  readonly [pool: string]: readonly ConfiguredServer[]
+} {
+  const pools: Record<string, ConfiguredServer[]> = {}
+  let pool = ''
+  for (const line of config.split('\n')) {
+    const heading = /^(frontend|backend|global|defaults)(?: (\S+))?/.exec(line)
+    if (heading) pool = heading[1] === 'backend' ? (heading[2] ?? '') : ''
+    const [, host, endpoint = '', port, checkPort] =
+      /^\s+server (\S+) (\S+:(\d+))(?: check port (\d+))?/.exec(line) ?? []
+    if (pool === '' || host === undefined) continue
+    const checksOverTls = line.includes(' check-ssl')
+    pools[pool] = [...(pools[pool] ?? []), { host, port: Number(checkPort ?? port), endpoint, checksOverTls }]
+  }
+  return pools
+}
+
+/** Returns the status that HAProxy would report for a server, from its admin state and its simulated health check. */
+export function simulateServerStatus(
+  estate: Estate,
+  balancer: string,
+  pool: string,
+  server: Pick<ConfiguredServer, 'host' | 'port'> & Partial<ConfiguredServer>,
+): 'UP' | 'DOWN' | 'DRAIN' | 'MAINT' {
+  const balancerState = getSimulatedBalancer(estate, balancer)
+  const admin = balancerState?.admin[`${pool}/${server.host}`]
+  if (admin === 'drain') return 'DRAIN'
+  if (admin === 'maint') return 'MAINT'
+  // HAProxy treats every server as up until the first health checks have run.
+  if (balancerState && estate.clockMs - balancerState.loadedMs < CHECKED_AFTER_MS) return 'UP'
+  const isHealthy = pool.startsWith('dtr')
+    ? simulatePing(estate, server.host, server.port)?.code === 200
+    : pool === 'registry'
+      ? [200, 401].includes(simulateHttpStatus(estate, server.host, server.port)) &&
+        server.checksOverTls !== !registryUsesTls(estate, server.host)
+      : findControllerOnHost(estate, server.host)?.healthy === true
+  return isHealthy ? 'UP' : 'DOWN'
+}
+
+function registryUsesTls(estate: Estate, host: string): boolean {
+  return /^ +tls:/m.test(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')
+}
+
+/** Imitates `show info;show stat` of HAProxy 2.6 (see test/fixtures/haproxy), without most columns after `status`. */
+function simulateShowStat(estate: Estate, host: string): Exit {
+  const balancer = getSimulatedBalancer(estate, host)
+  if (balancer?.kind !== 'haproxy' || !isProgramRunning(estate, host, 'haproxy')) return exit(3)
+  const description = /^ {4}description (.*)$/m.exec(balancer.config)?.[1] ?? ''
+  const rows = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, servers]) =>
+    servers.map(
+      server =>
+        `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${simulateServerStatus(estate, host, pool, server)},1,1,0,${server.endpoint},\n`,
+    ),
+  )
+  const header =
+    '# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,addr,'
+  return exit(
+    0,
+    `Name: HAProxy\nVersion: ${getOsState(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${header}\n${rows.join('')}\n`,
+  )
+}
+
+function simulateSetState(estate: Estate, host: string, [state = '', ...servers]: readonly string[]): Exit {
+  const balancer = getSimulatedBalancer(estate, host)
+  if (!balancer || !isProgramRunning(estate, host, 'haproxy'))
+    return exit(
+      1,
+      '',
+      'socat[1] E connect(5, AF=1 "/var/lib/haproxy/runbook.sock", 31): Connection refused\n',
+    )
+  const known = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, list]) =>
+    list.map(server => `${pool}/${server.host}`),
+  )
+  const admin: { [server: string]: string } = { ...balancer.admin }
+  for (const server of servers) {
+    if (!known.includes(server) && state === 'drain') continue
+    if (!known.includes(server)) return exit(1, '', `${server}: No such server.\n`)
+    if (state === 'ready') Reflect.deleteProperty(admin, server)
+    else admin[server] = state
+  }
+  setSimulatedBalancer(estate, host, { ...balancer, admin })
+  return exit(0)
+}
