@@ -5,23 +5,23 @@ export const extraFlagPages: readonly RulePage[] = [
   {
     code: 'RB0341',
     severity: 'error',
-    title: 'A flag that runbook sets itself',
+    title: '`extraFlags` repeats an installer flag that runbook already sets',
     why: 'runbook derives this installer flag from a playbook key. Repeating it in `extraFlags` would pass two conflicting values.',
     fix: 'Delete the flag and use the key that the message names.',
   },
   {
     code: 'RB0342',
     severity: 'error',
-    title: 'A secret on the command line',
-    why: 'Everybody on the host can see the command line in `ps`, and it would be in the plan and the journal.',
+    title: "A secret would be passed on the installer's command line",
+    why: "Every user of the host can read a command line with `ps`. The secret would also be stored in the plan and the run's journal.",
     fix: 'Delete the flag: runbook passes secrets in the environment or on standard input.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/backup.md'],
   },
   {
     code: 'RB0343',
     severity: 'error',
-    title: 'A flag that can lose data',
-    why: '`--unsafe-join` joins even if members are unhealthy, which can split the database and lose data. It is not for production.',
+    title: 'An installer flag in `extraFlags` can cause data loss',
+    why: '`--unsafe-join` adds a DTR replica even if other replicas are unhealthy, which can split the database and lose data. Do not use it in production.',
     fix: 'Delete it. If a member is unhealthy, remove that member first.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
@@ -29,7 +29,7 @@ export const extraFlagPages: readonly RulePage[] = [
   {
     code: 'RB0344',
     severity: 'warning',
-    title: 'An installer check is switched off',
+    title: "A flag in `extraFlags` disables one of the installer's checks",
     why: 'The installer checks certificates, networks, ports and sizes. Without these checks, the same problems appear later as less clear errors.',
     fix: 'Delete the flag, or accept the finding with a reason.',
     acceptable: true,
@@ -102,7 +102,7 @@ export function checkExtraFlags(product: 'ucp' | 'dtr', flags: readonly string[]
           'RB0342',
           path,
           `${flag} puts a secret on the command line`,
-          'delete it; when the secret was real, change it',
+          'delete the flag; if it contained a real secret, replace that secret with a new one',
         ),
       ]
     if (flag === '--unsafe-join')

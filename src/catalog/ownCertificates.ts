@@ -141,7 +141,7 @@ function checkPrivateKey(
       : createFinding(
           'RB0215',
           [...path, 'cert'],
-          `the certificate of this key is number ${later + 1} in the file, and servers show the first as theirs`,
+          `the key's certificate is number ${later + 1} in the file, but servers present the first certificate`,
           'put the server certificate first in the file, followed by the certificates that signed it',
         ),
   ]
@@ -187,7 +187,7 @@ function checkChain(
           at,
           sameName
             ? `${formatSubject(last)} was signed with another key than that of the ${formatCommonName(last.issuer)} given here`
-            : `${formatSubject(last)} was issued by ${formatCommonName(last.issuer)}, which is neither behind it nor in 'ca'`,
+            : `${formatSubject(last)} was issued by ${formatCommonName(last.issuer)}, which neither follows it in the file nor is in 'ca'`,
           sameName
             ? "give the authority's certificate that was in use when this one was issued"
             : "append the intermediate certificates to the file of 'cert', each behind the one that it signed",
@@ -282,14 +282,14 @@ function formatCommonName(distinguished: string): string {
 
 const pageDefaults = { severity: 'error', acceptable: true } as const
 const WARNING_ONLY_NOTE =
-  'On a cluster where this certificate is in force already, or none is to be installed, it is a warning.'
+  'This is only a warning if the cluster already uses this certificate, or if no certificate will be installed.'
 
 export const certificateRulePages: readonly RulePage[] = [
   {
     ...pageDefaults,
     code: 'RB0215',
     title: 'A certificate chain does not reach its certificate authority',
-    why: `Servers send the certificates of \`cert\` in the order of the file, and clients must get from the first one to one of \`ca\`, signature by signature. Without the intermediate certificates, engines refuse with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
+    why: `The \`cert\` file must hold the server certificate followed by its intermediate certificates, in order, forming a chain to a CA in \`ca\`. Without the intermediates, Docker fails with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
     fix: 'In the `cert` file, put the server certificate first, then each intermediate certificate after the one it signed. Put the root certificate into `ca`.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
@@ -298,22 +298,22 @@ export const certificateRulePages: readonly RulePage[] = [
   {
     ...pageDefaults,
     code: 'RB0216',
-    title: 'A certificate is for other names',
-    why: `Clients compare the name that they connect to with the subject alternative names; the common name does not count. The registry's is that of \`dtr.externalUrl\` and of the balancer; UCP's that of the balancer and, where there is a registry, the address of each manager, by which the registry asks it. ${WARNING_ONLY_NOTE}`,
+    title: 'A certificate does not cover the host name that clients use',
+    why: `Clients check the host name against the certificate's subject alternative names, and ignore its common name. The registry's certificate must cover the names in \`dtr.externalUrl\` and of the load balancer. UCP's certificate must cover the load balancer's name and, if DTR is installed, each manager's address. ${WARNING_ONLY_NOTE}`,
     fix: 'Have the certificate issued for all of these names. If something in front of the cluster shows another certificate, accept the finding.',
   },
   {
     ...pageDefaults,
     code: 'RB0217',
-    title: 'A certificate is not valid today',
+    title: 'A certificate has expired or is not yet valid',
     why: `Clients reject a certificate that has expired or is not yet valid, and so do UCP and the registry. ${WARNING_ONLY_NOTE}`,
     fix: 'Get a new certificate, or correct the clock of this machine.',
   },
   {
     ...pageDefaults,
     code: 'RB0218',
-    title: 'A key does not belong to its certificate',
-    why: `A server cannot start if its private key does not match its certificate. \`validate\` checks a key in a file; other keys are checked before the first change. ${WARNING_ONLY_NOTE}`,
+    title: 'A private key does not match its certificate',
+    why: `A server cannot start if its private key does not match its certificate. \`runbook validate\` checks keys that are stored in files; other keys are checked before a run makes its first change. ${WARNING_ONLY_NOTE}`,
     fix: 'Name the key that the certificate was requested with, in PEM form and without a passphrase.',
   },
 ]

@@ -33,14 +33,14 @@ const acceptPages: readonly RulePage[] = [
   {
     code: 'RB0209',
     severity: 'error',
-    title: 'This finding cannot be accepted',
+    title: 'This finding cannot be waived with `accept`',
     why: 'The `accept` list can only waive findings that are a matter of judgement. This finding describes a setup that cannot work.',
     fix: 'Delete the entry and fix what the finding says. `runbook explain CODE` says whether a finding can be accepted.',
   },
   {
     code: 'RB0210',
     severity: 'warning',
-    title: 'An accepted finding no longer occurs',
+    title: 'A finding listed under `accept` no longer occurs',
     why: 'An unused entry under `accept` would hide the finding if it came back for another reason.',
     fix: 'Delete the entry.',
   },

@@ -70,8 +70,8 @@ export const supportPages: readonly RulePage[] = [
   {
     code: 'RB0818',
     severity: 'warning',
-    title: 'Support of a running version has ended or ends soon',
-    why: 'After that day the vendor publishes no fixes for this version, not even for security holes. `status` says so: as a note from 180 days before, as a warning from 30 days before. It never changes the exit code, since the cluster works on.',
+    title: 'Vendor support for an installed version has ended or ends soon',
+    why: 'After the end of support, the vendor publishes no more fixes for this version, not even security fixes. `runbook status` shows a note 180 days before that date, and a warning 30 days before. Its exit code is not affected.',
     fix: 'Write a later version into the playbook; `runbook plan` shows the upgrade. If the vendor has moved the date, write it under `support`. docs/reference/support.md has all dates with their sources.',
     acceptable: true,
   },

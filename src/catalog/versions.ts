@@ -28,7 +28,7 @@ export const versionPages: readonly RulePage[] = [
     code: 'RB0401',
     severity: 'warning',
     title: 'The Docker Engine and UCP versions are not compatible',
-    why: 'UCP is tested with the engine of its bundle: 3.1 with 18.09, 3.2 and 3.3 with 19.03, 3.4 to 3.7 with 20.10, 23 and 25. MKE 3.8 requires 23.0.1 or later, MKE 3.9 requires 25.0.12 or later, and engine 29 requires MKE 3.8.11 or later.',
+    why: 'Each UCP version is tested with specific Docker Engine versions: UCP 3.1 with 18.09; 3.2 and 3.3 with 19.03; 3.4 to 3.7 with 20.10, 23 and 25. MKE 3.8 requires Docker Engine 23.0.1 or later, and MKE 3.9 requires 25.0.12 or later. Docker Engine 29 requires MKE 3.8.11 or later.',
     fix: 'Use the engine version in the message, or accept the finding with a reason.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/release-notes.md'],
@@ -49,14 +49,14 @@ export const versionPages: readonly RulePage[] = [
     code: 'RB0403',
     severity: 'warning',
     title: 'Unknown version',
-    why: 'If the version does not exist, it has no image, and the run would fail at the first pull.',
+    why: 'runbook does not know this version. If it does not exist, the run will fail when it first pulls the image.',
     fix: 'Check the number. If the version is newer than this release of runbook, accept the finding with a reason.',
     acceptable: true,
   },
   {
     code: 'RB0407',
     severity: 'error',
-    title: 'This version does not have the upgrade flag',
+    title: 'This UCP version does not support the --force-recent-backup flag',
     why: 'MKE 3.3 and later requires a recent backup for an upgrade, or --force-recent-backup. Older versions do not know the flag and would fail.',
     fix: 'Delete ucp.upgrade.forceRecentBackup, or write version 3.3 or later.',
     sources: [
@@ -88,7 +88,7 @@ export function checkUcpVersion({ ucp, docker }: Topology): readonly Finding[] {
         'RB0407',
         ['ucp', 'upgrade', 'forceRecentBackup'],
         `UCP ${ucp.version} has no --force-recent-backup`,
-        'delete it: no backup is asked for before 3.3',
+        'delete the setting: UCP before 3.3 does not ask for a backup',
       ),
     ]
   const [major] = parseVersionNumbers(ucp.version)
@@ -120,7 +120,7 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
       createFinding(
         'RB0405',
         path,
-        `DTR ${dtr.version} is not of the lines 2.5 to 2.10`,
+        `DTR ${dtr.version} is outside the supported versions 2.5 to 2.10`,
         'use a version from 2.5 to 2.10',
       ),
     ]

@@ -4,5 +4,6 @@ import type { Io } from '../workflow/terminal/io.ts'
 /** Asks a yes/no question and throws unless the user answers yes. */
 export async function requireConfirmation(question: string, io: Io): Promise<void> {
   const answer = await io.question(`${question} [y/N] `)
-  if (!/^y(es)?$/i.test(answer.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
+  if (!/^y(es)?$/i.test(answer.trim()))
+    throw new Quit('unanswered', 'the plan was not confirmed; nothing was changed')
 }

@@ -1,18 +1,18 @@
 import type { VerbEntry } from './verbEntry.ts'
 
-const drillFile = { file: { describe: 'The drill' } }
+const drillFile = { file: { describe: 'The drill file' } }
 
 /** The `drill` command and its subcommands. */
 export const drillVerb: VerbEntry = {
   typed: 'drill [drill]',
-  does: 'Break something on purpose and measure how it comes back; without a second word: its status',
-  words: { drill: { describe: 'Its id; by default the newest' } },
+  does: 'Run disaster-recovery drills, which break something on purpose and measure the recovery. Without a subcommand, shows the status of a drill',
+  words: { drill: { describe: 'The id of the drill; by default the newest' } },
   flags: ['drills-dir'],
   load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
   more: [
     {
       typed: 'plan <file>',
-      does: 'What it would do, phase by phase, with the quorums; no host is asked',
+      does: 'Show what a drill would do in each phase, and its effect on the quorums, without contacting any host',
       words: drillFile,
       flags: ['mode', 'json', 'set'],
       needs: 'a drill',
@@ -20,7 +20,7 @@ export const drillVerb: VerbEntry = {
     },
     {
       typed: 'run <file>',
-      does: 'Carry it out and write the report. Exit 18: an objective was missed, or it was ended early',
+      does: 'Run a drill and write its report. Exits with 18 if the drill missed an objective or ended early',
       words: drillFile,
       flags: ['mode', 'answers', 'yes', 'drills-dir', 'lock-timeout', 'set'],
       needs: 'a drill',
@@ -29,13 +29,13 @@ export const drillVerb: VerbEntry = {
     {
       typed: 'resume [drill]',
       does: 'Continue a drill that was stopped or killed',
-      words: { drill: { describe: 'Its id; by default the newest' } },
+      words: { drill: { describe: 'The id of the drill; by default the newest' } },
       flags: ['answers', 'drills-dir', 'lock-timeout'],
       load: async () => (await import('./verbs/drill.ts')).drillResume,
     },
     {
       typed: 'stop <file>',
-      does: 'The safety lever: undo every fault on the hosts, and nothing else',
+      does: 'Emergency stop: undo every fault that a drill injected on the hosts, and change nothing else',
       words: { file: { describe: 'The drill, or the playbook' } },
       flags: ['set'],
       needs: 'a drill or a playbook',
@@ -43,19 +43,19 @@ export const drillVerb: VerbEntry = {
     },
     {
       typed: 'status [drill]',
-      does: 'How far it is, and which faults are on. Exit 18 when one is',
-      words: { drill: { describe: 'Its id; by default the newest' } },
+      does: "Show a drill's progress and its active faults. Exits with 18 if a fault is still active",
+      words: { drill: { describe: 'The id of the drill; by default the newest' } },
       flags: ['drills-dir'],
       load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
     },
     {
       typed: 'report [drill]',
-      does: 'Its report in any form, from its journal; --sign signs it, --verify checks that; in-toto: a signed statement',
-      words: { drill: { describe: 'Its id; by default the newest' } },
+      does: "Print a drill's report in the chosen format. --sign signs it, --verify checks the signature, and --format in-toto prints a signed attestation",
+      words: { drill: { describe: 'The id of the drill; by default the newest' } },
       flags: ['format', 'sign', 'key', 'verify', 'drills-dir'],
       instead: {
         format: {
-          describe: 'How it is shown',
+          describe: 'The output format',
           choices: ['text', 'md', 'json', 'html', 'junit', 'csv', 'chaostoolkit', 'in-toto'],
         },
       },
@@ -63,14 +63,14 @@ export const drillVerb: VerbEntry = {
     },
     {
       typed: 'history [name]',
-      does: 'Drills that were carried out from here, with the trend',
+      does: 'List the drills that were run from this folder, with the trend of their results',
       words: { name: { describe: 'Only drills of this name' } },
       flags: ['json', 'drills-dir'],
       load: async () => (await import('./verbs/drillReports.ts')).drillHistory,
     },
     {
       typed: 'check <file>',
-      does: 'Exit 18 when a drill of this file, or of this folder of them, is overdue',
+      does: 'Check whether a drill, or any drill in a folder, is overdue. Exits with 18 if so',
       words: { file: { describe: 'A drill, or a folder of drills' } },
       flags: ['count', 'drills-dir', 'set'],
       needs: 'a drill, or a folder of them',

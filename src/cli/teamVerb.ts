@@ -5,13 +5,13 @@ const change = { change: { describe: 'Its id, as `runbook team list` shows it' }
 /** The `team` command and its subcommands. */
 export const teamVerb: VerbEntry = {
   typed: 'team',
-  does: 'Changes that several people approve and several workers carry out; without a second word: list them',
+  does: 'Manage changes that several people approve and that worker processes apply. Without a subcommand, lists the changes',
   flags: ['database', 'json'],
   load: async () => (await import('./verbs/team.ts')).list,
   more: [
     {
       typed: 'start',
-      does: 'Work on requested changes and schedules until Ctrl-C; several workers may, on several machines',
+      does: 'Start a worker that processes requested changes and schedules until Ctrl-C. Several workers can run on different machines',
       flags: ['database', 'approvals-from'],
       instead: {
         'approvals-from': {
@@ -22,7 +22,7 @@ export const teamVerb: VerbEntry = {
     },
     {
       typed: 'request <file>',
-      does: 'Ask for a change: it is planned, approved and then carried out by a worker',
+      does: 'Request a change, which a worker plans and, once it is approved, applies',
       words: { file: { describe: 'The playbook, as the workers have it in their folder' } },
       flags: ['prune', 'without', 'only', 'wait', 'database'],
       needs: 'a playbook',
@@ -38,7 +38,7 @@ export const teamVerb: VerbEntry = {
     },
     {
       typed: 'withdraw <change>',
-      does: 'Take a change back that is not applied yet',
+      does: 'Withdraw a requested change that has not been applied yet',
       words: change,
       flags: ['as', 'database'],
       needs: 'a change',
@@ -46,13 +46,13 @@ export const teamVerb: VerbEntry = {
     },
     {
       typed: 'list',
-      does: 'The newest changes, and what each waits for',
+      does: 'List the most recent changes and what each is waiting for',
       flags: ['database', 'json'],
       load: async () => (await import('./verbs/team.ts')).list,
     },
     {
       typed: 'show <change>',
-      does: 'One change: its plan, who approved it, how it ended',
+      does: 'Show the plan, approvals and outcome of one change',
       words: change,
       flags: ['out', 'database', 'json'],
       needs: 'a change',

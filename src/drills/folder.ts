@@ -69,7 +69,11 @@ export function readSavedDrill(drillsDir: string, id: string | undefined): Saved
   const ids = listDrillIds(drillsDir)
   const chosen = id ?? ids.at(-1)
   if (chosen === undefined)
-    throw new Quit('usage', `there is no drill in ${drillsDir}`, 'start one with: runbook drill run FILE')
+    throw new Quit(
+      'usage',
+      `no drill has been recorded in ${drillsDir}`,
+      'start one with: runbook drill run FILE',
+    )
   if (!ids.includes(chosen))
     throw new Quit(
       'usage',

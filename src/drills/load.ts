@@ -58,7 +58,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   printAndCheck([...parsed.diagnostics, ...parsed.place(findings)])
   if (usesBackups(drill)) requireBackupSpec(validPlaybook)
   if (mode !== undefined && !drillModes.some(known => known === mode))
-    throw new Quit('usage', `there is no mode '${mode}'`, `one of ${drillModes.join(', ')}`)
+    throw new Quit('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)
   return {
     file,
     path,

@@ -13,9 +13,9 @@ export const majorityPages: readonly RulePage[] = [
   {
     code: MAJORITY_LOSS_CODE,
     severity: 'error',
-    title: 'A step would cost a group its majority',
+    title: 'A step would make the cluster lose its quorum',
     acceptable: true,
-    why: 'One member of the cluster is already down, and this step would take down another, leaving no majority. The cluster would stop serving, and writes at that moment could be lost. (A healthy cluster of one or two members cannot be changed any other way, so for those the plan only shows the margin.)',
+    why: 'One cluster member is already down, and this step would take down another, so the cluster would lose its quorum. It would stop serving, and writes in progress could be lost. A healthy cluster of one or two members cannot avoid this, so its plan is not refused and only shows the risk.',
     fix: 'Bring the member back first. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
   },
 ]

@@ -9,14 +9,14 @@ export const withoutPages: readonly RulePage[] = [
     code: 'RB0860',
     severity: 'warning',
     title: 'Hosts are left out',
-    why: 'These hosts were excluded with `--without` or `--only`, or they are unreachable and not needed for a backup. They are not contacted, locked or changed, and steps that need them are skipped. For majorities they count as members that are down. The plan, the journal and the report name them.',
+    why: 'These hosts were excluded with `--without` or `--only`, or are unreachable and not needed for a backup. runbook does not contact, lock or change them, and skips the steps that need them. Quorum checks count them as down. The plan, the journal and the report list them.',
     fix: 'When they are back, run the same command without `--without` or `--only`: it does the rest.',
   },
   {
     code: 'RB0861',
     severity: 'error',
-    title: 'Without these hosts a group could lose its majority',
-    why: 'Without the excluded hosts, the group has no majority even if all other members are up, and the plan would still change it. A group without a majority stops serving, and changing it at that moment can lose its data.',
+    title: 'Without the excluded hosts, the cluster could lose its quorum',
+    why: 'The hosts that remain after the exclusion are too few for a quorum, but the plan would still change the cluster. A cluster without a quorum stops serving, and changing it in that state can lose data.',
     fix: 'Bring back enough of the hosts, or first remove those that are gone for good from the playbook (`absent:`), in a plan of its own.',
   },
 ]

@@ -80,7 +80,7 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
         'RB0113',
         range,
         `alias *${name} without an anchor &${name} above it`,
-        `put '&${name}' before the value it shall repeat, or write the value out`,
+        `put '&${name}' before the value that the alias refers to, or write the value out`,
       )
       return leafNode(null, range)
     }
@@ -99,7 +99,7 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
       report(
         'RB0112',
         range,
-        `aliases blow the file up to more than ${aliasedNodesMax} values`,
+        `aliases expand the file to more than ${aliasedNodesMax} values`,
         'write the values out, or share smaller ones',
       )
       budget.isSpent = true

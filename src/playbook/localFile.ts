@@ -88,7 +88,7 @@ function validateFileContent(
 ): readonly Finding[] {
   if (kind === 'text') {
     if (!/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)) return []
-    const message = `file '${file}' holds a private key; what a step takes from beside the playbook is no secret`
+    const message = `file '${file}' holds a private key, but files that a step copies are not treated as secrets`
     return [find('RB0205', path, message, `write: content: \${{ secret("file:${file}") }}`)]
   }
   if (text.trim() === '') return [find('RB0205', path, `file '${file}' is empty`, `put the ${kind} in it`)]
@@ -98,7 +98,7 @@ function validateFileContent(
       find(
         'RB0205',
         path,
-        `file '${file}' holds a private key; this one is sent to hosts openly`,
+        `file '${file}' holds a private key, but is not treated as a secret when it is sent to hosts`,
         kind === 'certificate'
           ? "keep the key in a file of its own and name it under 'key'"
           : 'export the public key',
@@ -121,8 +121,8 @@ function validateFileContent(
       find(
         'RB0205',
         path,
-        `file '${file}' has blank space around what it certifies`,
-        'take away what stands before the first and after the last line, and end it with exactly one line end',
+        `file '${file}' has whitespace before or after the certificate`,
+        'remove the whitespace before the first line and after the last line, and end the file with exactly one newline',
       ),
     ]
   }

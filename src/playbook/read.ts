@@ -274,8 +274,8 @@ export function readText(
     if (why === 'too big')
       return {
         code: 'RB0103',
-        message: `'${path}' has ${detail}; a playbook has at most ${playbookBytesMax} bytes`,
-        help: 'name the playbook, not a log or an archive',
+        message: `'${path}' is too large for a playbook: it has ${detail}, and the limit is ${playbookBytesMax} bytes`,
+        help: 'check that the path is that of the playbook, and not of a log file or an archive',
       }
     return {
       code: 'RB0102',

@@ -113,7 +113,7 @@ function checkSwarmSection({ ucp, swarm }: Playbook, find: Find): readonly Findi
           find(
             'RB0218',
             ['swarm'],
-            "'ucp' makes a swarm of its own, and a host can be in one only",
+            "'ucp' creates its own swarm, and a host can be in only one swarm",
             "delete 'swarm'; without UCP: delete 'ucp'",
           ),
         ]),
@@ -123,7 +123,7 @@ function checkSwarmSection({ ucp, swarm }: Playbook, find: Find): readonly Findi
         find(
           'RB0217',
           ['swarm', 'nodes', host],
-          `'${host}' is no manager and no worker of this swarm`,
+          `'${host}' is neither a manager nor a worker of this swarm`,
           suggestName(host, members, 'swarm'),
         ),
       ),
@@ -151,7 +151,7 @@ function findAbsentMembers(
       find(
         'RB0214',
         ['absent', 'nodes', i],
-        `'${node}' shall be gone, and stands in ${place}`,
+        `'${node}' is listed as absent, but also in ${place}`,
         'delete it here or there',
       ),
     ]
@@ -210,7 +210,7 @@ function findReservedRoles(playbook: Playbook, find: Find): readonly Finding[] {
             find(
               'RB0213',
               ['hosts', name, 'roles', i],
-              `'${role}' is given by the engine and cannot be a group of your own`,
+              `'${role}' is a built-in role and cannot be assigned directly`,
               suggestSectionForRole(role, name, playbook),
             ),
           ]

@@ -148,7 +148,7 @@ export function resolveDtr(
         several ? 'RB0607' : 'RB0608',
         ['dtr'],
         several
-          ? 'several replicas, and nothing says under which name clients reach them'
+          ? 'DTR has several replicas, but the playbook does not say under which name clients reach them'
           : `no 'externalUrl': the certificate will be for ${clientName}`,
         "add 'externalUrl: https://NAME', or a 'loadBalancer' with a 'dtr' name",
       ),

@@ -19,7 +19,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
       {
         code: 'RB0107',
         message: 'a second YAML document begins here',
-        help: "one file is one playbook: delete the '---' or split the file",
+        help: "a playbook must be a single YAML document: delete the '---' or split the file",
         range: { start, end: start + 3 },
       },
     ]
@@ -39,11 +39,11 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
     if (error.code === 'NON_STRING_KEY') return [findUnquotedBraces(text, range) ?? invalidKeyProblem(range)]
     const bare = findUnquotedExpression(text, range)
     if (bare !== undefined) {
-      const message = `not YAML: '${bare}' needs quotes, as it stands in brackets`
+      const message = `invalid YAML: '${bare}' needs quotes, as it stands in brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
     }
     const help = hasHiddenSpace(text, range) ? HIDDEN_SPACE_HELP : helpForYamlError(error)
-    return [{ code: 'RB0106', message: `not YAML: ${lowerFirst(error.message)}`, help, range }]
+    return [{ code: 'RB0106', message: `invalid YAML: ${lowerFirst(error.message)}`, help, range }]
   })
 }
 
@@ -51,7 +51,7 @@ export function tooDeepProblem(range: Range): Problem {
   return {
     code: 'RB0118',
     message: `nested more than ${depthMax} deep`,
-    help: 'a playbook needs five levels; look for brackets that are never closed',
+    help: 'a playbook needs only about five levels of nesting; look for brackets that are never closed',
     range,
   }
 }
@@ -60,7 +60,7 @@ export function invalidKeyProblem(range: Range): Problem {
   return {
     code: 'RB0117',
     message: 'a key must be a plain word, not a list or a map',
-    help: 'keys are words; write `key: value`',
+    help: 'use a plain word as the key, as in `key: value`',
     range,
   }
 }
@@ -87,7 +87,7 @@ function findUnquotedBraces(text: string, range: Range): Problem | undefined {
   const quote = corrected.includes('"') ? "'" : '"'
   return {
     code: 'RB0106',
-    message: `not YAML: '${written}' needs quotes`,
+    message: `invalid YAML: '${written}' needs quotes`,
     help: `write ${quote}${corrected}${quote}`,
     range: { start, end: start + written.length },
   }

@@ -78,7 +78,7 @@ function findDirective(text: string): Problem | undefined {
   const start = found[0].length - found[1].length
   return {
     code: 'RB0108',
-    message: `directive '${found[1].trim()}': a playbook is YAML 1.2 and takes no directives`,
+    message: `the YAML directive '${found[1].trim()}' is not allowed: a playbook is always read as YAML 1.2`,
     help: /^%YAML\s+1\.1/.test(found[1])
       ? "delete the line; in YAML 1.1 'no', '0644' and '12:30' mean other things than they seem to"
       : 'delete the line',

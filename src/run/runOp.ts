@@ -77,7 +77,7 @@ async function askOperator(
     why: 'interrupted',
     host: step.host,
     detail: `${reply.by} said no to: ${op.ask}`,
-    help: 'resume to be asked again',
+    help: 'resume the run to be asked the question again',
   })
 }
 

@@ -93,9 +93,9 @@ export const playbookStepKindPages: readonly KindPage[] = [
   }),
   {
     kind: 'steps.barrier',
-    title: 'Wait until a set of steps has finished on all hosts',
+    title: 'Wait until a group of steps has finished on all hosts',
     when: 'One of your own steps runs on many hosts, and many steps come before or after it.',
-    does: 'Runs no command. The step finishes when all its dependencies have, so that later steps can depend on this one step instead of on all of them. Plans count it as already done.',
+    does: 'Waits until all steps that it depends on have finished, and runs no command itself. Later steps can then depend on this single step instead of on all of them. Plans count it as already done.',
     care: 'No host is contacted.',
   },
   {
@@ -107,7 +107,7 @@ export const playbookStepKindPages: readonly KindPage[] = [
   },
   {
     kind: 'steps.forget',
-    title: 'Discard the pending action of a renamed or deleted step',
+    title: 'Discard the pending `onChange` action of a step that was renamed or deleted',
     when: 'A step with `onChange` was renamed or deleted while it was still pending.',
     does: 'Removes the marker file on the host that records the pending action (RB0918).',
     care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',

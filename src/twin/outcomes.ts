@@ -36,8 +36,14 @@ export function findStoppingPoint({ run, events }: SimulatedRun): {
   const last = events.at(-1)
   const [held] = last?.kind === 'run-ended' ? (last.held ?? []) : []
   if (held)
-    return { step: held.step, why: `held back: ${held.quorum} would be ${held.up} of ${held.members}` }
-  return { step: '', why: `the run ended ${run.outcome ?? 'nowhere'} and says nothing about it` }
+    return {
+      step: held.step,
+      why: `the step was held back, because only ${held.up} of ${held.members} members of ${held.quorum} would be up`,
+    }
+  return {
+    step: '',
+    why: `the run ended with the outcome '${run.outcome ?? 'unknown'}', but recorded no reason`,
+  }
 }
 
 /** Serializes the simulated state for comparison, without timestamps and job records. */

@@ -266,7 +266,7 @@ export async function pruneBackups(file: string, createdName: string, io: Io): P
     if (oldestKept === undefined || complete.length < keep) return
     for (const entry of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
       await quitOnStoreError(opened.store.remove(entry.name))
-      io.err(`removed set ${entry.name}: ${String(keep)} newer complete ones are kept\n`)
+      io.err(`removed backup set ${entry.name}, because the ${String(keep)} newest complete sets are kept\n`)
     }
   } finally {
     await opened.sessions.closeAll()

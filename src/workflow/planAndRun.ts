@@ -220,7 +220,9 @@ async function requireReadableBackups(
   } catch (error) {
     // A dry run must work without the secrets that only the steps need.
     if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
-    io.err(`the identity ${age.identity.secret} cannot be read here, so decrypting backups was not tested\n`)
+    io.err(
+      `the decryption key ${age.identity.secret} cannot be read on this machine, so decrypting backups was not tested\n`,
+    )
   }
 }
 

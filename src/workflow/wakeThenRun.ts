@@ -24,7 +24,9 @@ export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): 
   }
   const first = await planAndRun({ ...request, defer }, args, io)
   if (!cluster.isStopped) return first.code
-  io.err(`${topology.name} is stopped. This plan only starts it; a second plan follows for the rest.\n`)
+  io.err(
+    `the cluster ${topology.name} is stopped. This plan only starts it; a second plan will then make the remaining changes.\n`,
+  )
   // The engines may have finished starting in the meantime, which leaves nothing to do (RB0862).
   const isAwake = ({ findings }: Survey): boolean => findings.some(({ code }) => code === 'RB0862')
   const woken = await planAndRun({ ...request, of: powerCut.products(lost), defer: isAwake }, args, io)

@@ -88,12 +88,12 @@ describe('certificates that a playbook brings', () => {
     [
       'an intermediate one is missing',
       () => said(text('server.pem'), text('server.key')),
-      "RB0215 'server' was issued by 'between', which is neither behind it nor in 'ca'",
+      "RB0215 'server' was issued by 'between', which neither follows it in the file nor is in 'ca'",
     ],
     [
       'the own one is not the first',
       () => said(text('between.pem', 'server.pem'), text('server.key')),
-      'RB0215 the certificate of this key is number 2 in the file',
+      "RB0215 the key's certificate is number 2 in the file",
     ],
     [
       'it is for clients only',

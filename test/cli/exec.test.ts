@@ -92,7 +92,7 @@ describe('exec', () => {
     })
     await expect(cluster.run(io => exec({ ...args, '--': ['echo', secret] }, io))).rejects.toMatchObject({
       exit: 'usage',
-      message: expect.stringContaining('a secret stands in the command') as string,
+      message: expect.stringContaining('the command contains a secret') as string,
     })
     await expect(cluster.run(io => exec({ ...args, where: 'dtrr' }, io))).rejects.toMatchObject({
       exit: 'usage',
@@ -107,7 +107,7 @@ describe('exec', () => {
     const said = await cluster.run(io => exec(args, io))
     if (host) host.up = true
     expect(said.code).toBe(11)
-    expect(said.err).toMatch(/^d1 ! could not be asked: /m)
+    expect(said.err).toMatch(/^d1 ! could not be reached: /m)
     expect(said.out).toMatch(/^m1 \| /m)
   })
 })

@@ -113,7 +113,7 @@ it.each([
     writeFileSync(join(folder, 'grows.yaml'), `${head}x:\n${rows.join('')}`)
     await expect(run({ file: 'grows.yaml' })).rejects.toMatchObject({
       exit: 'invalid',
-      message: expect.stringMatching(/^grows\.yaml:\d+: aliases blow the file up/) as string,
+      message: expect.stringMatching(/^grows\.yaml:\d+: aliases expand the file/) as string,
     })
     writeFileSync(join(folder, 'inside.yaml'), `${head}x: &e [*e, *e]\n`)
     await expect(run({ file: 'inside.yaml' })).rejects.toThrow(/^inside\.yaml:\d: alias \*e stands inside/)

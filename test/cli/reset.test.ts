@@ -38,7 +38,9 @@ it('names the services of others that end with the swarm', async () => {
   if (swarm === undefined) throw new Error('no swarm stands')
   swarm.services = ['shop_web', 'ucp-agent']
   const shown = await cluster.run(io => reset({ ...args, dryRun: true }, io))
-  expect(shown.out.replaceAll(/\s+/g, ' ')).toMatch(/RB0839\] services run on this swarm .*: shop_web \(/)
+  expect(shown.out.replaceAll(/\s+/g, ' ')).toMatch(
+    /RB0839\] the reset will delete these services.*: shop_web \(/,
+  )
   delete swarm.services
 })
 

@@ -20,7 +20,7 @@ async function expectRestoreAdvised(site: Operated, code: string, recipe: string
   const restore = `runbook restore ${file} --set good`
   const refused = await site.type(`runbook apply ${file} --yes`)
   expect(refused.text).toContain(`a rule says no: ${code}`)
-  expect(refused.text).toContain(`\`${restore}\` brings it back`)
+  expect(refused.text).toContain(`to restore the backup, run \`${restore}\``)
   expect(refused.code).toBe(12)
   const status = await site.type(`runbook status ${file}`)
   expect(status.next).toEqual([restore])
@@ -81,7 +81,9 @@ describe('the open registry, with its sets in a bucket', () => {
     editPlaybook(site, text => `${text}accept: [{ code: RB1121, reason: this is the first install }]\n`)
     const accepted = await site.type('runbook plan registry-ha.yml')
     isRefusing = false
-    expect(refused.text).toMatch(/RB1121.*could not tell whether a backup has the registry.*403 AccessDenied/)
+    expect(refused.text).toMatch(
+      /RB1121.*could not check whether a backup of the registry exists.*403 AccessDenied/,
+    )
     expect(status.next).toEqual(['runbook backup list registry-ha.yml'])
     expect([refused.code, accepted.code]).toEqual([12, 0])
   })
@@ -112,7 +114,7 @@ describe('the open registry, with its sets in a bucket', () => {
     setStore(site.estate, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     const { code, text } = await site.type('runbook plan registry-ha.yml')
     setStore(site.estate, EXPORT, { files: before })
-    expect(text).toMatch(/RB1122.*`runbook explain RB0536` shows how to restore set newer/)
+    expect(text).toMatch(/RB1122.*`runbook explain RB0536` shows how to restore backup set newer/)
     expect(code).toBe(0)
   })
 

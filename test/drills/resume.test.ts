@@ -107,6 +107,8 @@ it('says how its faults are undone when its journal finds no room any more', asy
   )
   await expect(run).rejects.toMatchObject({
     exit: 'inDoubt',
-    help: expect.stringMatching(/^runbook drill stop \S+talk\.yml undoes what is on; or make room/) as string,
+    help: expect.stringMatching(
+      /^runbook drill stop \S+talk\.yml undoes the active faults; or free some disk space/,
+    ) as string,
   })
 })

@@ -148,8 +148,8 @@ it('does not say that timers bring managers back once a recovery has begun to go
   })
   await expect(first).rejects.toThrow(Killed)
   expect(before).toMatch(/still on, until undone by its timer: .* on m\d/)
-  expect(before).not.toContain('had begun to go on without')
-  expect(left()).toContain('a recovery had begun to go on without members')
+  expect(before).not.toContain('had started to drop')
+  expect(left()).toContain('a recovery had started to drop members')
 })
 
 it('takes nothing for well that was last seen before it was broken', async () => {

@@ -96,7 +96,7 @@ describe('the verbs of drills', () => {
     change('drill.json', text => text.replace(/"playbook": "\//, '"playbook": "/elsewhere/'))
     change('journal.jsonl', text => text.replace(/.*"drill-ended".*\n/, ''))
     await expect(drillResume({ drillsDir: two }, io)).rejects.toThrow(
-      /which drill is meant\?.*: 20200101-000000-theirs$/,
+      /cannot tell which drill is meant.*: 20200101-000000-theirs$/,
     )
     expect(await drillResume({ drillsDir: two, drill: id }, io)).toBe(exits.ok)
     heard()
@@ -167,9 +167,9 @@ describe('the verbs of drills', () => {
 
   it('do not take a slip for a drill that is overdue, or for none that is', async () => {
     await expect(drillCheck({ file, drillsDir, count: 'rehearsal' }, io)).rejects.toThrow(
-      /no mode 'rehearsal'/,
+      /'rehearsal' is not a drill mode/,
     )
-    await expect(drillCheck({ file: drillsDir, drillsDir }, io)).rejects.toThrow(/there is no drill in/)
+    await expect(drillCheck({ file: drillsDir, drillsDir }, io)).rejects.toThrow(/no drill file was found in/)
     expect(drillHistory({ drillsDir, json: false, name: 'lb-los' }, io)).toBe(exits.ok)
     expect(heard()).toBe("no drill 'lb-los' was carried out here yet\n")
   })

@@ -183,7 +183,9 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   test('goes from three members to two', async () => {
     site.set('registry.hosts', ['r1', 'r2'])
     const phase = await client.during('3 to 2 members', async () => {
-      expect((await type('plan', site.file)).said).toContain(`runbook apply ${site.file} --prune stops it`)
+      expect((await type('plan', site.file)).said).toContain(
+        `runbook apply ${site.file} --prune to stop that registry`,
+      )
       await site.done('apply', site.file, '--prune', '--yes')
       await expectHealthy()
     })

@@ -72,7 +72,7 @@ describe('an expression without quotes', () => {
   ])('is named where brackets are: %j', (text, words) => {
     const { problems } = parseYaml(text)
     expect(problems).toMatchObject([
-      { code: 'RB0106', message: `not YAML: '${words}' needs quotes, as it stands in brackets` },
+      { code: 'RB0106', message: `invalid YAML: '${words}' needs quotes, as it stands in brackets` },
     ])
     expect(problems[0]?.help).toBe(`write "${words}"`)
     expect(parseForeignYaml(text)).toMatchObject({ line: 1, message: problems[0]?.message })
@@ -89,7 +89,7 @@ describe("another tool's expression without quotes", () => {
   ])('is named with what to write: %j', (text, words, ours) => {
     const { problems } = parseYaml(text)
     expect(problems).toMatchObject([
-      { code: 'RB0106', message: `not YAML: '${words}' needs quotes`, help: `write ${ours}` },
+      { code: 'RB0106', message: `invalid YAML: '${words}' needs quotes`, help: `write ${ours}` },
     ])
     expect(parseYaml(text.replace(words, () => ours)).problems).toEqual([])
   })

@@ -38,14 +38,14 @@ export const acceptance: Product = {
             severity: 'warning',
             path: ['ucp'],
             message:
-              'no licence in the playbook and none seen in the cluster: nothing can be pushed, so push and pull are not tried',
-            help: "give 'ucp.license', then apply again",
+              'push and pull are not tested: DTR needs a licence to accept pushes, and neither the playbook nor the cluster has one',
+            help: "set 'ucp.license' in the playbook, then run apply again",
           },
         ],
   pages: [
     {
       code: 'RB0877',
-      title: 'No licence, so nothing can be pushed',
+      title: 'Images cannot be pushed because DTR has no licence',
       severity: 'warning',
       why: 'A registry without a licence answers every push with HTTP 402 and "DTR doesn\'t have a license". DTR copies the licence from UCP when it is installed.',
       fix: 'Give the licence file as ucp.license.',

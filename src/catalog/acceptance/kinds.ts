@@ -3,23 +3,23 @@ import type { KindPage } from '../../plan/kind.ts'
 export const acceptanceStepKinds: readonly KindPage[] = [
   {
     kind: 'acceptance.trust',
-    title: "Make a client trust the registry's certificate",
+    title: "Make a Docker client trust the registry's TLS certificate",
     when: "The client's engine does not have the registry's certificate in /etc/docker/certs.d.",
-    does: "Writes the CA certificate to /etc/docker/certs.d, taken from the playbook or from the registry's /ca.",
+    does: "Writes the registry's CA certificate to /etc/docker/certs.d. The certificate comes from the playbook, or is downloaded from the registry's /ca endpoint.",
     care: 'Causes no downtime.',
   },
   {
     kind: 'acceptance.push',
-    title: 'Push a test image, pull it through every replica',
+    title: 'Push a test image, then pull it through every registry replica',
     when: 'There is a licence, and at least one replica does not serve the test image intact.',
-    does: 'Creates the repository, pushes one image under the name that clients use, so through the balancer, then pulls manifest and blobs by digest through every replica, all at the same time, and compares what the tag stands for.',
+    does: 'Creates a test repository and pushes one image through the load balancer, as clients do. Then pulls the image by digest from all replicas in parallel, and checks that the tag points to the same image on each.',
     care: 'Causes no downtime. Leaves a private repository, ADMIN/runbook-check, in the registry.',
   },
   {
     kind: 'acceptance.pull',
-    title: 'Pull the test image through a new or returned replica',
+    title: 'Pull the test image through a registry replica that was added or restarted',
     when: 'Another replica serves the test image intact, and this replica is new or was down.',
-    does: 'Pulls manifest and blobs by digest through this replica until they are complete. The storage is shared, so nothing is pushed.',
+    does: 'Pulls the test image by digest from this replica, and retries until the manifest and all layers arrive. Nothing is pushed, because all replicas share one storage.',
     care: 'Only reads. If it fails, the replica does not see the storage of the others.',
   },
 ]

@@ -6,9 +6,9 @@ export const lossPages: readonly RulePage[] = [
   {
     code: 'RB1120',
     severity: 'error',
-    title: 'The cluster or its images are gone, but a backup set has them',
+    title: 'The cluster or its images are lost, but can be restored from a backup',
     acceptable: true,
-    why: 'No manager belongs to a swarm, or the storage of the open registry has no images, and the backup store has a complete set of a cluster with this name. apply would install an empty one. A restore does not overwrite what is in use, and later backups would replace the good ones.',
+    why: 'The swarm is gone, or the storage of the open registry is empty, but a complete backup of this cluster exists. `runbook apply` would install a new, empty cluster. A restore would then refuse to overwrite it, and new backups would replace the good ones.',
     fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
   },
   {
@@ -16,14 +16,14 @@ export const lossPages: readonly RulePage[] = [
     severity: 'error',
     title: 'Nothing is installed, and the backup store cannot be read',
     acceptable: true,
-    why: 'Empty hosts look the same before a first install and after a total loss. Only the backup store tells the two apart, and it could not be read.',
+    why: 'runbook cannot tell a first installation from a total loss, because the hosts are empty in both cases. Only existing backups would show a loss, and the backup store could not be read.',
     fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
   },
   {
     code: 'RB1122',
     severity: 'warning',
-    title: 'The storage of the open registry may have been emptied and pushed to since',
-    why: 'Every member keeps a test image in the storage. All of them are gone, while other images are there. Either somebody deleted the repository runbook/check, or the storage was lost and clients have pushed into an empty one.',
+    title: "The registry's storage may have been wiped, and clients have pushed new images since",
+    why: 'Each registry host keeps a test image in the storage. All test images are gone, but other images exist. Either the repository runbook/check was deleted, or the storage was wiped and clients have pushed new images since.',
     fix: 'Pull an image that is older than the backup set. If it is gone, `runbook explain RB0536` shows how to restore the set and keep the new images. If it is there, `runbook apply FILE` pushes the test images again.',
   },
 ]
@@ -34,8 +34,8 @@ export function warnOfRefill({ code, seen }: Loss, set: string): Finding {
     code,
     severity: 'warning',
     path: ['storage'],
-    message: `${seen}: clients may be pushing into a storage that was emptied`,
-    help: `if older images are gone too, \`runbook explain RB0536\` shows how to restore set ${set} and keep the new ones`,
+    message: `${seen}: the storage may have been wiped, and clients may be pushing new images into it`,
+    help: `if older images are missing too, \`runbook explain RB0536\` shows how to restore backup set ${set} without losing the newly pushed images`,
   }
 }
 
@@ -50,8 +50,8 @@ export function refuseBesideSet(
     code,
     severity: 'error',
     path: ['backup'],
-    message: `${seen}, and backup set ${set.name}${made} has the ${part}: apply would start an empty one`,
-    help: `\`${restoreCommand}\` brings it back. To start with an empty ${part}, accept ${code}`,
+    message: `${seen}, but backup set ${set.name}${made} contains the ${part}: apply would install an empty one instead of restoring it`,
+    help: `to restore the backup, run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
   }
 }
 
@@ -61,7 +61,7 @@ export function refuseUnreadStore({ seen, part }: Loss, reason: string, listComm
     code: 'RB1121',
     severity: 'error',
     path: ['backup', 'to'],
-    message: `${seen}, and runbook could not tell whether a backup has the ${part}: ${reason}`,
-    help: `make the backup store readable (\`${listCommand}\` tries it). For a first install, accept RB1121`,
+    message: `${seen}, and runbook could not check whether a backup of the ${part} exists: ${reason}`,
+    help: `make the backup store readable, and test it with \`${listCommand}\`. If this is a first installation, accept RB1121 in the playbook`,
   }
 }

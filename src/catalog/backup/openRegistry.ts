@@ -87,7 +87,7 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
         createFinding(
           'RB0520',
           ['backup'],
-          `nothing says what becomes of the images in ${storage.kind}`,
+          `the playbook does not say how the images in ${storage.kind} are backed up`,
           help,
         ),
       ]

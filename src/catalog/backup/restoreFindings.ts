@@ -39,8 +39,8 @@ function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): re
       createFinding(
         'RB0531',
         path,
-        `set ${set.set} is of ${product} ${archived}, the playbook says ${declared}`,
-        `write ${archived}: an archive is bound to its version; upgrade afterwards`,
+        `backup set ${set.set} was made with ${product} ${archived}, but the playbook says ${declared}`,
+        `set the version to ${archived}: a backup can only be restored with its own version; upgrade afterwards`,
       ),
     )
   }
@@ -63,7 +63,7 @@ function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): re
       createFinding(
         'RB0531',
         ['name'],
-        `set ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`,
+        `backup set ${set.set} belongs to the cluster ${set.cluster}, but the playbook is for ${topology.name}`,
         'use the playbook of the cluster that was backed up',
       ),
     )
@@ -93,7 +93,7 @@ function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): re
         'RB0533',
         ['storage'],
         `DTR ${dtr.version} erases all tags when it is restored onto NFS`,
-        'upgrade to 2.6.4 is not possible here: restore onto a volume that you mount yourself (storage: {kind: path})',
+        'this backup cannot be restored with 2.6.4: restore onto a volume that you mount yourself (storage: {kind: path})',
       ),
     )
   return [...found, ...checkRunningCluster(topology, set, facts)]
@@ -112,8 +112,8 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
         ...createFinding(
           'RB0534',
           [getClusterSectionName(topology), 'managers'],
-          `the swarm of set ${set.set} lives on ${survivors.join(', ')}, and a restore on ${set.swarm.host} would be the second one`,
-          `\`runbook apply\` takes ${set.swarm.host} back into it; \`runbook recover\` says what is lost`,
+          `the swarm of backup set ${set.set} still runs on ${survivors.join(', ')}, so a restore on ${set.swarm.host} would create a second swarm`,
+          `run \`runbook apply\` to rejoin ${set.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`,
         ),
         host: set.swarm.host,
       },
@@ -132,7 +132,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
         ...createFinding(
           'RB0531',
           ['docker', 'version'],
-          `${host} runs engine ${version}, the swarm was archived by ${set.versions.engine}`,
+          `${host} runs Docker Engine ${version}, but the swarm was backed up with ${set.versions.engine}`,
           'install that Docker version first: a restore needs the same engine version',
         ),
         host,
@@ -143,9 +143,9 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
         ...createFinding(
           'RB0534',
           ['hosts', host],
-          `${host} is in a swarm (${state}), and a restore would be the second one`,
+          `${host} is in a swarm (${state}), so a restore would create a second swarm`,
           describeSwarmRecovery(facts, [host], getClusterSectionName(topology))[0] ??
-            'let `runbook reset` take the old cluster away, or `docker swarm leave --force` what is left of it',
+            'remove the old cluster with `runbook reset`, or what is left of it with `docker swarm leave --force`',
         ),
         host,
       })

@@ -117,8 +117,8 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
     restoreFindings.find(
       'RB0535',
       ['dtr'],
-      `the registry stands, so its images are left as they are, and snapshot ${set} is not brought back`,
-      `what was pushed since would be lost; who wants that gives the command on ${images.host}: ${images.restore.map(word => word.replaceAll('{set}', set)).join(' ')}`,
+      `the registry still exists, so its images are kept and snapshot ${set} is not restored`,
+      `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${images.restore.map(word => word.replaceAll('{set}', set)).join(' ')}`,
     ),
   ]
 }

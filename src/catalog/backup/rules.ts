@@ -20,7 +20,7 @@ export function rules(topology: Topology): readonly Finding[] {
       createFinding(
         'RB0520',
         ['backup'],
-        'nothing says what becomes of the images',
+        'the playbook does not say how the images are backed up',
         "add 'images: {copy: true}', or 'snapshot' or 'elsewhere'",
       ),
     )
@@ -47,7 +47,7 @@ export function rules(topology: Topology): readonly Finding[] {
       createFinding(
         'RB0523',
         ['backup'],
-        'private keys will lie there in the clear',
+        'the backups will contain unencrypted private keys',
         "add 'encrypt: {recipients, identity}'",
       ),
     )
@@ -56,7 +56,7 @@ export function rules(topology: Topology): readonly Finding[] {
       createFinding(
         'RB0524',
         ['backup'],
-        `with ${String(managers.length)} manager${managers.length === 1 ? '' : 's'} nothing can be changed while one is archived`,
+        `with ${String(managers.length)} manager${managers.length === 1 ? '' : 's'} the swarm has no quorum while a manager is backed up`,
         'choose a quiet hour',
       ),
     )

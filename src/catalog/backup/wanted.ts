@@ -14,9 +14,9 @@ export const backupRequiredPages: readonly RulePage[] = [
   {
     code: 'RB0869',
     severity: 'error',
-    title: 'The plan does something irreversible without a fresh backup',
+    title: 'The plan makes an irreversible change, and there is no recent backup',
     acceptable: true,
-    why: "The playbook has a `backup:` section, but the managers know of no complete, verified set that is younger than backup.maxAgeHours and of the versions that run: none can be restored into another version. Switching the registry's storage needs one even without `backup:`.",
+    why: "An irreversible change needs a complete, verified backup that is newer than backup.maxAgeHours. The backup must be of the running versions, because it cannot be restored into others. This rule applies if the playbook has a `backup:` section, and always when the registry's storage is switched.",
     fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
@@ -73,7 +73,7 @@ export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts:
     return {
       ...withoutHelp,
       severity: 'note',
-      message: `${finding.message} (the plan makes one before each)`,
+      message: `${finding.message} (the plan creates a backup before each upgrade)`,
     }
   const { isFresh, words } = describeNewestBackup(topology, facts)
   // Drop the advice to make a backup, since a fresh backup exists.
@@ -82,7 +82,7 @@ export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts:
   return {
     ...finding,
     message: `${finding.message}; ${words}`,
-    help: `\`runbook backup create FILE\`, then again${help === undefined ? '' : `; or: ${help}`}`,
+    help: `run \`runbook backup create FILE\`, then repeat this command${help === undefined ? '' : `; or: ${help}`}`,
   }
 }
 
@@ -128,7 +128,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
     message: `${first.id}${more} cannot be undone`,
     help:
       topology.backup === undefined
-        ? 'back up, verify, then accept RB0869 with where the backup is; or write `backup:` and have runbook make one'
+        ? 'make and verify a backup, then accept RB0869 with its location as the reason; or add a `backup:` section and let runbook make one'
         : 'accept RB0869 with the reason why no backup is needed',
   }
   return applyAcceptances(topology, backupRequiredPages, [downgradeIfBackedUp(finding, topology, facts)])

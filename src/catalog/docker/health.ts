@@ -51,7 +51,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   if (primary === undefined && halted.length > 0) {
     // A locked manager cannot see the leader, so locked managers alone do not prove that quorum is lost.
     const isLost = members.length > 0 || managers.length - halted.length <= managers.length / 2
-    const recipe = `nothing is to be removed or founded anew: ${describeSwarmRecovery(facts, managers, section).join('; ')}`
+    const recipe = `do not remove nodes or create a new swarm: ${describeSwarmRecovery(facts, managers, section).join('; ')}`
     return { ...(isLost ? { state: 'lost', verdict: ['lost majority'] } : UNKNOWN_HEALTH), recipe }
   }
   if (primary === undefined)
@@ -78,10 +78,10 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const isDegraded = downNodes.length > 0 || recoveryAdvice.length > 0 || !isEvenCount
   const generalAdvice =
     downNodes.length > 0
-      ? `bring back ${downNames}; what is gone for good goes by absent.nodes and apply, or by \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
+      ? `bring back ${downNames}; remove permanently lost nodes with absent.nodes and apply, or with \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
       : isEvenCount
-        ? 'an even number of managers tolerates no more than one fewer: add or take out one'
-        : 'start the engines that do not run: apply does'
+        ? 'an even number of managers tolerates no more failures than one manager fewer: add or remove a manager'
+        : 'run apply to start Docker Engine where it is stopped'
   return {
     state: 'degraded',
     verdict: [...(isDegraded ? ['degraded'] : ['healthy']), ...(isEvenCount ? ['even'] : [])],

@@ -65,10 +65,10 @@ function checkPackageVersion(
     {
       code: 'RB0823',
       severity: 'warning',
-      message: `${host} has Docker Engine ${version}, and docker.install.packages would give ${packageVersion} to a new host`,
+      message: `${host} runs Docker Engine ${version}, but docker.install.packages would install version ${packageVersion} on new hosts`,
       path: ['docker', 'version'],
       host,
-      help: `write docker.version: '${packageVersion}' to bring all hosts there, or name the package of ${version}`,
+      help: `set docker.version: '${packageVersion}' to upgrade all hosts to that version, or list the packages of version ${version} in docker.install.packages`,
     },
   ]
 }
@@ -86,9 +86,9 @@ function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Fi
     {
       code: 'RB0825',
       severity: 'warning',
-      message: `from engine 18.09 on each node takes an address of every overlay network, and ${older.join(', ')} come to it now: a network that is nearly full starts no more tasks`,
+      message: `${older.join(', ')} will be upgraded to Docker Engine 18.09 or later, where each node uses one IP address of every overlay network: a nearly full network may run out of addresses and start no more tasks`,
       path: ['docker', 'version'],
-      help: 'first, on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check',
+      help: 'before upgrading, check for free addresses on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check',
     },
   ]
 }
@@ -180,7 +180,7 @@ function missingEngineFinding(host: HostName): Finding {
   return {
     code: 'RB0821',
     severity: 'error',
-    message: `Docker Engine is not installed on ${host}, and the playbook does not say from where to install it`,
+    message: `Docker Engine is not installed on ${host}, and the playbook names no package source to install it from`,
     path: ['docker'],
     host,
     help: 'add docker.install with a package source, or install the engine yourself',
@@ -192,7 +192,7 @@ function checkEngineVersionChange({ docker }: Topology, host: HostName, version:
   if (move === 'upgrade' && docker.install) return []
   const help =
     move === 'upgrade'
-      ? 'give docker.install a source for the newer version, or write the version that runs'
+      ? 'add a package source for the newer version under docker.install, or set docker.version to the installed version'
       : 'set docker.version to the installed version: Docker Engine cannot be downgraded'
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
   return [{ code: 'RB0822', severity: 'error', message, path: ['docker', 'version'], host, help }]
@@ -202,10 +202,10 @@ function mixedVersionsFinding(host: HostName, version: string, other: string, ot
   return {
     code: 'RB0823',
     severity: 'warning',
-    message: `${host} has Docker Engine ${version}, ${otherHost} has ${other}`,
+    message: `the Docker Engine versions differ: ${host} has Docker Engine ${version}, ${otherHost} has ${other}`,
     path: ['docker', 'version'],
     host,
-    help: 'bring all hosts to one version before UCP is installed',
+    help: 'install the same Docker Engine version on all hosts before installing UCP',
   }
 }
 
@@ -214,7 +214,7 @@ export const dockerPreflightPages: readonly RulePage[] = [
     code: 'RB0821',
     title: 'Docker Engine is missing and cannot be installed',
     severity: 'error',
-    why: 'UCP and DTR run in containers, so each of their hosts needs an engine.',
+    why: 'UCP and DTR run in containers, so each of their hosts needs Docker Engine.',
     fix: 'Give docker.install a package source and the packages with their versions.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
   },
@@ -222,7 +222,7 @@ export const dockerPreflightPages: readonly RulePage[] = [
     code: 'RB0822',
     title: 'The installed Docker Engine version differs from the playbook',
     severity: 'error',
-    why: 'An older engine is upgraded, host by host and drained first, if the playbook has a package source. A newer one stays, since downgrades are impossible.',
+    why: 'If the installed Docker Engine is older and the playbook has a package source, the hosts are drained and upgraded one at a time. A newer version is kept, because Docker Engine cannot be downgraded.',
     fix: 'Set docker.version to the installed version, or add a package source for the newer version to docker.install.',
     sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
   },
@@ -240,7 +240,7 @@ export const dockerPreflightPages: readonly RulePage[] = [
     title: 'Overlay networks may run out of addresses',
     severity: 'warning',
     acceptable: true,
-    why: 'From 18.09 on, each node takes one address in every overlay network. A network that was nearly full is full after the upgrade, and no task can start on it: services that were moved off a drained node stay down.',
+    why: 'From Docker Engine 18.09 on, each node uses one IP address in every overlay network. The upgrade can therefore fill a nearly full network. No new task can start on a full network, so services that were moved off a drained node stay down.',
     fix: 'Run docker/ip-util-check on a manager, as the message says, and give the networks that it names a larger subnet. If it names none, accept the finding.',
     sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
   },

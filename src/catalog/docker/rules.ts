@@ -10,7 +10,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0331',
     severity: 'error',
     title: 'Two hosts with the same address',
-    why: 'Every node needs its own fixed address, by which the others know it. Two names with one address are the same machine, or a mistake.',
+    why: 'Every node needs its own fixed IP address. Two hosts with the same address are either one machine listed twice, or a typing mistake.',
     fix: 'Correct the address, or merge the two entries.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
@@ -19,7 +19,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0332',
     severity: 'error',
     title: 'Two hosts with the same name',
-    why: 'Host names must be unique in a cluster. Case does not count, and m1 and m1.example.com are the same to people and tools.',
+    why: 'Host names must be unique in a cluster. Names are compared ignoring case and domain, so m1 and m1.example.com count as the same name.',
     fix: 'Rename one of the two hosts, both in the playbook and on the machine.',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
@@ -37,8 +37,8 @@ export const pages: readonly RulePage[] = [
   {
     code: 'RB0334',
     severity: 'warning',
-    title: 'A node without a fixed address',
-    why: 'UCP requires a static IP address for every node, and its installer announces an address, not a name.',
+    title: 'A node has no static IP address',
+    why: 'UCP requires a static IP address for every node, because its installer advertises an IP address to the other nodes, not a DNS name.',
     fix: 'Replace the DNS name in the address of the host with its IP address.',
     acceptable: true,
     sources: [
@@ -57,7 +57,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0406',
     severity: 'warning',
     title: 'The Docker package version differs from docker.version',
-    why: 'All nodes must have the same engine version, and this package would install another one.',
+    why: 'All nodes must run the same Docker Engine version, but the listed package would install a different version than docker.version.',
     fix: 'Make `docker.version` and the version in `docker.install.packages` match.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
@@ -108,7 +108,7 @@ function checkHostAddresses(topology: Topology): readonly Finding[] {
         createFinding(
           'RB0334',
           path,
-          `node '${name}' has a name where its fixed address should be`,
+          `node '${name}' needs a static IP address, but has a DNS name`,
           `write the IP address of ${address}`,
         ),
       ]

@@ -14,7 +14,7 @@ export const upgradeQuorumPage: RulePage = {
   code: 'RB0824',
   title: 'An engine upgrade would make the swarm or the registry lose quorum',
   severity: 'error',
-  why: 'An engine upgrade takes everything on its host down for minutes. Another cluster member is already down, so the cluster could lose its quorum. All members must be healthy before an upgrade.',
+  why: 'Upgrading Docker Engine stops all containers on the host for minutes. Another cluster member is already down, so the cluster could lose its quorum. All members must be healthy before an upgrade.',
   fix: 'Set docker.version to the installed version and apply until all members are healthy. Then set the new version.',
   sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
 }
@@ -34,10 +34,10 @@ export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): reado
       {
         code: upgradeQuorumPage.code,
         severity: upgradeQuorumPage.severity,
-        message: `${unknownGroup.host} cannot be spared for an engine upgrade: the ${unknownGroup.group} does not say who its members are, so it may have no majority`,
+        message: `Docker Engine on ${unknownGroup.host} cannot be upgraded safely: the ${unknownGroup.group} does not report its members, so it may have lost its majority`,
         path: ['docker', 'version'],
         host: unknownGroup.host,
-        help: 'set docker.version to the installed version, apply until all members are healthy, then set the new version',
+        help: 'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again',
       },
     ]
   const groups: readonly (readonly [string, readonly Voter[]])[] = [
@@ -54,10 +54,10 @@ export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): reado
       {
         code: upgradeQuorumPage.code,
         severity: upgradeQuorumPage.severity,
-        message: `${host} cannot be spared for an engine upgrade: ${up.length} of ${voters.length} members of the ${name} are up, ${down.map(candidate => candidate.host).join(', ')} not`,
+        message: `Docker Engine on ${host} cannot be upgraded safely: only ${up.length} of ${voters.length} members of the ${name} are up (down: ${down.map(candidate => candidate.host).join(', ')})`,
         path: ['docker', 'version'],
         host,
-        help: 'set docker.version to the installed version, apply until all members are healthy, then set the new version',
+        help: 'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again',
       },
     ]
   })

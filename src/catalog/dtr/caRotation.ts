@@ -37,7 +37,8 @@ export function planCaRotation(
   const outdatedManagers = findManagersWithOtherCa(ucp, facts)
   if (outdatedManagers.length === 0) return undefined
   const answer = lookUpAnswer(askLoginManager(wanted, through), facts)
-  if (answer === undefined) return { why: 'the registry does not tell which manager it asks' }
+  if (answer === undefined)
+    return { why: 'the registry does not report which UCP manager it uses for logins' }
   // If DTR is not installed yet, it will use the manager passed to its installer.
   const asks =
     (answer === null ? chooseHealthyManager(wanted, facts) : (answer.manager ?? outdatedManagers.at(-1))) ??

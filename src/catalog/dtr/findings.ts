@@ -127,7 +127,7 @@ function checkLostRegistryBackup(
       'RB0806',
       ['dtr'],
       `no host has the registry that backup set ${set} contains, so apply would install an empty registry`,
-      '`runbook restore FILE` brings it back; where an empty one is wanted, accept RB0806',
+      'run `runbook restore FILE` to restore the registry; to start with an empty one instead, accept RB0806',
     ),
   ]
 }
@@ -157,7 +157,7 @@ function checkWantedButAbsent({ topology, dtr }: DtrTopology, { census }: DtrCha
     const replica = dtr.replicas.find(planned => planned.id === id)
     const isWell = census.members.some(member => member.id === id && member.state === 'healthy')
     if (!replica || !isWell) return []
-    const message = `replica ${id} shall be gone, and stays: it is well, and 'dtr.replicas' wants it on ${replica.host}`
+    const message = `replica ${id} is listed as absent, but is kept: it is healthy, and 'dtr.replicas' lists it on ${replica.host}`
     return [dtrFinding('RB0878', ['absent', 'replicas', i], message, 'delete it in one of the two places')]
   })
 }
@@ -170,7 +170,7 @@ function checkStaleLicense({ ucp }: DtrTopology, { census }: DtrChanges, facts: 
     dtrFinding(
       'RB0898',
       ['ucp', 'license'],
-      `UCP gets the licence that ends ${until.slice(0, 10)}; the registry keeps the one of its installation`,
+      `UCP gets a new licence that expires on ${until.slice(0, 10)}, but the registry keeps the licence that it was installed with`,
       'upload the same licence file on the settings page of the DTR web interface',
     ),
   ]

@@ -65,7 +65,7 @@ export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
   const suspects = verdict === 'no-login' ? membership.failingManagers : []
   const recipe =
     cutOff.length > 0 && (verdict === 'degraded' || verdict === 'unwell')
-      ? `the storage of the images does not answer ${cutOff.join(', ')}: mend that, and no replica is to be taken out for it; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
+      ? `${cutOff.join(', ')} cannot reach the image storage: repair the storage, and do not remove any replica; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
       : suspects.length > 0
         ? `UCP is not healthy on ${suspects.join(', ')}; ${ADVICE_BY_VERDICT['no-login']}`
         : adviseOnDiagnosis(diagnosis)

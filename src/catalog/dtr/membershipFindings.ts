@@ -100,7 +100,7 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
         dtrFinding(
           'RB0883',
           path,
-          `parts of replica ${candidate.id}${where}, which the registry does not know`,
+          `found leftovers of replica ${candidate.id}${where}, which is not a member of the registry`,
           `name it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune to delete its containers and volumes`,
         ),
       )
@@ -111,7 +111,7 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
         dtrFinding(
           'RB0856',
           [...path, index],
-          `replica ${replica.id} is a member of the registry and nothing of it is on ${replica.host}: a ghost`,
+          `the registry lists replica ${replica.id} as a member, but ${replica.host} has no part of it (a ghost)`,
           'apply removes the id through a healthy replica, then joins it again',
           replica.host,
         ),
@@ -127,7 +127,7 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
         dtrFinding(
           'RB0857',
           [...path, index],
-          `replica ${replica.id} is on ${replica.host} and the registry does not know it: a stray`,
+          `replica ${replica.id} exists on ${replica.host}, but the registry does not list it as a member (a stray)`,
           'runbook did not leave this replica behind; use --prune to delete it and join a new replica',
           replica.host,
         ),

@@ -50,7 +50,7 @@ export function checkReplicaPorts(
     dtrFinding(
       'RB0817',
       ['dtr', 'replicas'],
-      `replicas run (${running.map(({ host, now }) => `${host} at ${now}`).join(', ')}), and none of them listens where the playbook says`,
+      `replicas run (${running.map(({ host, now }) => `${host} at ${now}`).join(', ')}), but none of them listens on its port in the playbook`,
       help,
     ),
   ]

@@ -14,7 +14,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0310',
     severity: 'error',
     title: 'The registry needs UCP',
-    why: 'DTR runs on workers of a UCP cluster, takes its users and licence from UCP, and refuses a standalone engine.',
+    why: 'DTR requires UCP: it runs on UCP worker nodes and gets its users and licence from UCP. It cannot be installed on a standalone Docker Engine.',
     fix: 'Add a `ucp` section.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/install/system-requirements.md'],
   },
@@ -22,7 +22,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0311',
     severity: 'error',
     title: 'Two replicas',
-    why: 'Two replicas tolerate no failure, since each needs the other to write, and may even be slower than one. Two is only a state to pass through on the way from one to three.',
+    why: 'Two DTR replicas tolerate no failure, because both are needed for every write, and they may be slower than one. Use two only temporarily, while growing from one replica to three.',
     fix: 'Use 1 replica, or 3 to tolerate one failure.',
     acceptable: true,
     sources: [
@@ -32,8 +32,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0312',
     severity: 'error',
-    title: 'An even number of replicas',
-    why: 'The database works while more than half of its members do. An even number tolerates no more losses than the odd number below it, and can split in half, which is very hard to repair.',
+    title: 'DTR has an even number of replicas',
+    why: 'The DTR database needs more than half of its replicas. An even number of replicas tolerates no more failures than one replica fewer, and can split into two equal halves, which is very hard to repair.',
     fix: 'Use 1, 3, 5 or 7 replicas.',
     acceptable: true,
     sources: [
@@ -45,14 +45,14 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0313',
     severity: 'error',
     title: 'More than seven replicas',
-    why: 'Every replica takes part in replication. Seven is the most that the tool recommends, and more is documented nowhere.',
+    why: 'Every DTR replica adds replication work. The DTR installer recommends at most seven replicas, and larger clusters are not documented.',
     fix: 'Use at most 7 replicas.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
   },
   {
     code: 'RB0314',
     severity: 'error',
-    title: 'Two replicas on one host',
+    title: 'Two DTR replicas are on the same host',
     why: 'Both replicas would need the same ports, and a failure of the host would stop both.',
     fix: 'Give each replica its own host.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/architecture.md'],
@@ -60,8 +60,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0315',
     severity: 'error',
-    title: 'A replica on a manager',
-    why: 'DTR belongs on workers. On a manager its installer only warns, but people report instability, and replicas that do not come back after the engine restarts.',
+    title: 'A DTR replica is placed on a manager node',
+    why: 'DTR should run on worker nodes. Its installer only warns about a manager, but users report instability there, and replicas that stay down after Docker restarts.',
     fix: 'Move the replica to a worker node.',
     acceptable: true,
     sources: [
@@ -80,8 +80,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0319',
     severity: 'warning',
-    title: 'One site holds the majority of the replicas',
-    why: 'Losing that site would stop the registry and require an emergency repair.',
+    title: 'Most of the DTR replicas are in a single site',
+    why: 'If the site with most of the replicas fails, the registry stops and needs an emergency repair.',
     fix: 'Spread 3 replicas as 1-1-1, 5 as 2-2-1.',
     acceptable: true,
     sources: [
@@ -91,8 +91,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0706',
     severity: 'error',
-    title: "The address range of the registry's overlay is in use",
-    why: 'The subnet of dtr-ol must not be in use on any registry host, nor by the pods.',
+    title: "The subnet of DTR's overlay network is already in use",
+    why: "The subnet of DTR's overlay network (dtr-ol) must not overlap with the addresses of any DTR host, or with the Kubernetes pod range.",
     fix: 'Choose a free range for `--overlay-subnet`.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
   },
@@ -100,15 +100,15 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0708',
     severity: 'error',
     title: 'HTTP and HTTPS use the same port',
-    why: 'A replica listens on both ports, so they must differ.',
+    why: 'A DTR replica listens on both an HTTP and an HTTPS port, so the two ports must differ.',
     fix: 'Change httpPort or httpsPort of the replica.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
   },
   {
     code: 'RB0710',
     severity: 'warning',
-    title: 'A port that layer 7 routing (Interlock) uses',
-    why: 'Once layer 7 routing is switched on, it publishes 8080 and 8443 on every node and would compete with the registry for them.',
+    title: "DTR uses a port that UCP's layer 7 routing (Interlock) also needs",
+    why: "When UCP's layer 7 routing is enabled, it publishes ports 8080 and 8443 on every node, which would conflict with the registry.",
     fix: 'Choose other ports. If layer 7 routing stays off, accept the finding.',
     acceptable: true,
     sources: ['`docker service ls` of UCP 3.2.5, captured by a user'],
@@ -187,7 +187,7 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
       ruleFinding(
         'RB0319',
         path,
-        `${majoritySite.count} of ${count} replicas stand in site '${majoritySite.site}': the majority goes with it`,
+        `${majoritySite.count} of ${count} replicas are in site '${majoritySite.site}': losing that site would lose the majority`,
         'move replicas to other sites',
       ),
     )
@@ -253,7 +253,7 @@ function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): 
           ruleFinding(
             'RB0709',
             ['dtr', 'replicas', i, key],
-            `port ${port} of '${host}' is UCP's own (${use})`,
+            `port ${port} of '${host}' is reserved by UCP (${use})`,
             'choose another port for the replica',
           ),
         )
@@ -262,7 +262,7 @@ function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): 
           ruleFinding(
             'RB0710',
             ['dtr', 'replicas', i, key],
-            `port ${port} of '${host}' is Interlock's once layer 7 routing is on`,
+            `port ${port} of '${host}' is used by Interlock when layer 7 routing is enabled`,
             'choose another, as 4443',
           ),
         )

@@ -39,7 +39,7 @@ export function checkStorageSettings(
     STORAGE_DIFFERS,
     path,
     `the registry keeps its images in ${describeStorage(settings.storage)}, the playbook says ${describeStorage(storageLocationSettings(target))}`,
-    'write what is there; or copy the blobs with the registry read-only, and accept this finding with where and when: the switch then keeps the tags',
+    'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
     donor.host,
   )
   if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [mismatch]
@@ -85,7 +85,7 @@ export function checkLocalImageLoss(
       'RB0807',
       ['dtr', 'replicas'],
       `${names} would be removed, along with images that exist only on its local disk`,
-      'move the registry to shared storage first; or copy the images, and accept RB0807 with where they are',
+      'move the registry to shared storage first; or copy the images, and accept RB0807 with the location of the copy as the reason',
     ),
   ]
 }

@@ -57,7 +57,7 @@ export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
     'the database has its majority, but the UCP manager that checks logins does not answer: bring that manager back, or let `runbook recover dtr-login-loss` point the registry at another one; no replica needs a repair',
   lost: 'the majority is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
   ghost:
-    'a member of which nothing is left: remove its id through a healthy replica, then join (apply, or `runbook recover dtr-replica-loss`)',
+    'the registry lists a replica that no longer exists: remove its id through a healthy replica, then join it again (apply, or `runbook recover dtr-replica-loss`)',
   unknown:
     'the registry does not say who its members are: see `runbook status`, check its hosts and the login',
 }

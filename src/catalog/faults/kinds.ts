@@ -94,7 +94,7 @@ export const drillKindPages: readonly KindPage[] = [
     kind: 'drill.undo',
     title: 'Undo a fault',
     when: 'A drill ends, is ended early, or `runbook drill stop FILE` is called.',
-    does: 'Runs the undo script that the fault left on the host, and removes its timer. A fault that is already undone is left alone.',
+    does: 'Runs the undo script that was stored on the host when the drill injected the fault, and cancels the automatic undo timer. Does nothing if the fault is already undone.',
     care: 'Only undoes the fault. Use a recovery to repair damage that the fault has caused.',
   },
 ]

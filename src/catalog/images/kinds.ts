@@ -3,9 +3,9 @@ import type { KindPage } from '../../plan/kind.ts'
 export const imageStepKinds: readonly KindPage[] = [
   {
     kind: 'images.pull',
-    title: 'Pull the images of a product to a host',
+    title: 'Pull the UCP or DTR images onto a host',
     when: 'A host will run a version of UCP or DTR that it does not run yet: before an installation, before a node or replica joins, and for every version on the way of an upgrade.',
-    does: 'Pulls the bootstrapper and then every image that it lists, eight at a time, on all hosts side by side. Where `repository` names a registry of your own, they come from there and get the names that the product uses. Afterwards the product is told to pull nothing itself.',
+    does: "Pulls the installer image and every image that it lists, eight at a time, on all hosts in parallel. If `repository` names your own registry, the images are pulled from there and retagged with the vendor's names. The installer is then told not to pull any images itself.",
     care: 'Causes no downtime, and runs before any service is stopped. Existing images are not pulled again.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/images.md',
@@ -15,9 +15,9 @@ export const imageStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'images.load',
-    title: 'Load the images of a product on a host',
+    title: 'Load the UCP or DTR images onto a host from the offline bundle',
     when: 'Replaces `images.pull` if the playbook has an offline bundle (`bundle`).',
-    does: 'Sends the archive of the bundle to the host, checks its digest there, loads it with `docker load`, and deletes it. Then checks that every image that the installer lists is present. Runs on all hosts in parallel. An interrupted transfer is resumed.',
+    does: 'Uploads the image archive from the offline bundle, verifies its checksum, loads it with `docker load` and deletes it. Then checks that the host has every image that the installer needs. Runs on all hosts in parallel, and resumes an interrupted upload.',
     care: 'Causes no downtime. Needs space under /var for the archive plus twice its unpacked size (RB0232).',
     sources: [
       'https://github.com/docker/docs/blob/04d6c618a3d22d0a7ee86fea0718711f532d2349/ee/ucp/admin/install/install-offline.md',
@@ -28,7 +28,7 @@ export const imageStepKinds: readonly KindPage[] = [
     kind: 'images.ready',
     title: 'All images are there',
     when: 'Engines are upgraded, and several hosts get images before.',
-    does: 'Runs no command. It delays the first engine upgrade until all hosts have their images.',
+    does: 'Waits until all hosts have their images before the first Docker Engine upgrade starts. Runs no command itself.',
     care: 'Costs nothing.',
   },
 ]

@@ -5,14 +5,14 @@ export const imageFindingPages: readonly RulePage[] = [
   {
     code: 'RB0231',
     severity: 'error',
-    title: 'The offline bundle lacks what hosts need now',
-    why: 'Hosts get images from the folder under `bundle` and from nowhere else. If an archive is missing, damaged or of another version, the plan is refused before any host is changed.',
+    title: 'The offline bundle lacks images that the hosts need',
+    why: 'With `bundle` set, hosts get their images only from that folder. If an image archive is missing, damaged or of the wrong version, runbook refuses the plan before it changes any host.',
     fix: 'Run `runbook bundle FILE` where there is internet, for an upgrade with `--after OLD`, which adds all versions on the way. Then copy the whole folder beside the playbook.',
   },
   {
     code: 'RB0232',
     severity: 'error',
-    title: 'A host has too little room for its images',
+    title: 'A host does not have enough free disk space for the images',
     why: 'While Docker loads an archive, the host needs space for the archive, its unpacked content and the stored layers at the same time. A disk that fills up stops everything on the host.',
     fix: 'Make room under /var: `docker system df` says what fills it. Accept the finding if /var/lib/docker has a disk of its own with room enough.',
     acceptable: true,

@@ -8,7 +8,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0230',
     severity: 'warning',
     title: 'The offline bundle does not fit the playbook',
-    why: 'The folder under `bundle` has no complete images of a version that the playbook names. An installation or upgrade would be refused. A cluster that runs this version already does not need them.',
+    why: 'The `bundle` folder lacks images for a version that the playbook names, so installing or upgrading to that version would be refused. A cluster that already runs this version is not affected.',
     fix: 'Run `runbook bundle FILE` where there is internet, and copy the whole folder beside the playbook.',
   },
 ]

@@ -11,10 +11,10 @@ import { programs } from './programs.ts'
 
 export const takenPortPage: RulePage = {
   code: 'RB0641',
-  title: 'Another program listens on a port of the balancer',
+  title: 'Another program listens on a port that the load balancer needs',
   severity: 'error',
   acceptable: true,
-  why: 'The balancer cannot start while its port is taken, and it is configured late in a run. The finding is only a warning where the balancer binds a single address, or where the host is also a member whose port this run may move.',
+  why: 'The load balancer cannot start while another program uses its port, and the run would only fail near its end. This is only a warning if the load balancer binds a single address, or if the port belongs to a cluster service that this run may move.',
   fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
 }
 
@@ -57,7 +57,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
           path,
           host,
           message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
-          help: `if nobody needs that program, ${stop} on ${host}; else ${isSettable ? `set another '${path.join('.')}.port'` : 'take another host as balancer'}`,
+          help: `if the program that uses the port is not needed, ${stop} on ${host}; otherwise ${isSettable ? `set another '${path.join('.')}.port'` : 'take another host as balancer'}`,
         },
       ]
     })

@@ -12,8 +12,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0601',
     severity: 'error',
-    title: 'UCP and DTR share a port of the same address',
-    why: 'Both use TLS that a balancer must not terminate, so it cannot tell which of the two a connection is for.',
+    title: 'UCP and DTR use the same address and port on the load balancer',
+    why: 'The load balancer passes TLS through without decrypting it, so it cannot tell UCP connections from DTR connections on the same port.',
     fix: 'Give one of them another port, or each its own address with `bind`.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
@@ -23,16 +23,16 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0602',
     severity: 'error',
-    title: "The balancer's port is already used on its host",
-    why: 'On a host of the cluster, UCP, the replica and Interlock already listen on their ports.',
+    title: "The load balancer's port is already used on its host",
+    why: "The load balancer runs on a cluster host where UCP, DTR or UCP's layer 7 routing (Interlock) already listens on the same port.",
     fix: 'Put the balancer on its own host, or on another port.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md'],
   },
   {
     code: 'RB0603',
     severity: 'warning',
-    title: 'The balancer runs on a host of the cluster',
-    why: 'If that host fails, the cluster loses a member and clients lose access to all other members. The reference layout has separate balancers.',
+    title: "The load balancer runs on one of the cluster's own hosts",
+    why: "If a host is both the load balancer and a cluster member, its failure also cuts clients off from all other members. The vendor's reference architecture uses separate load balancer hosts.",
     fix: 'Put the balancer on its own host.',
     acceptable: true,
     sources: ["Docker's knowledge base: Docker EE best practices"],
@@ -40,8 +40,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0611',
     severity: 'warning',
-    title: 'Several replicas without a balancer',
-    why: 'Clients know only one name. Without a balancer behind it, they notice the loss of one replica although the others work.',
+    title: 'DTR has several replicas but no load balancer',
+    why: 'Clients connect to a single registry name. Without a load balancer, they lose access when the replica behind that name fails, even though the other replicas work.',
     fix: 'Add a `loadBalancer` with a name for the registry; none of the products includes one. For a balancer that runbook does not manage, use kind `external`.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md'],
@@ -49,8 +49,8 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0612',
     severity: 'note',
-    title: 'Several managers without a balancer',
-    why: 'Clients then reach UCP by the name of one manager at a time.',
+    title: 'UCP has several managers but no load balancer',
+    why: 'Without a load balancer, clients must connect to one specific UCP manager, and get no failover.',
     fix: 'Add a `ucp` name to the balancer.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
@@ -66,23 +66,23 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0614',
     severity: 'error',
-    title: 'The balancer command does not say which member it is for',
-    why: 'The command for an external balancer runs once for each member and product. Without {host} or {address}, and {product} if it serves both, every run would be the same.',
+    title: 'A command for the external load balancer lacks a placeholder for the server',
+    why: 'The command for an external load balancer runs once per server and product. It must contain {host} or {address}, and also {product} if the load balancer serves both UCP and DTR; otherwise every call would be identical.',
     fix: 'Add these placeholders to the command.',
   },
   {
     code: 'RB0615',
     severity: 'note',
     title: 'Only one balancer host',
-    why: 'If the only balancer host fails, clients reach nothing, even though all members work.',
+    why: 'If the only load balancer fails, clients cannot reach the cluster, even though all its members work.',
     fix: 'Name two hosts and give them one `address`, or let DNS lead to either.',
     sources: ['https://github.com/HewlettPackard/Docker-SimpliVity'],
   },
   {
     code: 'RB0616',
     severity: 'warning',
-    title: 'The balancer has a name for a product that is not in the playbook',
-    why: 'The balancer would listen on a port with no server behind it.',
+    title: 'The load balancer is configured for a product that is not in the playbook',
+    why: 'The load balancer would listen on a port with no server behind it.',
     fix: 'Delete the name, or add the product.',
   },
 ]
@@ -257,7 +257,7 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
         'RB0615',
         ['loadBalancer', 'hosts'],
         'only one balancer host: if it is lost, nothing can be reached',
-        'name two, with a virtual address or DNS in front',
+        'list two balancer hosts, with a shared IP address or DNS in front of them',
       ),
     )
   const { label, runtime } = programs[balancer.kind]
@@ -266,7 +266,7 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
       find(
         'RB0613',
         ['loadBalancer', 'kind'],
-        `${label} keeps members that take connections but are not healthy`,
+        `${label} keeps sending clients to servers that accept connections but are unhealthy`,
         'haproxy asks each member',
       ),
     )

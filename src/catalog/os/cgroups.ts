@@ -22,10 +22,10 @@ export const cgroupsFact: Fact<{ readonly onlyV2: boolean }> = {
 
 export const cgroupPage: RulePage = {
   code: 'RB1144',
-  title: 'The engine is too old for cgroup v2',
+  title: 'This Docker Engine version does not support cgroup v2',
   severity: 'error',
   acceptable: true,
-  why: 'Docker Engine supports cgroup v2 from 20.10 on. Debian 11, Ubuntu 21.10, RHEL 9 and their successors boot with cgroup v2 alone, where an older engine starts no container.',
+  why: 'Docker Engine supports cgroup v2 from 20.10 on. Debian 11, Ubuntu 21.10, RHEL 9 and their successors use only cgroup v2, so an older Docker Engine cannot start any container there.',
   fix: 'Use engine 20.10 or later, or add `systemd.unified_cgroup_hierarchy=0` to the kernel command line and reboot. If steps of the playbook do that first, accept the finding.',
   sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
 }

@@ -46,10 +46,10 @@ function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
     .map(host => ({
       code: 'RB0801',
       severity: 'error',
-      message: `${host} has no curl, which runbook uses there to query Docker Engine and UCP`,
+      message: `curl is not installed on ${host}; runbook needs it to query Docker Engine and UCP`,
       path: ['hosts', host],
       host,
-      help: `install it on ${host}: apt-get install curl, or yum install curl`,
+      help: `install curl on ${host}: apt-get install curl, or yum install curl`,
     }))
 }
 
@@ -62,7 +62,7 @@ function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[]
       message: `commands on ${host} do not run as root: steps that install packages, start services or write to /etc will fail`,
       path: ['hosts', host],
       host,
-      help: 'log in as root, or give sudo on that host; for all other steps, membership in the group docker is enough',
+      help: 'log in as root, or allow sudo on that host; steps that only use Docker also work for a user in the group docker',
     }))
 }
 
@@ -81,10 +81,10 @@ function findHostnameProblems(
       problems.push({
         code: 'RB0802',
         severity: 'error',
-        message: `${host} and ${other} both call themselves '${hostname}'`,
+        message: `${host} and ${other} have the same hostname, '${hostname}'`,
         path: ['hosts', host],
         host,
-        help: 'give each its own name with hostnamectl set-hostname, and see that they are not one machine entered twice',
+        help: 'give each machine a unique hostname with hostnamectl set-hostname, and check that the playbook does not list one machine twice',
       })
     }
     owners.set(hostname, host)
@@ -92,10 +92,10 @@ function findHostnameProblems(
       problems.push({
         code: 'RB0803',
         severity: 'error',
-        message: `the playbook's host '${host}' calls itself '${hostname}', and so will 'docker node ls'`,
+        message: `host '${host}' of the playbook has the hostname '${hostname}', so 'docker node ls' will list it under that name`,
         path: ['hosts', host],
         host,
-        help: `call it '${hostname}' in the playbook; only where it is in no swarm yet: hostnamectl set-hostname ${host}`,
+        help: `rename the host to '${hostname}' in the playbook; or, if it has not joined a swarm yet, run on it: hostnamectl set-hostname ${host}`,
       })
     }
   }
@@ -145,7 +145,7 @@ function clockSkewFindings(hosts: readonly HostName[], facts: Facts): readonly F
     message: `the clock of ${host} is about ${formatClockSkew(seconds)}`,
     path: ['hosts', host],
     host,
-    help: `see that NTP runs on ${host} (timedatectl status, chronyc tracking)`,
+    help: `check that NTP is running on ${host} (timedatectl status, chronyc tracking)`,
   }))
 }
 
@@ -154,14 +154,14 @@ export const osFindingPages: readonly RulePage[] = [
     code: 'RB0801',
     title: 'curl is missing on a host',
     severity: 'error',
-    why: "runbook uses curl on the host to check health, and to pass join tokens and passwords to the engine's socket and to UCP on standard input, never as an argument.",
+    why: 'runbook needs curl on each host for health checks and for calls to the Docker and UCP APIs. curl reads join tokens and passwords from standard input, which keeps them off the command line.',
     fix: 'Install curl from the distribution.',
   },
   {
     code: 'RB0802',
     title: 'Two hosts have the same hostname',
     severity: 'error',
-    why: "Hostnames must be unique in a cluster. Two entries with one name are often one machine entered twice, or clones of one image. Clones also share the engine's key and stay Pending.",
+    why: 'Hostnames must be unique in a cluster. A duplicate often means that one machine is listed twice, or that two machines were cloned from one image. Clones also share the Docker Engine key, so they stay in the Pending state.',
     fix: 'Give each machine its own hostname. On clones, also delete /etc/docker/key.json before the engine first starts.',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
@@ -170,7 +170,7 @@ export const osFindingPages: readonly RulePage[] = [
   },
   {
     code: 'RB0803',
-    title: "The playbook's name for a host is not its hostname",
+    title: "A host's name in the playbook differs from its actual hostname",
     severity: 'error',
     why: "The engine uses the machine's hostname as the node's name, and '--ucp-node' must be exactly the name that 'docker node ls' shows.",
     fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
@@ -181,10 +181,10 @@ export const osFindingPages: readonly RulePage[] = [
   },
   {
     code: 'RB0804',
-    title: 'Clocks differ by more than a second',
+    title: "The hosts' clocks differ by more than a second",
     severity: 'warning',
     acceptable: true,
-    why: "Clock skew triggers elections, makes health reports look stale and breaks TLS. The limit of one second is runbook's own. Network delay is allowed for.",
+    why: 'Clock skew triggers leader elections, makes health reports look stale and breaks TLS. runbook allows one second of skew, after accounting for network delay.',
     fix: 'Run NTP on all hosts and check again.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
@@ -196,7 +196,7 @@ export const osFindingPages: readonly RulePage[] = [
     title: 'Commands do not run as root',
     severity: 'warning',
     acceptable: true,
-    why: 'Installing and starting engines, and putting licence and certificates in place, needs root. For everything else the group docker is enough.',
+    why: 'runbook needs root to install and start Docker Engine, and to install the licence and certificates. For everything else, membership in the group docker is enough.',
     fix: "Log in as root, or set sudo for the host: 'nopasswd', or a password by reference.",
   },
   cgroupPage,

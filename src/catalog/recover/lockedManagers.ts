@@ -57,7 +57,7 @@ function lockedManagersRecipe(section: ReturnType<typeof getClusterSectionName>)
   const name = `${section}-locked` as const
   const recipe: Recipe = {
     name,
-    title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked after a restart of their engines`,
+    title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked because Docker was restarted`,
     when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
     ladder: [
       'a manager is at work: it tells the key, and the others are unlocked with it',

@@ -34,7 +34,7 @@ const name = 'dtr-login-loss'
 /** Recovers DTR's logins when the UCP manager that verifies them is down. */
 export const loginLoss: Recipe = {
   name,
-  title: 'The registry works, but the manager that checks its logins is away',
+  title: 'The registry is running, but the UCP manager that checks its logins is down',
   when: 'Replicas report a working database and answer every login with a server error, so pushes and private pulls fail.',
   ladder: [
     'bring the manager back: logins work again at once, and nothing else is needed',

@@ -21,7 +21,7 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
   const isUcp = section === 'ucp'
   const recipe: Recipe = {
     name,
-    title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, the others have their majority`,
+    title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, but the remaining managers still have a quorum`,
     when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
     ladder: [
       'if the host is reachable and Docker is stopped: start Docker, and the manager resumes its role',

@@ -125,7 +125,7 @@ function findDrainedOrIncompatible(topology: Topology, facts: Facts): readonly H
 /** Recovers a registry member that is down while the storage works. */
 export const memberLoss: Recipe = {
   name: 'registry-member-loss',
-  title: 'A member of the open registry is lost',
+  title: 'A host of the open registry is lost',
   when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
   ladder: [
     'this is not urgent: the other members keep serving, and the load balancer skips members that are down',

@@ -129,7 +129,7 @@ function hasStoppedRegistry(context: RecoveryContext): boolean {
 /** Starts Docker Engines and replicas that stayed down after their hosts rebooted. */
 export const powerCut: Recipe = {
   name: 'power-cut',
-  title: 'Engines or replicas have not come back, as after a power cut',
+  title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
   when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
   ladder: [
     'start every engine that belongs to the swarm, and wait for the managers',

@@ -220,7 +220,7 @@ type Section = ReturnType<typeof getClusterSectionName>
 /** Recovers a UCP cluster whose managers have lost their quorum. */
 export const quorumLoss: Recipe = {
   name: 'ucp-quorum-loss',
-  title: 'The managers have lost their majority, one is left',
+  title: 'The managers have lost their quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
   ladder: [
     'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
@@ -244,7 +244,7 @@ export const quorumLoss: Recipe = {
 /** Recovers a swarm without UCP whose managers have lost their quorum. */
 export const swarmQuorumLoss: Recipe = {
   name: 'swarm-quorum-loss',
-  title: 'The managers of a swarm without UCP have lost their majority, one is left',
+  title: 'A swarm without UCP has lost its quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
   ladder: [
     'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',

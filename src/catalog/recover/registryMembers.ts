@@ -43,7 +43,7 @@ function checkHaltedReplicaHosts({ topology, facts }: RecoveryContext): readonly
 /** Recovers a lost DTR replica whose host is still reachable. */
 export const replicaLoss: Recipe = {
   name: 'dtr-replica-loss',
-  title: 'A registry replica is lost, its host answers',
+  title: 'A DTR replica is lost, but its host is still reachable',
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
   ladder: [
     'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
@@ -99,7 +99,7 @@ export const replicaLoss: Recipe = {
 /** Recovers from a lost replica host, either without the host or on a rebuilt machine with the same name. */
 export const nodeLoss: Recipe = {
   name: 'dtr-node-loss',
-  title: 'A host of the registry is lost',
+  title: 'A host that runs a DTR replica is lost',
   when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
   ladder: [
     'bring the host back as it was: then it is dtr-replica-loss, or nothing at all',

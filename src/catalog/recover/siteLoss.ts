@@ -61,7 +61,7 @@ function planRegistryRecovery(lost: readonly HostName[]): Play {
 /** Recovers from the loss of a whole site (data centre). */
 export const siteLoss: Recipe = {
   name: 'dc-loss',
-  title: 'A site is lost, another one goes on',
+  title: 'One site (data centre) is lost, and the cluster continues at another site',
   when: 'The hosts of a site are gone (`--without SITE`), and with them managers and members of the registry, a majority of either or not.',
   ladder: [
     'make sure that the site is gone and stays so: two halves that both act are worse than one that stands still; until here all is undone by bringing it back',

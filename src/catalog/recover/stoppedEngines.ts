@@ -68,7 +68,7 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
   const [difference] = [...compareNodes(topology, facts, sleepers), ...compareReplicas(topology, facts)]
   const off = `Docker Engine is off on ${sleepers.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
   const help =
-    '`runbook apply FILE` first starts what is there, then plans again; `runbook recover power-cut FILE` does only the first'
+    '`runbook apply FILE` first starts the stopped services, then plans again; `runbook recover power-cut FILE` only starts them'
   return [
     difference === undefined
       ? { code: 'RB1102', severity: 'warning', path: ['docker'], message: off, help }
@@ -130,16 +130,16 @@ const fix =
 export const stoppedEnginePages: readonly RulePage[] = [
   {
     code: 'RB1101',
-    title: 'Engines are off, and their disks differ from the playbook',
+    title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
     severity: 'error',
-    why: 'While the engines are off, neither the swarm nor DTR lists its members, so the rules that protect them have nothing to judge. A plan made now could install a second cluster or registry beside the stopped one.',
+    why: 'While Docker is stopped, runbook cannot list the members of the swarm or of DTR, so its safety checks do not work. A plan made now could install a second cluster or registry beside the stopped one.',
     fix,
   },
   {
     code: 'RB1102',
-    title: 'Engines are off, so the plan cannot see the cluster',
+    title: 'Docker is stopped on the hosts, so the plan cannot inspect the cluster',
     severity: 'warning',
-    why: 'The disks show the nodes, replicas and versions of the playbook, so starting the engines should bring everything back. Settings cannot be compared until then.',
+    why: "The data on the hosts' disks matches the nodes, replicas and versions in the playbook, so starting Docker should bring the cluster back. Settings can only be compared once it is running.",
     fix,
   },
 ]

@@ -31,7 +31,7 @@ const backupRequiredFindings = (recipe: Recipe['name']) => () => [
 /** Describes the loss of all DTR replicas. The recovery steps come from `runbook restore`. */
 export const registryTotalLoss: Recipe = {
   name: 'dtr-total-loss',
-  title: 'The registry is lost with its last replica',
+  title: 'All DTR replicas are lost, so the registry must be restored from a backup',
   when: 'Swarm and UCP stand, and no host holds the database of a replica. The hosts cannot tell this from a registry that never was.',
   ladder: [
     'look for a disk that still holds volumes dtr-rethink-ID: then it is dtr-majority-loss',
@@ -123,7 +123,7 @@ function totalLossRecipe(section: ReturnType<typeof getClusterSectionName>): Rec
   const isUcp = section === 'ucp'
   const recipe: Recipe = {
     name,
-    title: `${isUcp ? 'Swarm and UCP are' : 'A swarm without UCP is'} lost with the last manager`,
+    title: `All managers are lost, so ${isUcp ? 'swarm and UCP' : 'the swarm (without UCP)'} must be restored from a backup`,
     when: 'No host says that it is a manager. The hosts cannot tell this from a cluster that never was.',
     ladder: isUcp
       ? [

@@ -140,7 +140,7 @@ export function recipeMismatch(recipe: RecipeName, reason: string, path: Finding
   return recoveryFinding(
     'RB0862',
     path,
-    `${recipe} is not what the hosts show: ${reason}`,
+    `${recipe} does not match the state of the hosts: ${reason}`,
     'runbook recover FILE lists the recipes and marks the one that fits',
   )
 }

@@ -10,23 +10,23 @@ export const containerPages: readonly RulePage[] = [
   {
     code: 'RB1009',
     severity: 'error',
-    title: 'The registry has no driver for Swift any more',
-    why: 'Version 3 of the registry came without the drivers for Swift and OSS.',
+    title: 'This registry version no longer supports Swift storage',
+    why: 'The storage drivers for Swift and OSS were removed in version 3 of the registry.',
     fix: "Stay with 2.8, or use the storage through Swift's S3 API: `kind: s3` with its `endpoint`. Images that the Swift driver wrote have to be copied there.",
     sources: ['https://github.com/distribution/distribution/pull/3982'],
   },
   {
     code: 'RB1010',
     severity: 'error',
-    title: "The registry's image has another version than the playbook",
-    why: 'The tag of `registry.image` says one version and `registry.version` another, so it is not clear which one is meant.',
+    title: 'The tag of `registry.image` does not match `registry.version`',
+    why: 'The tag of `registry.image` and `registry.version` name different versions, so runbook cannot tell which version to run.',
     fix: 'Make the two agree.',
   },
   {
     code: 'RB1011',
     severity: 'error',
-    title: 'A container may not use this port',
-    why: 'In the network of its host only root may take ports below 1024, and Docker cannot allow it to another user.',
+    title: 'The registry container cannot listen on a port below 1024',
+    why: "The registry container uses the host's network and does not run as root. Only root may listen on ports below 1024 there, and Docker cannot grant that right to another user.",
     fix: 'Use a port from 1024 on. Clients may still use 443: the balancer has that.',
   },
 ]
@@ -35,8 +35,8 @@ export const enginePages: readonly RulePage[] = [
   {
     code: 'RB1053',
     severity: 'error',
-    title: 'The registry shall run in a container, and there is no Docker Engine',
-    why: '`registry.image` names an image, and nothing on this host can run it.',
+    title: 'The registry is configured to run in a container, but Docker Engine is not installed',
+    why: '`registry.image` makes the registry run in a container, which needs Docker Engine on the host.',
     fix: 'Add `docker` with a package source, and runbook installs the engine. Or delete `registry.image`: Debian and Ubuntu have the registry as a package.',
   },
 ]
@@ -68,8 +68,8 @@ export function containerRules({ storage }: Topology, spec: RegistrySpec): reado
           find(
             'RB1011',
             ['registry', 'port'],
-            `a container of user ${uid} may not use port ${port}`,
-            'write a port from 1024 on, as 5000',
+            `a container that runs as user ${uid} cannot listen on port ${port}`,
+            'use a port of 1024 or above, such as 5000',
           ),
         ]
       : []),

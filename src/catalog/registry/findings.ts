@@ -20,37 +20,37 @@ export const registryFindingPages: readonly RulePage[] = [
     code: 'RB1051',
     severity: 'warning',
     title: 'A registry is read-only',
-    why: 'Garbage is collected while all members refuse pushes. If that was interrupted, they go on refusing: pulls work, every push gets 405.',
+    why: 'Garbage collection makes all registry hosts read-only while it runs. If it is interrupted, they stay read-only: pulls work, but every push fails with HTTP 405.',
     fix: 'If a collection is running, let it end. Otherwise `runbook resume` finishes it, or apply has the members take pushes again.',
   },
   {
     code: 'RB1055',
     severity: 'error',
-    title: "Another program has the registry's port",
-    why: 'The registry could not start, and clients would be sent to the other program. If that is an older registry, it answers with other images and other users.',
+    title: "Another program already listens on the registry's port",
+    why: 'The registry cannot start while another program uses its port, and clients would reach that program instead. If that program is an older registry, it serves different images and users.',
     fix: 'Stop the other program for good, or give the registry another `port`.',
   },
   {
     code: 'RB1056',
     severity: 'warning',
-    title: "The registry's uid belongs to a person",
-    why: "The registry runs as the user with the number `uid`. Whoever can log in as that user can read the registry's key and secrets, and change its images.",
+    title: "The registry's user id (uid) belongs to a person's login account",
+    why: "The registry runs under the user id given as `uid`. Anyone who can log in as that user can read the registry's private key and secrets, and change its images.",
     fix: 'Choose a `uid` that no member uses. Images that are stored already have to be given to the new number.',
     acceptable: true,
   },
   {
     code: 'RB1057',
     severity: 'error',
-    title: 'The registry would move to a storage without its images',
-    why: 'The members serve from another storage than the playbook names, and `apply` copies no images. Clients would find an empty registry.',
+    title: 'The registry would switch to new storage that does not contain its images',
+    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry.',
     fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
     acceptable: true,
   },
   {
     code: 'RB1058',
     severity: 'warning',
-    title: 'Clients will notice this change',
-    why: "Most changes restart one member at a time behind the balancer, and no request fails. Members with another secret, scheme or storage cannot serve side by side, so the balancer switches all clients to the first changed member. Without a balancer of the playbook's, or with a single member, nothing hides a restart.",
+    title: 'This change can make requests to the registry fail for a short time',
+    why: 'Most changes restart one registry host at a time behind the load balancer, so no request fails. But hosts with a different secret, URL scheme or storage cannot serve together, so all clients are switched at once to the first changed host. With a single host, or without a load balancer in the playbook, every restart is an outage.',
     fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
     acceptable: true,
   },
@@ -86,7 +86,7 @@ function findReadOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): r
       path: ['registry'],
       host,
       message: `the registry on ${host} is read-only and refuses every push`,
-      help: 'unless a collection is running now, apply has it take pushes again',
+      help: 'unless garbage collection is still running, run apply to make the registry accept pushes again',
     },
   ]
 }
@@ -105,7 +105,7 @@ function findTakenPort(spec: RegistrySpec, facts: Facts, host: HostName): readon
       path: ['registry', 'port'],
       host,
       message: `port ${spec.port} on ${host} is taken by ${describeListener(listener)}`,
-      help: `stop that program for good (ss -ltnp and docker ps on ${host} show it), or write another 'port' under 'registry'`,
+      help: `stop and disable the program that uses the port (find it with ss -ltnp or docker ps on ${host}), or set another 'port' under 'registry'`,
     },
   ]
 }
@@ -119,8 +119,8 @@ function findPersonalAccount({ uid }: RegistrySpec, facts: Facts, host: HostName
       severity: 'warning',
       path: ['registry', 'uid'],
       host,
-      message: `uid ${uid} on ${host} is the user '${account.name}', who could read the registry's key and change its images`,
-      help: "write a 'uid' under 'registry' that no member uses",
+      message: `the registry's uid ${uid} belongs to the user '${account.name}' on ${host}, who could read the registry's key and change its images`,
+      help: "set 'uid' under 'registry' to a user id that is unused on all registry hosts",
     },
   ]
 }
@@ -143,8 +143,8 @@ function findImagesLeftBehind(
       severity: 'error',
       path: ['storage'],
       host,
-      message: `${host} serves images from ${oldStorage}, and nothing shows that they were copied to ${nfsMount(topology, host)?.source ?? wantedStorageLocation(topology, spec)}`,
-      help: "put 'storage' back as it was; or copy the images first, then accept RB1057 (runbook explain accept)",
+      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${nfsMount(topology, host)?.source ?? wantedStorageLocation(topology, spec)}`,
+      help: "restore the previous 'storage' setting; or copy the images to the new storage first, then accept RB1057 (see runbook explain accept)",
     },
   ]
 }

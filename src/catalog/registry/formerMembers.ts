@@ -13,16 +13,16 @@ export const formerPages: readonly RulePage[] = [
   {
     code: 'RB1052',
     severity: 'error',
-    title: 'A former member may still take pushes',
-    why: 'Its marker is in the shared storage, and the playbook does not name it any more. If its registry still runs, nobody closes it while garbage is collected, and the layers of its pushes are deleted.',
+    title: 'A former registry host may still accept pushes',
+    why: 'This host was removed from the playbook, but its marker file is still in the shared storage, so its registry may still be running. Garbage collection would not make it read-only, and would delete the layers that are pushed through it.',
     fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
   {
     code: 'RB1054',
     severity: 'warning',
-    title: 'A former member may still run',
-    why: 'A host that leaves `registry.hosts` leaves the balancer, but its registry runs on, with the users and the certificate of that day, and writes to the same storage. runbook contacts only hosts that stand under `hosts`.',
+    title: 'The registry may still be running on a host that was removed from the playbook',
+    why: 'Removing a host from `registry.hosts` takes it out of the load balancer, but does not stop its registry. That registry keeps its old users and certificate, and still writes to the shared storage. runbook can only stop it while the host is listed under `hosts`.',
     fix: 'Keep the host under `hosts` for one `runbook apply FILE --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
@@ -70,8 +70,8 @@ function formerMemberFinding(
     code,
     severity,
     path: ['registry', 'hosts'],
-    message: `'${host}' was a member, and its registry may still take pushes`,
-    help: `${before}runbook apply FILE --prune stops it; if the machine is gone, delete .runbook-${topology.name}.${host} in the storage`,
+    message: `'${host}' is no longer a registry host in the playbook, but its registry may still accept pushes`,
+    help: `${before}run runbook apply FILE --prune to stop that registry; if the machine no longer exists, delete the file .runbook-${topology.name}.${host} from the storage`,
   }
 }
 

@@ -7,16 +7,16 @@ export const mirrorPages: readonly RulePage[] = [
   {
     code: 'RB1014',
     severity: 'warning',
-    title: 'The mirror may be unable to log in to its upstream',
-    why: 'A mirror of version 2 logs in only through a token server. If the upstream registry asks for basic authentication, as one with `users` does, the mirror answers every pull with 404.',
+    title: 'The mirror may be unable to log in to its upstream registry',
+    why: 'A mirror running registry version 2 can only log in through a token server. If the upstream registry requires basic authentication (for example, because it has `users`), the mirror answers every pull with 404.',
     fix: 'Name an image in `mirrorOf.testImage`: apply then pulls it through each member. For an upstream with basic authentication, use version 3 (`image: registry:3`).',
     acceptable: true,
   },
   {
     code: 'RB1015',
     severity: 'warning',
-    title: 'The mirror opens private images to everybody',
-    why: 'The mirror pulls with its own login, whoever asks. Without `users` or a `tokenServer`, anybody who reaches it can pull every private image that this login can.',
+    title: "The mirror lets anyone pull the upstream registry's private images",
+    why: 'The mirror uses its own upstream credentials for every client. Without `users` or a `tokenServer`, anyone who can reach the mirror can pull every private image that those credentials can access.',
     fix: 'Use a login that can read only public images, and accept the finding. Or add `users`.',
     acceptable: true,
     sources: ['https://distribution.github.io/distribution/recipes/mirror/'],
@@ -41,7 +41,7 @@ export function mirrorRules({ mirrorOf, version, users, tokenServer }: RegistryS
         'RB1014',
         path,
         `a mirror of version ${version} answers every pull with 404 if ${url} asks for basic authentication`,
-        "add 'testImage' to have a pull tried, or use registry 3",
+        "add 'testImage' to test a pull, or use registry 3",
       ),
     )
   if (users === undefined && tokenServer === undefined)

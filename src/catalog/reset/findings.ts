@@ -45,10 +45,10 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     ...unknownManagers.map((host): Finding => ({
       code: 'RB0836',
       severity: 'error',
-      message: `could not tell whether ${host} can run UCP's uninstaller, and no other manager can`,
+      message: `could not check whether ${host} can run UCP's uninstaller, and no other manager can run it`,
       path: ['ucp', 'managers'],
       host,
-      help: 'see that its engine answers; or accept RB0836, and hosts are cleared one by one without the uninstaller',
+      help: "make sure that Docker responds on that host; or accept RB0836 to clean up the hosts one by one without UCP's uninstaller",
     })),
   ])
 }
@@ -63,7 +63,7 @@ function warnOfRunningServices(
   return {
     code: 'RB0839',
     severity: 'warning',
-    message: `services run on this swarm${section === 'ucp' ? " that are not UCP's" : ''}, and end with it: ${names.slice(0, MAX_NAMES).join(', ')}${more}`,
+    message: `the reset will delete these services${section === 'ucp' ? ', which are not part of UCP' : ''}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`,
     path: [section],
     help: 'check with the owners of these services; their secrets, configs and networks are deleted too',
   }

@@ -27,7 +27,7 @@ function findOtherClusters(topology: Topology, facts: Facts): readonly Finding[]
       code: 'RB0872',
       severity: 'error',
       path: ['storage'],
-      message: `the registry of ${names} keeps its images in this storage`,
+      message: `the registry of cluster ${names} already stores its images in this storage`,
       help: `give this registry its own folder, export or bucket; if ${names} no longer exists, or is this cluster's former name, delete .runbook-${names.split(', ')[0] ?? ''}.* there`,
     },
   ]
@@ -43,8 +43,8 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
         code: 'RB0870',
         severity: 'note',
         path: ['storage'],
-        message: `no replica host can be asked directly whether it sees this ${topology.storage.kind} storage`,
-        help: 'it is proved through the registry after it is up: an image pushed once is pulled by digest through every replica',
+        message: `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`,
+        help: 'the storage is tested once the registry is running: a test image is pushed, then pulled by digest through every replica',
       },
     ]
   }
@@ -59,7 +59,7 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
         severity: 'warning' as const,
         path: ['storage'],
         host,
-        message: `${host} could not look into the shared storage: ${listing.unreadable}`,
+        message: `${host} could not read the shared storage: ${listing.unreadable}`,
         help:
           target.kind === 'nfs'
             ? 'try showmount -e SERVER and a trial mount on this host'
@@ -75,14 +75,14 @@ export const storageFindingPages: readonly RulePage[] = [
     title: 'Another registry uses the same storage',
     severity: 'error',
     acceptable: true,
-    why: "Garbage collection deletes every image that its own registry does not know: two registries in one place delete each other's images. This usually happens when a playbook is copied and its `storage:` is not changed.",
+    why: "Two registries that share a storage delete each other's images, because garbage collection removes every image that its own registry does not know. This usually happens when a playbook is copied without changing its `storage:`.",
     fix: 'Give each cluster its own storage. If the other cluster no longer exists, delete its markers.',
   },
   {
     code: 'RB0870',
     title: 'Shared storage can only be tested through the registry',
     severity: 'note',
-    why: 'Replicas do not copy blobs to each other, so all of them must use the same storage. NFS, a path and S3 with keys are tested from every replica host before the first join. This is not possible with Azure, GCS, Swift, S3 by instance role, S3 with version 2 signatures, or hosts with curl before 7.75.',
+    why: 'All DTR replicas must use the same storage, because they do not copy images to each other. runbook tests NFS, paths and S3 with keys from every replica host before the first join. It cannot do so for Azure, GCS, Swift, S3 with an instance role or version 2 signatures, or on hosts with curl before 7.75.',
     fix: 'Nothing. The last steps of apply push one image and pull it by digest through every replica.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
@@ -92,7 +92,7 @@ export const storageFindingPages: readonly RulePage[] = [
     code: 'RB0871',
     title: 'A host cannot read the shared storage',
     severity: 'warning',
-    why: 'A replica whose host cannot reach the storage answers 503 on /_ping, and pulls through it fail.',
+    why: 'If a host cannot reach the storage, its DTR replica fails the health check (503 on /_ping) and cannot serve pulls.',
     fix: 'Test it on the host: showmount -e SERVER and a trial mount for NFS; curl to the endpoint for S3; ls for a path. Then run apply again.',
   },
 ]

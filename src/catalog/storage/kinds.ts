@@ -11,16 +11,16 @@ export const storageStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'storage.mark',
-    title: "Write a host's marker into the shared storage",
+    title: 'Write a marker file from a host to test the shared storage',
     when: 'Hosts can reach the storage without the registry: NFS, a path, or S3 with a curl that can sign.',
-    does: 'Writes a small file that names the cluster and the host.',
+    does: 'Writes a small marker file with the names of the cluster and the host to the shared storage.',
     care: 'Interrupts nobody. The markers stay; they take a few bytes.',
   },
   {
     kind: 'storage.prove',
-    title: "Check every replica's marker from a host",
+    title: 'Check that a host can read the marker files of all replicas',
     when: 'After all markers are written.',
-    does: 'Reads all marker files from each replica host. If the hosts do not all see the same storage, the run stops before the first replica exists.',
+    does: 'Checks that each replica host can read the marker files of all others, which proves that they share one storage. Otherwise the run stops before the first replica is installed.',
     care: 'Interrupts nobody and changes nothing.',
   },
 ]

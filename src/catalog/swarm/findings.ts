@@ -16,10 +16,10 @@ import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from './
 export const swarmFindingPages: readonly RulePage[] = [
   {
     code: 'RB0813',
-    title: 'The swarm was started with other settings than the playbook says',
+    title: 'The swarm was created with network settings that differ from the playbook',
     severity: 'error',
     acceptable: true,
-    why: 'Address ranges and the port for the traffic of containers are set when a swarm is started. No command changes them later.',
+    why: 'The address ranges and the port for container traffic are fixed when a swarm is created, and cannot be changed later.',
     fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads of the current cluster.',
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/init/'],
   },
@@ -78,9 +78,9 @@ function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Findin
     .map(([key, current, wanted = '']) => ({
       code: 'RB0813',
       severity: 'error',
-      message: `the swarm has ${key} ${current}, the playbook says ${wanted}`,
+      message: `the swarm was created with ${key} ${current}, but the playbook says ${wanted}`,
       path: ['swarm', key],
       host: primary,
-      help: `write ${current}: it is set when a swarm is started, and never changed`,
+      help: `set the value to ${current} in the playbook: it cannot be changed after the swarm is created`,
     }))
 }

@@ -78,16 +78,16 @@ function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topolo
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} still claims a membership in the swarm of ${primary} that it does not have any more`,
+      message: `${host} still considers itself a member of the swarm of ${primary}, but that swarm no longer lists it`,
       path: ['hosts', host],
       host,
-      help: 'it was removed from the swarm while it was away: `runbook recover site-rejoin FILE` clears it and joins it again',
+      help: 'the node was removed from the swarm while it was offline: run `runbook recover site-rejoin FILE` to reset it and join it again',
     }
   if (halted)
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in error'}, and that of ${primary} has no node ${host}: it is another one, or this one as it was before ${host} was struck off`,
+      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in an error state'}, and the swarm of ${primary} does not list ${host}: the host either belongs to another swarm, or was removed from this one and kept its old state`,
       path: ['hosts', host],
       host,
       help: `find out who owns that swarm before changing it; if it is no longer needed: docker swarm leave --force on ${host}`,
@@ -98,7 +98,7 @@ function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topolo
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} is in a swarm${where}, and ${primary} is in none`,
+      message: `${host} is already in a swarm${where}, but the first manager, ${primary}, is not in any swarm`,
       path: ['hosts', host],
       host,
       help:
@@ -108,10 +108,10 @@ function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topolo
   return {
     code: 'RB0840',
     severity: 'error',
-    message: `${host} belongs to another swarm${where}, not to that of ${primary}`,
+    message: `${host} belongs to another swarm${where}, not to the swarm of ${primary}`,
     path: ['hosts', host],
     host,
-    help: `if that swarm is not needed any more: docker swarm leave --force on ${host}; else take ${host} out of this playbook`,
+    help: `if the other swarm is no longer needed, run docker swarm leave --force on ${host}; otherwise remove ${host} from this playbook`,
   }
 }
 
@@ -145,7 +145,7 @@ function checkUnlistedNodes(
             ...common,
             message: `the swarm of ${primary} has nodes that the playbook does not name: ${linux}`,
             help: installed
-              ? `add them to the playbook, or name them in ${section}.keepNodes where they stay as they are; what is to go: absent.nodes, or \`runbook apply FILE --prune\``
+              ? `add them to the playbook, or list them in ${section}.keepNodes to leave them alone; to remove them, use absent.nodes or \`runbook apply FILE --prune\``
               : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
           },
         ]),
@@ -154,8 +154,8 @@ function checkUnlistedNodes(
       : [
           {
             ...common,
-            message: `the swarm of ${primary} has nodes that no playbook can name, as their system is not Linux or not known: ${others}`,
-            help: `they stay, also with --prune; name them in ${section}.keepNodes: [${others}], or what is to go in absent.nodes`,
+            message: `the swarm of ${primary} has nodes that runbook cannot manage, because their operating system is not Linux or is unknown: ${others}`,
+            help: `these nodes are kept, even with --prune; list them in ${section}.keepNodes: [${others}], or list those to remove in absent.nodes`,
           },
         ]),
   ]

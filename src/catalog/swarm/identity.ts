@@ -26,7 +26,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
         message: `the swarm knows ${host} as ${listedName}`,
         path: ['hosts', host],
         host,
-        help: `give it its name back: hostnamectl set-hostname ${listedName}, and call it ${listedName} here; or, where it may be spared, restart its engine, which then tells the new name`,
+        help: `restore the old hostname with hostnamectl set-hostname ${listedName}, and rename the host to ${listedName} in the playbook; or, if a short outage of this node is acceptable, restart Docker on it so that the swarm learns the new name`,
       },
     ]
   })
@@ -50,12 +50,12 @@ export function checkDuplicateNodeNames(
     .map(host => ({
       code: 'RB0828',
       severity: 'error',
-      message: `the swarm of ${primary} has a living node ${host}, and the playbook's ${host} is in no swarm: they would be two machines`,
+      message: `the swarm of ${primary} already has an active node named ${host}, but the playbook's host ${host} is not in any swarm: two different machines have the same name`,
       path: ['hosts', host],
       host,
       help:
         `see whether ${primary} at ${topology.hosts[primary]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
-        `where ${host} was built anew or left the swarm just now, try again in a minute`,
+        `if ${host} was just rebuilt or has just left the swarm, try again in a minute`,
     }))
 }
 
@@ -86,7 +86,7 @@ export function checkManagerAddresses(
       {
         code: 'RB0826',
         severity: isReached ? 'warning' : 'error',
-        message: `the swarm knows the manager ${host} as ${advertised}, the playbook as ${address}`,
+        message: `the manager ${host} has the address ${advertised} in the swarm, but ${address} in the playbook`,
         path: ['hosts', host, 'address'],
         host,
         help:

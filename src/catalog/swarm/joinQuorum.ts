@@ -51,7 +51,7 @@ export function checkJoinKeepsQuorum(
     {
       code: 'RB0827',
       severity: 'error',
-      message: `${joining} is to join as a manager while ${reason}: until it is up, ${up} of ${voters.length + 1} managers would be there, and ${needed} are needed`,
+      message: `${joining} cannot safely join as a manager while ${reason}: during the join only ${up} of ${voters.length + 1} managers would be up, and a quorum needs ${needed}`,
       path: [getClusterSectionName(topology), 'managers'],
       host: joining,
       help: [

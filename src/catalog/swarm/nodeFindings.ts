@@ -25,8 +25,8 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
         {
           ...common,
           code: 'RB0812',
-          message: `${host} is a node of the swarm, and its engine has not come back into it yet (pending)`,
-          help: `run this again in half a minute; if it stays so, see whether ${host} reaches port 2377 of the managers, and journalctl -u docker there`,
+          message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
+          help: `try again in half a minute; if the node is still pending, check that ${host} can reach port 2377 of the managers, and read journalctl -u docker on it`,
         },
       ]
     return [
@@ -35,13 +35,13 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
             ...common,
             code: 'RB0810',
             message: `the swarm on ${host} is locked${errorSuffix}`,
-            help: `runbook recover ${getClusterSectionName(topology)}-locked FILE, or on ${host}: docker swarm unlock`,
+            help: `run runbook recover ${getClusterSectionName(topology)}-locked FILE, or unlock the swarm by hand on ${host}: docker swarm unlock`,
           }
         : {
             ...common,
             code: 'RB0811',
-            message: `the swarm on ${host} is in error${errorSuffix}`,
-            help: `on ${host}: journalctl -u docker; after fixing the cause: systemctl restart docker`,
+            message: `the swarm on ${host} is in an error state${errorSuffix}`,
+            help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
           },
     ]
   })
@@ -64,9 +64,9 @@ export function checkOneManagerRemains(
       {
         code: 'RB0848',
         severity: 'error',
-        message: `${demoted.join(', ')} shall be no manager any more, and no manager of the playbook is one yet`,
+        message: `${demoted.join(', ')} would be demoted, but none of the playbook's managers is a swarm manager yet`,
         path: ['swarm', 'managers'],
-        help: `keep ${demoted[0] ?? 'one of them'} among swarm.managers, apply, then name it in swarm.workers`,
+        help: `keep ${demoted[0] ?? 'one of them'} in swarm.managers and run apply; then move it to swarm.workers`,
       },
     ]
   const absentManagers = (topology.absent?.nodes ?? []).filter(hasQuorum)
@@ -75,9 +75,9 @@ export function checkOneManagerRemains(
     {
       code: 'RB0848',
       severity: 'error',
-      message: `${absentManagers.join(', ')} shall go, and no manager of the playbook is in the swarm yet`,
+      message: `${absentManagers.join(', ')} would be removed, but none of the playbook's managers has joined the swarm yet`,
       path: ['absent', 'nodes'],
-      help: `keep ${absentManagers[0] ?? 'one of them'} among ${getClusterSectionName(topology)}.managers until the new managers have joined, then name it in absent.nodes`,
+      help: `keep ${absentManagers[0] ?? 'one of them'} in ${getClusterSectionName(topology)}.managers until the new managers have joined, then move it to absent.nodes`,
     },
   ]
 }
@@ -93,7 +93,7 @@ export function checkDrainedNodes(topology: Topology, spec: ClusterSpec, facts: 
       {
         code: 'RB0831',
         severity: 'warning',
-        message: `${host} is drained: it takes no tasks`,
+        message: `${host} is drained, so the swarm schedules no tasks on it`,
         path: [getClusterSectionName(topology)],
         host,
         help: `if the drain is not intended, run: docker node update --availability active ${node.id}`,

@@ -8,8 +8,8 @@ export const sizingPages: readonly RulePage[] = [
   {
     code: 'RB0321',
     severity: 'error',
-    title: 'An even number of managers',
-    why: 'A swarm works while more than half of its managers do. Two managers survive no failure, and four managers survive only one, the same as three.',
+    title: 'The swarm has an even number of managers',
+    why: 'A swarm needs more than half of its managers to be up. Two managers tolerate no failure, and four tolerate only one, the same as three.',
     fix: 'Use 1, 3, 5 or 7 managers.',
     acceptable: true,
     sources: [
@@ -20,8 +20,8 @@ export const sizingPages: readonly RulePage[] = [
   {
     code: 'RB0322',
     severity: 'warning',
-    title: 'More managers than are useful',
-    why: 'Every manager takes part in every write. Five is the most that is recommended; seven is possible.',
+    title: 'The swarm has more managers than recommended',
+    why: 'Every manager takes part in every write to the swarm state. At most five managers are recommended, although seven are possible.',
     fix: 'Use 5 managers, or 7 if the swarm must survive three simultaneous failures.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
@@ -37,8 +37,8 @@ export const sizingPages: readonly RulePage[] = [
   {
     code: 'RB0326',
     severity: 'warning',
-    title: 'One site holds the majority of the managers',
-    why: 'Spread managers so that losing one site never costs the majority: 3 as 1-1-1, 5 as 2-2-1, 7 as 3-2-2.',
+    title: 'Most of the managers are in a single site',
+    why: 'Spread the managers over three sites so that the quorum survives the loss of any one site: 3 managers as 1-1-1, 5 as 2-2-1, or 7 as 3-2-2.',
     fix: 'Move managers to other sites. Two sites are never enough: find a third.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
@@ -98,7 +98,7 @@ export function checkManagerSites(
     createFinding(
       'RB0326',
       path,
-      `${majoritySite.count} of ${managers.length} managers stand in site '${majoritySite.site}': the majority goes with it`,
+      `${majoritySite.count} of ${managers.length} managers are in site '${majoritySite.site}': losing that site would lose the majority`,
       'move managers to other sites',
     ),
   ]

@@ -43,10 +43,10 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
     {
       code: 'RB0838',
       severity: 'error',
-      message: `UCP runs on ${running.join(', ')}, and nothing listens at port ${ucp.controllerPort} there`,
+      message: `UCP is running on ${running.join(', ')}, but does not listen on port ${ucp.controllerPort}, which the playbook names`,
       path: ['ucp', 'controllerPort'],
       host,
-      help: `write the port it was installed with, which 'docker port ucp-controller' tells on ${host}`,
+      help: `set ucp.controllerPort to the port that UCP was installed with; 'docker port ucp-controller' on ${host} shows it`,
     },
   ]
 }
@@ -72,9 +72,9 @@ function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
       code: 'RB0829',
       // Only warn for the default range, since the playbook may not specify a range at all.
       severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
-      message: `UCP's pods have the range ${current}, the playbook says ${ucp.podCidr}`,
+      message: `UCP was installed with the pod address range ${current}, but the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
-      help: `write ucp.podCidr: ${current}; another range takes a new installation of UCP`,
+      help: `set ucp.podCidr: ${current}; changing the range requires reinstalling UCP`,
     },
   ]
 }
@@ -107,9 +107,9 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
       {
         code: 'RB0834',
         severity: 'error',
-        message: `${unchecked.join(', ')} shall leave the swarm unasked, and may carry a registry that the playbook does not name`,
+        message: `${unchecked.join(', ')} would be removed from the swarm without being inspected, and may run a DTR registry that is not in the playbook`,
         path: ['ucp'],
-        help: 'put `dtr:` and its hosts back to keep it; if there is none any more: docker network rm dtr-ol on a manager, or accept RB0834',
+        help: 'to keep DTR, restore the `dtr:` section and its hosts; if DTR no longer exists, run docker network rm dtr-ol on a manager, or accept RB0834',
       },
     ]
   if (dtrHosts.length === 0) return []
@@ -117,9 +117,9 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
     {
       code: 'RB0834',
       severity: 'error',
-      message: `${dtrHosts.join(', ')} shall leave the swarm, with a registry that the playbook does not name`,
+      message: `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`,
       path: ['ucp'],
-      help: 'put its `dtr:` back to keep it; if it shall go, back it up, then accept RB0834 with where the backup is',
+      help: "to keep DTR, restore the `dtr:` section; to remove it, back it up, then accept RB0834 and give the backup's location as the reason",
     },
   ]
 }
@@ -141,7 +141,7 @@ function checkNodeRoles(ucp: UcpSpec, primary: HostName, facts: Facts): readonly
         path: ['ucp', isManager ? 'workers' : 'managers'],
         host,
         help: isManager
-          ? `when all other managers are well, on ${primary}: docker node demote ${node.id}; wait until it has no ucp-controller, then run this again`
+          ? `once all other managers are healthy, run on ${primary}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
           : `on ${primary}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
       },
     ]

@@ -61,10 +61,10 @@ function checkFreeDiskSpace(
     {
       code: 'RB0808',
       severity: freeMb < FULL_MB ? 'error' : 'warning',
-      message: `${host} has ${freeMb} MB free under /var, where engine and UCP write`,
+      message: `${host} has only ${freeMb} MB free under /var, where Docker and UCP store their data`,
       path: ['hosts', host],
       host,
-      help: `on ${host}: \`df -h /var\` and \`docker system df\` show what uses the space`,
+      help: `run \`df -h /var\` and \`docker system df\` on ${host} to see what uses the space`,
     },
   ]
 }

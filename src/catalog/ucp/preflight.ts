@@ -96,9 +96,9 @@ function checkVersionChange(
       {
         code: 'RB0849',
         severity: 'error',
-        message: `from UCP ${from} to ${ucp.version} the way leads over ${route.line}, for which runbook knows no release`,
+        message: `upgrading UCP from ${from} to ${ucp.version} must go through version ${route.line}, but runbook knows no release of that version`,
         path,
-        help: `write a version of ${route.line}, apply, then write ${ucp.version}`,
+        help: `set ucp.version to a ${route.line} release and run apply; then set it to ${ucp.version}`,
       },
     ]
   if (route.kind !== 'hops' || route.versions.length === 0) return []
@@ -112,7 +112,7 @@ function checkVersionChange(
             severity: 'error',
             message: 'UCP enforces content trust, which refuses the images of the new version',
             path: ['ucp'],
-            help: 'write ucp.config: {trust_configuration: {require_content_trust: false}}, which is set before the first hop',
+            help: 'set ucp.config: {trust_configuration: {require_content_trust: false}}; runbook applies this setting before the upgrade',
           } as const,
         ]
       : []),
@@ -120,9 +120,9 @@ function checkVersionChange(
       {
         code: BACKUP_FINDING_CODE,
         severity: 'error',
-        message: `UCP goes from ${[from, ...route.versions].join(' to ')}, and nothing leads back but a backup`,
+        message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
         path,
-        help: `back up swarm and UCP, verify both, then accept ${BACKUP_FINDING_CODE} with where they are as the reason${forced ? '' : '; UCP 3.3 and later looks for a recent backup of its own: see ucp.upgrade.forceRecentBackup'}`,
+        help: `back up swarm and UCP and verify both backups, then accept ${BACKUP_FINDING_CODE} with their location as the reason${forced ? '' : '; UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup'}`,
       },
       topology,
       facts,
@@ -162,7 +162,7 @@ function checkAdminLogin(topology: Topology, ucp: UcpSpec, host: HostName, facts
       message: `UCP on ${host} refuses the password of '${ucp.adminUsername}'`,
       path: ['ucp', 'adminPassword'],
       host,
-      help: `see what ${ucp.adminPassword.secret} gives, and try it with a login in the browser`,
+      help: `check the password in ${ucp.adminPassword.secret} by logging in to UCP with it in a browser`,
     },
   ]
 }
@@ -174,10 +174,10 @@ function checkInstallAddress(topology: Topology, host: HostName): readonly Findi
     {
       code: 'RB0847',
       severity: 'error',
-      message: `the address of ${host}, where UCP is installed, is the name '${configured}' and not an IP address`,
+      message: `the UCP installer needs an IP address for ${host}, but the playbook gives the DNS name '${configured}'`,
       path: ['hosts', host, 'address'],
       host,
-      help: 'write the IP address under which the other hosts reach it',
+      help: "set the host's address to the IP address at which the other hosts reach it",
     },
   ]
 }

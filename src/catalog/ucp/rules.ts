@@ -11,7 +11,7 @@ const sizingPages: readonly RulePage[] = [
   {
     code: 'RB0325',
     severity: 'warning',
-    title: 'Only UCP or only the registry is highly available',
+    title: 'Only one of UCP and the registry is highly available',
     why: 'The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
     fix: 'Use three managers and three registry replicas, or accept the finding with a reason.',
     acceptable: true,

@@ -13,10 +13,10 @@ import { formatCompatibilityRule } from './rules.ts'
 export const upgradeOrderPages: readonly RulePage[] = [
   {
     code: 'RB0815',
-    title: 'No allowed order of upgrades leads to these versions',
+    title: 'The requested versions cannot be reached by any supported upgrade order',
     severity: 'error',
     acceptable: true,
-    why: 'Engine, UCP and DTR are upgraded in turns, so that their versions stay compatible at every stage. Here every possible next upgrade would break a compatibility rule, which the message names.',
+    why: 'Docker Engine, UCP and DTR are upgraded alternately, so that their versions stay compatible at every stage. Here, every possible next upgrade would break a compatibility rule, which the error message names.',
     fix: 'Often an engine between the old and the new one is missing: write it in docker.upgrade.through. If you accept the finding, all engines are upgraded first, then UCP, then DTR.',
     sources: [
       'https://docs.mirantis.com/mke4/3.9/release-notes/3-9-7/',
@@ -36,7 +36,7 @@ export const upgradeOrderPages: readonly RulePage[] = [
     title: 'MKE 3.8 can restart the containers of all workers at once',
     severity: 'warning',
     acceptable: true,
-    why: 'MKE 3.8 brings Kubernetes 1.31, which computes the hash of a container differently and so restarts running ones. The vendor recommends upgrading workers in phases.',
+    why: 'MKE 3.8 ships Kubernetes 1.31, which computes container hashes differently and therefore restarts running containers. The vendor recommends upgrading the workers in batches.',
     fix: 'Write `ucp.upgrade.workersAtOnce`: workers are then upgraded in waves of that size.',
     sources: ['https://docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations/upgrade-mke.html'],
   },
@@ -73,10 +73,10 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
       {
         code: 'RB0815',
         severity: 'error',
-        message: `the way ends at ${at.join(', ')}: ${order.by.map(formatCompatibilityRule).join('; ')}`,
+        message: `no compatible upgrade is possible beyond ${at.join(', ')}: ${order.by.map(formatCompatibilityRule).join('; ')}`,
         path: ['ucp', 'version'],
         help: order.by.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
-          ? 'name an engine that goes with both sides: docker.upgrade: {through: [{version: …, packages: […]}]}'
+          ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
           : 'upgrade in stages: first apply versions between the running ones and the target',
       },
     ]
@@ -87,9 +87,9 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
     {
       code: 'RB0814',
       severity: 'error',
-      message: `engine, UCP and DTR are upgraded in turns, which requires all of them to be healthy: ${unhealthy.join(', ')}`,
+      message: `Docker Engine, UCP and DTR are upgraded in turns, which requires all of them to be healthy: ${unhealthy.join(', ')}`,
       path: ['ucp', 'version'],
-      help: 'set the playbook to the running versions, apply it, then set the new versions again',
+      help: 'set the versions in the playbook back to the running ones and run apply to repair the cluster; then set the new versions again',
     },
   ]
 }

@@ -58,7 +58,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         code = exits.unreachable
-        io.err(`${command.host} could not be told: ${sanitizeOutput(error.message)}\n`)
+        io.err(`could not reach ${command.host} to abort its command: ${sanitizeOutput(error.message)}\n`)
       }
     }
   } finally {
@@ -75,10 +75,10 @@ function describeAbortResult(result: Awaited<ReturnType<typeof abortJob>>): stri
     case 'ended':
       return `had ended by itself with exit code ${String(result.code)}; nothing was done`
     case 'gone':
-      return 'is not at work any more and left no exit code; nothing was done'
+      return 'is no longer running and left no exit code; nothing was done'
     case 'unknown':
-      return 'the host knows no such command: it never began, or was forgotten'
+      return 'the host has no record of this command: it never started, or its record was deleted'
     case undefined:
-      return 'nobody saw whether it ended; look at the host'
+      return 'could not confirm that the command ended; check on the host'
   }
 }

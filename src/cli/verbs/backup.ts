@@ -42,7 +42,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(set))
     throw new Quit(
       'usage',
-      `'${set}' cannot be the name of a set`,
+      `'${set}' is not a valid name for a backup set`,
       'letters, digits, dots and dashes, 64 at most',
     )
   const isNew = args.continues === undefined
@@ -92,8 +92,8 @@ async function requireUnusedSetName(set: string, file: string, io: Io): Promise<
 function setNameTakenError(set: string, why: string): Quit {
   return new Quit(
     'usage',
-    `set ${set} ${why}; no backup was made`,
-    'give another name, or none; one that was not finished goes on with `runbook resume`',
+    `backup set ${set} ${why}; no backup was made`,
+    'choose another name, or omit it; continue an unfinished backup with `runbook resume`',
   )
 }
 

@@ -85,14 +85,14 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
   if (past.events.some(event => event.kind === 'aborted'))
     throw new Quit(
       'refused',
-      `${at.id} was ended early on purpose: it is not gone on with`,
+      `${at.id} was aborted on purpose, so it cannot be resumed`,
       // A drill that was killed while aborting may still have active faults, so suggest undoing them first.
       `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes what is still on; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
     throw new Quit(
       'usage',
-      `${at.id} was a ${record.drill.mode}: nothing of it is left to go on with`,
+      `${at.id} was a ${record.drill.mode}, so there is nothing to resume`,
       `runbook drill run ${record.file} begins anew`,
     )
   rememberSetValues(record.playbook, record.playbook, record.set)
@@ -101,7 +101,7 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
     throw new Quit(
       'stale',
       `${record.file} was changed since the drill began`,
-      `put it back, or runbook drill stop ${record.file}, and begin anew`,
+      `restore the file; or run runbook drill stop ${record.file}, and start the drill again`,
     )
   requireAnswers(
     { ...loaded.drill, phases: loaded.drill.phases.filter(phase => !state.done.has(phase.id)) },
@@ -139,8 +139,8 @@ function requireUnambiguousDrill(
   if (others.length === 0) return
   throw new Quit(
     'usage',
-    `which drill is meant? ${at.id} is the newest, and of other playbooks not over: ${others.map(other => other.at.id).join(', ')}`,
-    'nothing was done; name the one that is meant',
+    `cannot tell which drill is meant: ${at.id} is the newest, but drills of other playbooks are unfinished too: ${others.map(other => other.at.id).join(', ')}`,
+    'nothing was done; give the id of the drill',
   )
 }
 
@@ -151,8 +151,8 @@ async function runDrillGuarded(...[loaded, at, ...more]: Parameters<typeof execu
   } catch (error) {
     if (!(error instanceof JournalWriteError)) throw error
     const help = affectsRealHosts(loaded.drill)
-      ? `runbook drill stop ${quote(loaded.path)} undoes what is on; or make room there, then runbook drill resume ${at.id}`
-      : 'make room there, and begin anew'
+      ? `runbook drill stop ${quote(loaded.path)} undoes the active faults; or free some disk space, then runbook drill resume ${at.id}`
+      : 'free some disk space, and start the drill again'
     throw new Quit('inDoubt', error.message, help)
   }
 }
@@ -248,7 +248,7 @@ export function describeRemainingFaults(
     ...(on === '' ? [] : [`still on, until undone by its timer: ${on}\n`]),
     ...(on !== '' && events.some(event => event.kind === 'step-started' && startsNewCluster(event.step))
       ? [
-          `a recovery had begun to go on without members: neither timers nor anybody else brings those back by undoing; \`runbook drill stop ${file}\` names them, and the way back where that recovery came to nothing\n`,
+          `a recovery had started to drop members, and undoing the faults does not bring them back; \`runbook drill stop ${file}\` lists them, and shows how to restore them if that recovery failed\n`,
         ]
       : []),
     ...(off.length > 0
@@ -282,14 +282,15 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
   if (!io.interactive)
     throw new Quit(
       'usage',
-      'nobody is there to say yes',
+      'the drill needs confirmation, but there is no terminal to ask on',
       `runbook drill run ${quote(path)} --yes, or --mode rehearse`,
     )
   io.err(
     `${drill.title}, on ${playbook.topology.name}, for real:\n${faultList}\n${people} questions will be asked\n`,
   )
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
-  if (answer !== playbook.topology.name) throw new Quit('unanswered', 'not agreed to; nothing was done')
+  if (answer !== playbook.topology.name)
+    throw new Quit('unanswered', 'the drill was not confirmed; nothing was done')
 }
 
 function affectsRealHosts({ mode }: ValidDrill['drill']): boolean {

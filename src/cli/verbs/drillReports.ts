@@ -151,11 +151,15 @@ export async function drillCheck(
         .sort()
     : [args.file]
   if (files.length === 0)
-    throw new Quit('usage', `there is no drill in ${args.file}`, 'name a drill, or a folder of them (*.yml)')
+    throw new Quit(
+      'usage',
+      `no drill file was found in ${args.file}`,
+      'name a drill, or a folder of them (*.yml)',
+    )
   const counted = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
   const unknown = counted.find(mode => !drillModes.some(known => known === mode))
   if (unknown !== undefined)
-    throw new Quit('usage', `--count: there is no mode '${unknown}'`, `modes: ${drillModes.join(', ')}`)
+    throw new Quit('usage', `--count: '${unknown}' is not a drill mode`, `modes: ${drillModes.join(', ')}`)
   const drills = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
   let late = 0
   for (const file of files) {

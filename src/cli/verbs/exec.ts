@@ -44,7 +44,11 @@ type HostResult = Exit | Unreachable
 export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const command = args['--'] ?? []
   if (command.length === 0)
-    throw new Quit('usage', 'exec needs a command after --', `runbook exec ${args.where} -- docker ps`)
+    throw new Quit(
+      'usage',
+      'exec needs a command to run, given after --',
+      `runbook exec ${args.where} -- docker ps`,
+    )
   if (args.write && !args.yes && !io.interactive)
     throw new Quit('usage', '--write needs confirmation, but there is no terminal to ask on', 'add --yes')
   const timeoutMs = parseDurationFlag(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
@@ -58,8 +62,8 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   if (world.redact.text(line) !== line)
     throw new Quit(
       'usage',
-      'a secret stands in the command, where every user of the host can read it',
-      'let the command read it from a file there',
+      'the command contains a secret, which every user of the host could read',
+      'let the command read the secret from a file on the host',
     )
   if (args.write && !args.yes) await requireConfirmation(`Run ${line}\non ${hosts.join(', ')}?`, io)
   const sessions = openSessions(topology.hosts, world.connect)
@@ -95,7 +99,7 @@ function selectHosts(where: string, { hosts, roles }: Topology): readonly HostNa
       const near = findClosestMatch(word, known)
       throw new Quit(
         'usage',
-        `'${word}' is no role and no host of this playbook`,
+        `'${word}' is neither a role nor a host of this playbook`,
         near === undefined ? `one of ${known.join(', ')}` : `did you mean ${near}?`,
       )
     }
@@ -273,7 +277,7 @@ function printResults(ended: Results, line: string, { redact }: World, json: boo
         .map(outputLine => `${host.padEnd(width)} | ${outputLine}\n`)
         .join('')
     if (end instanceof Unreachable) {
-      io.err(`${host.padEnd(width)} ! could not be asked: ${safe(end.message)}\n`)
+      io.err(`${host.padEnd(width)} ! could not be reached: ${safe(end.message)}\n`)
       continue
     }
     if (end.stdout !== '') io.out(lines(end.stdout))

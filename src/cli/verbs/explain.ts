@@ -40,7 +40,7 @@ function renderCodePage(page: RulePage, width: number): string {
 function renderAcceptHelp({ code, severity, acceptable }: RulePage, width: number): string {
   if (severity === 'note') return wrapParagraphs('It is a note: there is nothing to accept.', width)
   if (acceptable !== true) return wrapParagraphs('It cannot be accepted.', width)
-  const how = 'It can be accepted where it is known and meant. Write in the playbook, with your reason:'
+  const how = 'If this is intended, accept the finding in the playbook, with your reason:'
   return `${wrapParagraphs(how, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
 }
 

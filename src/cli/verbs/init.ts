@@ -36,7 +36,11 @@ export const DEFAULT_OUT = 'runbook.yml'
 /** Generates a playbook from a running cluster, then checks that its plan is empty. Changes nothing on the hosts. */
 export async function init(args: InitArgs, io: Io): Promise<number> {
   if (args.from === undefined)
-    throw new Quit('usage', 'init needs a cluster to read', 'runbook init --from ssh://USER@MANAGER')
+    throw new Quit(
+      'usage',
+      'init needs --from with the address of a running cluster',
+      'runbook init --from ssh://USER@MANAGER',
+    )
   const out = args.out ?? DEFAULT_OUT
   requireNewFile(out, args.force, io)
   if (!/^(env|file|age|cmd|prompt):./.test(args.adminPassword))
@@ -109,7 +113,7 @@ async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   }
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
   for (const [host, error] of seen.unreachable)
-    io.err(`${host} could not be asked: ${sanitizeOutput(error.message)}\n`)
+    io.err(`${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
   io.err(`next: runbook ${pending.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
   if (seen.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused
@@ -126,7 +130,7 @@ function parseManagerUrl(
   if (address === undefined || Number(port ?? 22) > 65_535)
     throw new Quit(
       'usage',
-      `'${from}' is no place of a manager`,
+      `'${from}' is not a valid SSH address of a manager`,
       'ssh://USER@MANAGER or ssh://USER@MANAGER:PORT',
     )
   const mode = sudo ?? (user === 'root' ? 'none' : 'nopasswd')

@@ -186,5 +186,5 @@ function validatePlanFlags({
     )
   for (const [name, value] of Object.entries({ faults, pairs, seed }))
     if (value !== undefined && (!Number.isInteger(value) || value < 0))
-      throw new Quit('usage', `--${name} takes a whole number from 0`)
+      throw new Quit('usage', `--${name} must be a whole number, 0 or more`)
 }

@@ -119,7 +119,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
     throw new Quit(
       'usage',
-      'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
+      'the recovery needs confirmation, but stdin or stderr is not a terminal, or CI is set',
       `runbook recover ${recipe.name} ${quote(file)} --yes, or --dry-run to see the plan`,
     )
   }
@@ -129,7 +129,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
   // Lost hosts rejoin through a separate recipe, so replace the default advice to rerun the command.
-  const help = 'when they are back: runbook recover FILE says by which recipe they return'
+  const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const { code } = await planAndRun(
     {
       playbook,

@@ -37,7 +37,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   if (code === exits.ok && steps > 0)
     io.err(
       playbook.topology.ucp || playbook.topology.swarm
-        ? 'Where UCP was restored everybody downloads their client bundle anew; where the registry was, its vulnerability database is to be downloaded again. Watch the cluster for 15 minutes, then make a new backup.\n'
+        ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
         : 'Now make a new backup.\n',
     )
   return code

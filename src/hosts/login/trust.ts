@@ -56,7 +56,7 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
       switch (verdict.why) {
         case 'changed':
           return {
-            message: `the host key of ${name} has changed: it shows ${shown}, known_hosts has ${verdict.expected.map(formatKnownKey).join(' and ')} (${places})`,
+            message: `the host key of ${name} has changed: the host presents ${shown}, but known_hosts has ${verdict.expected.map(formatKnownKey).join(' and ')} (${places})`,
             help: `This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then: ssh-keygen -R '${name}'`,
           }
         case 'revoked':
@@ -66,7 +66,7 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
           }
         case 'authority':
           return {
-            message: `known_hosts has only a certificate authority for ${name} (${places}), and this transport cannot check host certificates`,
+            message: `known_hosts has only a certificate authority for ${name} (${places}), and the built-in SSH client cannot check host certificates`,
             help: `In the playbook, ${USE_OPENSSH}. Or add the plain key to known_hosts after comparing its fingerprint ${fingerprint(key)}: ${scan} >> ${first ?? '~/.ssh/known_hosts'}`,
           }
         case 'unknown':
@@ -74,8 +74,8 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
       }
       if (route.hostKeys !== 'accept-new') {
         return {
-          message: `the host key of ${name} is not in known_hosts: it shows ${shown}`,
-          help: `Compare the fingerprint on the host's console, then: ${scan} >> ${first ?? '~/.ssh/known_hosts'}. Or set ssh.hostKeys: accept-new.`,
+          message: `the host key of ${name} is not in known_hosts: the host presents ${shown}`,
+          help: `Check the key's fingerprint on the host's console, then add the key: ${scan} >> ${first ?? '~/.ssh/known_hosts'}. Or set ssh.hostKeys: accept-new.`,
         }
       }
       const line = formatKnownHostsLine(address, port, key)

@@ -27,7 +27,7 @@ function draftPauseStep(
 
 export const pauseKind: StepKind<PauseSpec> = {
   title: 'Wait for a person',
-  does: 'Asks the operator a question and continues only on `yes`. The answer is stored on the host unless `always` is set. If nobody can be asked, the run ends with exit code 19.',
+  does: 'Asks the operator a question and continues only on `yes`. The answer is stored on the host, so it is asked only once unless `always` is set. If the run is not interactive, it ends with exit code 19.',
   care: 'Changes nothing except the stored answer.',
   draft: draftPauseStep,
   touches: () => ({}),

@@ -220,7 +220,7 @@ const simulateUsers: CommandSimulator = (line, host, estate) => {
 
 export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
-  does: 'Sets account, ids, groups, shell, home folder, comment, SSH keys and the hash of its password. Groups and keys are only added. Without `group`, a new user gets the group of the same name, also if that exists already.',
+  does: "Manages a user account: ids, groups, shell, home folder, comment, SSH keys and password hash. Groups and SSH keys are only added, never removed. Without `group`, a new user's primary group is the group with the user's name, even if that group already exists.",
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
   draft: draftUserStep,

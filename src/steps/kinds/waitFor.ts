@@ -97,7 +97,7 @@ function buildWaitCheck(spec: WaitForSpec, context: HostContext, at: StepError['
 
 export const waitForKind: StepKind<WaitForSpec> = {
   title: 'Wait for something',
-  does: 'Waits for a port, an HTTP answer or a command, up to a time limit.',
+  does: 'Waits until a port is open, an HTTP request succeeds or a command succeeds, up to a time limit.',
   care: 'Changes nothing.',
   facts: [portFact, httpFact],
   draft: draftWaitStep,

@@ -41,7 +41,7 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
       .filter(({ host }) => host === undefined || !unreachable.includes(host))
       .map(finding =>
         finding.code === 'RB0860'
-          ? { ...finding, help: 'run the same command again when they are back' }
+          ? { ...finding, help: 'run the same command again when these hosts are reachable' }
           : finding,
       ),
   }

@@ -24,8 +24,8 @@ export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings
       code: MAJORITY_LOSS_CODE,
       severity: 'error',
       path: [],
-      message: `${step} would leave ${quorum.name} with ${up} of ${members} up: no majority`,
-      help: `bring a member back first; or override it: accept ${MAJORITY_LOSS_CODE} with your reason`,
+      message: `${step} would leave ${quorum.name} without a majority: only ${up} of ${members} members would be up`,
+      help: `repair a member that is down first; or, to proceed anyway, accept ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []

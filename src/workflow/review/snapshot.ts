@@ -53,7 +53,7 @@ export function readSnapshot(file: string, io: Io): Snapshot {
   if (parsed.format !== 'runbook.facts/1' || typeof parsed.facts !== 'object' || parsed.seen === undefined)
     throw usageError('is not a snapshot (format runbook.facts/1)')
   if (digest(parsed.facts) !== parsed.digest)
-    throw new Quit('refused', `${file} was changed after it was made: the digest does not fit`)
+    throw new Quit('refused', `${file} was modified after it was created: its checksum does not match`)
   return parsed as Snapshot
 }
 

@@ -77,7 +77,7 @@ function checkSupportEnd(
   const fitting = section === 'docker' ? ', as far as your UCP goes with it (RB0401)' : ''
   const advice =
     next.length === 0
-      ? 'no later line of it is known here; docs/day-two.md has the ways out'
+      ? 'runbook knows no later release line; docs/day-two.md lists the options'
       : `upgrade to ${next.join(' or ')}${fitting}: write the version into ${section}.version, \`runbook plan FILE\` shows the way`
   return [
     {

@@ -38,7 +38,7 @@ export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise
     return now.digest !== origin.inputs.playbook
   } catch (error) {
     if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
-    io.err(`${origin.named} is missing or invalid now; the run goes on with the plan that it began with\n`)
+    io.err(`${origin.named} is now missing or invalid; the run continues with its original plan\n`)
     return false
   }
 }

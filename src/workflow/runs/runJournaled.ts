@@ -115,7 +115,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     })
   } catch (error) {
     await display.close()
-    io.err(`the run was cut short; next: ${io.insteadOfResume ?? job.next.resume}\n`)
+    io.err(`the run stopped unexpectedly; to continue it: ${io.insteadOfResume ?? job.next.resume}\n`)
     throw error
   } finally {
     display.stopTicking()

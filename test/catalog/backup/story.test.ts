@@ -316,7 +316,7 @@ it.each(['is a new machine', 'has its engine off'])(
     else Object.assign(estate.hosts, { m3: createBareEstate(topology).hosts['m3'] })
     const { findings } = await planned(topology, { ...stage, estate }, restoring(estate))
     expect(findings.filter(one => one.severity === 'error')).toMatchObject([
-      { code: 'RB0534', host: 'm3', message: expect.stringContaining('lives on m1, m2') as string },
+      { code: 'RB0534', host: 'm3', message: expect.stringContaining('still runs on m1, m2') as string },
     ])
   },
 )

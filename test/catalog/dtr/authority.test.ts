@@ -137,7 +137,7 @@ describe('how a registry is led over to another authority', () => {
       why: expect.stringContaining('no other manager') as string,
     })
     expect(way({ m1: 'old', m2: 'old' }, undefined)).toEqual({
-      why: expect.stringContaining('does not tell') as string,
+      why: expect.stringContaining('does not report which UCP manager') as string,
     })
   })
 })

@@ -248,7 +248,7 @@ describe('what speaks against an address', () => {
     expect(codes('198.51.100.8/33')).toEqual(["RB0631 '198.51.100.8/33' is no IP address"])
     expect(codes('198.51.100.9')).toEqual(["RB0631 198.51.100.9 is the address of 'lb2' itself"])
     expect(codes(IP, {}, ['lb1'])).toEqual([
-      "RB0632 only 'lb1' can have 198.51.100.8: if it is lost, nobody takes it over",
+      "RB0632 'lb1' is the only balancer: if it fails, no other host takes over 198.51.100.8",
     ])
     expect(codes(IP, { dtr: { name: 'x', port: 443, bind: '198.51.100.10' } })).toEqual([
       "RB0633 the balancers listen for 'dtr' on 198.51.100.10 and not on the shared address 198.51.100.8",

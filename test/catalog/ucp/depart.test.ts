@@ -120,7 +120,7 @@ describe('a standing cluster', () => {
     const said = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
     const id = (host: string): string => findNodeOfHost(estate, host)?.id ?? ''
     expect(said.map(({ code, help }) => `${code} ${help?.split(';')[0] ?? ''}`)).toEqual([
-      `RB0844 when all other managers are well, on m1: docker node demote ${id('m3')}`,
+      `RB0844 once all other managers are healthy, run on m1: docker node demote ${id('m3')}`,
       `RB0844 on m1: docker node promote ${id('w1')}`,
     ])
   })
@@ -155,7 +155,7 @@ describe('a standing cluster', () => {
         .map(({ code, message }) => `${code} ${message.split(',')[0] ?? ''}`)
     expect(await refused()).toEqual([])
     swarm(estate).networks = ['dtr-ol']
-    expect(await refused()).toEqual(['RB0834 w2 shall leave the swarm unasked'])
+    expect(await refused()).toEqual(['RB0834 w2 would be removed from the swarm without being inspected'])
   })
 
   it('lets a worker go: drained, out by its own word, struck off, its host clean', async () => {

@@ -24,7 +24,9 @@ it('does not install UCP once more where only its port is another than the playb
   expect(await refused(topology, estate)).toEqual([])
   expect(
     await refused({ ...topology, ...(ucp && { ucp: { ...ucp, controllerPort: 8444 } }) }, estate),
-  ).toEqual(['RB0838 UCP runs on m1, m2, m3, and nothing listens at port 8444 there'])
+  ).toEqual([
+    'RB0838 UCP is running on m1, m2, m3, but does not listen on port 8444, which the playbook names',
+  ])
 })
 
 it('says that nothing moves the pods to another range, with and without a registry', async () => {
@@ -33,7 +35,8 @@ it('says that nothing moves the pods to another range, with and without a regist
   if (!ucp) throw new Error('the platform is not what it was')
   const estate = await standing(topology)
   const moved = { ...more, ucp: { ...ucp, podCidr: '172.20.0.0/16' } }
-  const said = "RB0829 UCP's pods have the range 192.168.0.0/16, the playbook says 172.20.0.0/16"
+  const said =
+    'RB0829 UCP was installed with the pod address range 192.168.0.0/16, but the playbook says 172.20.0.0/16'
   expect(await refused(moved, estate)).toEqual([said])
   expect(await refused({ ...moved, ucp: { ...moved.ucp, config: { auth: { a: 1 } } } }, estate)).toEqual([
     said,
@@ -54,7 +57,7 @@ describe('a manager with another address than the swarm knows', () => {
   it('is named, since no step changes it; an error where the others do not reach it', async () => {
     const estate = await standing(platform())
     const seen = async (topology: Topology) => said(topology, await look(topology, stageOf(topology, estate)))
-    const message = 'the swarm knows the manager m2 as 10.0.0.12, the playbook as 10.0.0.99'
+    const message = 'the manager m2 has the address 10.0.0.12 in the swarm, but 10.0.0.99 in the playbook'
     expect(await seen(moved('m2', '10.0.0.99'))).toEqual([`warning: ${message}`])
     expect(await seen(moved('m2', 'm2.example.com'))).toEqual([])
     expect(await seen(moved('w1', '10.0.0.99'))).toEqual([])
@@ -124,7 +127,7 @@ it('does not join a host again that was renamed', async () => {
   // It is the playbook that calls it otherwise: no host is to be renamed, nor its engine restarted.
   getOsState(now, 'web').hostname = 'w2'
   expect(await refused(anew, now)).toEqual([
-    "RB0803 the playbook's host 'web' calls itself 'w2', and so will 'docker node ls'",
+    "RB0803 host 'web' of the playbook has the hostname 'w2', so 'docker node ls' will list it under that name",
   ])
 })
 

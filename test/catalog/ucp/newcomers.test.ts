@@ -41,7 +41,7 @@ function said(
 
 it('lets no manager join where a dead one leaves no majority until the newcomer is up', () => {
   expect(said('m1 m2 m4', 'm1 m2 M3')).toEqual([
-    'm4 is to join as a manager while m3 is down: until it is up, 2 of 4 managers would be there, and 3 are needed',
+    'm4 cannot safely join as a manager while m3 is down: during the join only 2 of 4 managers would be up, and a quorum needs 3',
   ])
   // Left out with --without, or of no help: the dead one is still wanted.
   expect(said('m1 m2 m3 m4 m5', 'm1 m2 M3')).toHaveLength(1)
@@ -66,6 +66,6 @@ it('judges a manager that has just lost its power as it is judged a minute later
 
 it('does not call a manager down of which nobody can tell', () => {
   expect(said('m1 m2 m4', 'm1 m2 m3?')).toEqual([
-    'm4 is to join as a manager while nobody can tell whether m3 is up: until it is up, 2 of 4 managers would be there, and 3 are needed',
+    'm4 cannot safely join as a manager while nobody can tell whether m3 is up: during the join only 2 of 4 managers would be up, and a quorum needs 3',
   ])
 })

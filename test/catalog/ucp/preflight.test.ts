@@ -139,7 +139,9 @@ describe('preflight', () => {
     const foreign = found.filter(({ code }) => code === 'RB0840')
     expect(foreign.map(({ host }) => host)).toEqual(['m3', 'w1', 'w2'])
     expect(foreign[0]).toMatchObject({
-      message: expect.stringMatching(/^m3 is in a swarm \(managers: .*\), and m1 is in none$/) as string,
+      message: expect.stringMatching(
+        /^m3 is already in a swarm \(managers: .*\), but the first manager, m1, is not in any swarm$/,
+      ) as string,
       help: expect.stringMatching(/^where that is this cluster, .* `runbook recover FILE`/) as string,
     })
   })

@@ -9,4 +9,4 @@ ucp:
   managers: [m1]
   adminPassword: env:UCP_ADMIN_PASSWORD
   upgrade:
-    forceRecentBackup: true  # ! RB0407 no backup is asked for before 3.3
+    forceRecentBackup: true  # ! RB0407 before 3.3 does not ask for a backup

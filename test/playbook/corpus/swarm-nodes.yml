@@ -11,4 +11,4 @@ swarm:
   managers: [m1, m2]  # ! RB0321 use 1, or 3
   workers: [w1, m2]  # ! RB0212 one of the two
   nodes:
-    w2: { labels: { disk: ssd } }  # ! RB0217 no worker of this swarm
+    w2: { labels: { disk: ssd } }  # ! RB0217 nor a worker of this swarm

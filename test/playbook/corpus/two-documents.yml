@@ -1,4 +1,4 @@
-# at 9: RB0107 one playbook
+# at 9: RB0107 a single YAML document
 runbook: 1
 name: broken
 hosts:

@@ -22,7 +22,7 @@ dtr:
     - host: d3
 storage:
   kind: path
-  path: /mnt/dtr  # ! RB0506 proves
+  path: /mnt/dtr  # ! RB0506 tests the path
 loadBalancer:
   kind: haproxy
   hosts: [lb1]

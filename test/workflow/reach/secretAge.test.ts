@@ -57,7 +57,7 @@ describe('age:', () => {
     expect((await read('age:armored.age'))('age:armored.age')).toBe('two\nlines')
   })
   it.each([
-    ['others.age', /none of the identities is one of its recipients/],
+    ['others.age', /none of the age identities can decrypt it/],
     ['empty.age', /holds nothing/],
     ['broken.age', /cannot be decrypted/],
     ['cut.age', /cannot be decrypted/],

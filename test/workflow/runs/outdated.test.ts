@@ -68,7 +68,7 @@ it('resumes after a new comment, and without the playbook', async () => {
   rmSync(path)
   hosts.isBroken = false
   const { code, text } = await site.type(resume)
-  expect(text).toContain('site.yml is missing or invalid now')
+  expect(text).toContain('site.yml is now missing or invalid')
   expect(code).toBe(0)
 })
 
@@ -79,7 +79,7 @@ it('settles a run in doubt by its old plan, says so, and names the apply', async
   expect(code).toBe(17)
   edit('site.yml')
   const resumed = await site.type(/runbook resume \S+ --assume \S+=done/.exec(text)?.[0] ?? '')
-  expect(resumed.text).toContain('this run goes on with its old plan')
+  expect(resumed.text).toContain('this run continues with its original plan')
   expect(resumed).toMatchObject({ code: 0, next: [APPLY] })
 })
 

@@ -12,8 +12,8 @@ const ADVICE =
 export const undeliveredPage: RulePage = {
   code: 'RB0638',
   severity: 'error',
-  title: 'This network does not let the shared address move between hosts',
-  why: "Cloud networks deliver packets by their own tables and ignore the announcement with which a balancer takes over an address. So apply connects to the address from each other balancer when it sets keepalived up, and every later plan does so again. Before that, only the machine's maker gives a hint: AWS, Azure and Google Cloud are refused, and providers where it depends on the network get a warning.",
+  title: 'This network does not let the shared IP address move between hosts',
+  why: "Cloud networks usually ignore the announcement with which a standby load balancer takes over the shared IP address. apply tests this when it sets up keepalived, and every later plan tests it again, by connecting to the address from the other load balancers. Before the first test, runbook goes by the machine's vendor: it refuses AWS, Azure and Google Cloud, and warns about providers where it depends on the network.",
   fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
   acceptable: true,
   sources: [
@@ -110,7 +110,7 @@ export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): r
       return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
     const provider = MAY_NOT_MOVE.exec(machine)?.[0]
     const hint = isRouted
-      ? `${host} reaches ${ip} through a gateway, which may not hear who announces the address`
+      ? `${host} reaches ${ip} through a gateway, which may not notice when the address moves to another balancer`
       : provider && `${host} is a machine of ${provider}, whose network may not let ${ip} move`
     return hint ? report('warning', `${hint}; apply tries the address from another balancer`) : []
   })

@@ -17,21 +17,21 @@ export const addressFindingPages: readonly RulePage[] = [
   {
     code: 'RB0634',
     severity: 'error',
-    title: "The shared address is not in the balancers' network",
-    why: 'Machines look for the owner of an IP address only within the network of that address, so traffic would never reach the balancers.',
+    title: "The shared IP address is outside the load balancers' subnet",
+    why: "Traffic for an IP address is only delivered within that address's subnet, so it would never reach the load balancers.",
     fix: 'Take a free address of the network that all balancers are in. If the network is right and only routed there, name the `interface`.',
   },
   {
     code: 'RB0635',
     severity: 'error',
-    title: 'The shared address is in use',
-    why: 'Another machine answers for the address, or a balancer has it as a static address. With two owners, connections reach either one at random.',
+    title: "The load balancers' shared IP address is already in use",
+    why: 'Another machine already uses the shared IP address, or a load balancer has it as a static address. Connections would reach one of the two machines at random.',
     fix: 'Choose a free address, or remove this one from the machine that has it.',
   },
   {
     code: 'RB0636',
     severity: 'error',
-    title: 'Another virtual router has the same number',
+    title: 'The VRRP router ID is already used by other machines on the network',
     why: 'VRRP, the failover protocol of keepalived, needs a unique router ID from 1 to 255 in each network. Other machines already use the ID that this address would get.',
     fix: 'Set `loadBalancer.address.routerId` to a free number.',
   },
@@ -47,16 +47,16 @@ export const addressFindingPages: readonly RulePage[] = [
   {
     code: 'RB0639',
     severity: 'error',
-    title: 'A former balancer would take the shared address',
-    why: 'A host that was removed from the balancers still runs keepalived. Once it gets no heartbeats from the others, it assumes that they have failed and claims the address too.',
+    title: 'A host that is no longer a load balancer could still claim the shared IP address',
+    why: 'A host that was removed from the load balancers still runs keepalived. When it stops getting heartbeats, it assumes that the other load balancers have failed, and claims the shared IP address too.',
     fix: '`runbook apply FILE --prune` takes keepalived away there first. If the host is gone for good, accept the finding.',
     acceptable: true,
   },
   {
     code: 'RB0640',
     severity: 'warning',
-    title: 'A name does not lead to the shared address',
-    why: 'Clients that use the name reach one balancer only, or none, and are cut off when that one fails. A balancer was asked; clients may have another DNS server.',
+    title: "A DNS name does not resolve to the load balancers' shared IP address",
+    why: 'Clients that use this DNS name reach at most one load balancer, so they get no failover. The name was resolved on a load balancer; clients may use a different DNS server.',
     fix: 'Let the name lead to the shared address in DNS.',
     acceptable: true,
   },
@@ -89,7 +89,7 @@ export function addressFindings(topology: Topology, facts: Facts): readonly Find
             report(
               'RB0634',
               `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`,
-              "take a free address of the balancers' network, or name the 'interface'",
+              "choose a free address in the balancers' network, or set 'interface'",
             ),
           ]
         : []),
@@ -107,7 +107,7 @@ export function addressFindings(topology: Topology, facts: Facts): readonly Find
             report(
               'RB0635',
               `${host} has ${address.ip} as a static address, so keepalived could not move it`,
-              `take it away from the configuration of the network on ${host}, or take a free address`,
+              `remove the address from the network configuration of ${host}, or choose a free address`,
             ),
           ]
         : []),
@@ -147,7 +147,7 @@ function findFormerBalancers(topology: Topology, spec: SharedAddressSpec, facts:
       find(
         'RB0639',
         path,
-        `${host} has shared ${spec.address.ip} and is no balancer any more: it would take the address too`,
+        `${host} is no longer a balancer, but is still set up for ${spec.address.ip}: it would claim the address too`,
         topology.hosts[host]
           ? 'apply with --prune, which stops keepalived there first'
           : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639',
@@ -165,8 +165,8 @@ function findMisdirectedNames(spec: SharedAddressSpec, facts: Facts): readonly F
       find(
         'RB0640',
         ['loadBalancer', product, 'name'],
-        `${name} leads to ${ips?.join(', ') ?? 'nothing'} and not to the shared address ${address.ip}`,
-        `let it lead to ${address.ip} in DNS`,
+        `${name} resolves to ${ips?.join(', ') ?? 'nothing'}, not to the shared address ${address.ip}`,
+        `point the name to ${address.ip} in DNS`,
       ),
     ]
   })
@@ -181,8 +181,8 @@ function findUnknownPeerAddresses({ address }: SharedAddressSpec, facts: Facts):
       find(
         'RB0634',
         path,
-        `could not tell the IP address of ${host}, to which the other balancers have to speak`,
-        'see that the host answers, or write its IP address under `hosts`',
+        `could not determine the IP address of ${host}, which the other balancers need for their heartbeats`,
+        'make sure that the host is reachable, or give its IP address under `hosts`',
       ),
     )
 }

@@ -8,14 +8,14 @@ export const addressRulePages: readonly RulePage[] = [
   {
     code: 'RB0631',
     severity: 'error',
-    title: 'The shared address is invalid or belongs to a host',
-    why: 'The shared address moves between the balancers, so it must be a separate IP address. A host that has it as its own would keep answering for it.',
+    title: 'The shared IP address is invalid or already belongs to a host',
+    why: "The shared IP address moves between the load balancers on failover, so it must not be any host's own address. That host would keep answering for it.",
     fix: "Take a free IP address of the balancers' network.",
   },
   {
     code: 'RB0632',
     severity: 'warning',
-    title: 'Only one balancer has the shared address',
+    title: 'A shared IP address is configured, but there is only one load balancer',
     why: 'No other host can take over the shared address when the only balancer fails.',
     fix: 'Name a second host under `loadBalancer.hosts`.',
     acceptable: true,
@@ -23,8 +23,8 @@ export const addressRulePages: readonly RulePage[] = [
   {
     code: 'RB0633',
     severity: 'warning',
-    title: 'A balancer does not listen on the shared address',
-    why: '`bind` names another address, so connections to the shared one are refused.',
+    title: 'The load balancer does not listen on the shared IP address',
+    why: '`bind` makes the load balancer listen on a different address, so connections to the shared IP address are refused.',
     fix: 'Delete `bind`, or write the shared address there.',
     acceptable: true,
   },
@@ -55,7 +55,7 @@ export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly 
             'RB0631',
             path,
             `${address.ip} is the address of '${owner.name}' itself`,
-            "take a free address of the balancers' network",
+            "choose a free address in the balancers' network",
           ),
         ]
       : []),
@@ -64,7 +64,7 @@ export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly 
           find(
             'RB0632',
             path,
-            `only '${address.members[0]?.host ?? ''}' can have ${address.ip}: if it is lost, nobody takes it over`,
+            `'${address.members[0]?.host ?? ''}' is the only balancer: if it fails, no other host takes over ${address.ip}`,
             "name a second host under 'hosts'",
           ),
         ]

@@ -132,7 +132,7 @@ function isModifying({ method }: S3Request): boolean {
 }
 
 export function createS3Error(failure: string, reason: string, mayBeDone = false): StoreError {
-  const help = 'look at endpoint, bucket and keys in the playbook, then resume or run it again'
+  const help = 'check endpoint, bucket and keys in the playbook, then resume or run the command again'
   return new StoreError(`${failure}: ${reason}`, help, mayBeDone)
 }
 
