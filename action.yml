@@ -4,8 +4,13 @@ inputs:
   playbook:
     description: The playbook
     required: true
+  after:
+    description: >-
+      The commit whose playbook the hosts are assumed to match. 'base': the base of the pull request; 'nothing': bare hosts.
+      Ignored with snapshot or live
+    default: base
   snapshot:
-    description: What inspect saw earlier; without it and without live, the plan is for bare hosts
+    description: A file from runbook inspect, to plan from the state that it saved
     default: ''
   live:
     description: "'true' asks the hosts (needs SSH and the secrets that questions need); never for forks"
@@ -38,13 +43,33 @@ runs:
         PLAYBOOK: ${{ inputs.playbook }}
         SNAPSHOT: ${{ inputs.snapshot }}
         LIVE: ${{ inputs.live }}
+        AFTER: ${{ inputs.after }}
+        EVENT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: |
         set -euo pipefail
+        runbook() { ${RUNBOOK_COMMAND:-node "$GITHUB_ACTION_PATH/dist/main.cjs"} "$@"; }
         plan="${RUNNER_TEMP}/plan.json"
+        base=${AFTER:-nothing}
+        if [ "$base" = base ]; then
+          base=${EVENT_BASE:-nothing}
+          # The event's base can be older than the commit that GitHub merged the pull request into for this job.
+          if [[ ${GITHUB_REF:-} == refs/pull/*/merge && $base != nothing && $(git rev-parse HEAD) == "$GITHUB_SHA" ]]; then
+            base=$(git cat-file commit HEAD | sed -n '2s/^parent //p')
+          fi
+        fi
         how=(--offline)
-        if [ -n "$SNAPSHOT" ]; then how=(--offline --from "$SNAPSHOT"); fi
-        if [ "$LIVE" = true ]; then how=(); fi
-        ${RUNBOOK_COMMAND:-node "$GITHUB_ACTION_PATH/dist/main.cjs"} plan "$PLAYBOOK" ${how[@]+"${how[@]}"} --out "$plan" --format sarif > "${RUNNER_TEMP}/runbook.sarif" || code=$?
+        if [ "$LIVE" = true ]; then how=()
+        elif [ -n "$SNAPSHOT" ]; then how+=(--from "$SNAPSHOT")
+        elif [ "$base" != nothing ]; then
+          git cat-file -e "$base^{commit}" 2>/dev/null || { git fetch --quiet --depth=1 origin "$base"; base=FETCH_HEAD; }
+          # The base's files, and those that the job has added to the checkout.
+          rm -rf .runbook/base && mkdir -p .runbook/base
+          git ls-files -z --others --exclude=.runbook --exclude=node_modules | tar -c --null -T - | tar -x -C .runbook/base
+          git archive "$base" | tar -x -C .runbook/base
+          if runbook validate ".runbook/base/$PLAYBOOK" > /dev/null 2>&1; then how+=(--after ".runbook/base/$PLAYBOOK")
+          else echo "::warning title=runbook::The base has no valid playbook at this path, so the plan is for bare hosts."; fi
+        fi
+        runbook plan "$PLAYBOOK" ${how[@]+"${how[@]}"} --out "$plan" --format sarif > "${RUNNER_TEMP}/runbook.sarif" || code=$?
         # A plan that a rule refuses (12) is shown like any other, and fails at the check: else the last one's comment would stand.
         if [ "${code:-0}" != 0 ] && [ "${code:-0}" != 12 ]; then exit "$code"; fi
         echo "plan=$plan" >> "$GITHUB_OUTPUT"

@@ -1,14 +1,31 @@
-# Plans a runbook in merge requests: one note kept up to date, and the widget. Changes nothing on any host.
-# include it, and set RUNBOOK_PLAYBOOK, (masked) GITLAB_TOKEN with the scope api, and RUNBOOK_COMMAND: how to start your build of
-# runbook, such as `node /opt/runbook/dist/main.cjs` in an image of your own.
+# Plans a runbook in merge requests, and can apply it after the merge. Include it, and set:
+#   RUNBOOK_PLAYBOOK  the playbook
+#   GITLAB_TOKEN      (masked) a token with the scope api
+#   RUNBOOK_COMMAND   how to start your build of runbook, such as `node /opt/runbook/dist/main.cjs` in an image of your own
+#   RUNBOOK_RUNNER    the tag of a runner that reaches the hosts. Without it, no host is asked or changed.
+#                     With it, approvals.yml must be beside the playbook (docs/approvals.md).
+
+# Compares the playbook with that of the target branch. Asks no host.
 runbook plan:
   image: node:22
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   script:
-    - runbook() { ${RUNBOOK_COMMAND:?must say how to start your build of runbook} "$@"; }
+    - &runbook runbook() { ${RUNBOOK_COMMAND:?must say how to start your build of runbook} "$@"; }
+    - |
+      set --
+      base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-${CI_MERGE_REQUEST_DIFF_BASE_SHA:-${CI_MERGE_REQUEST_TARGET_BRANCH_NAME:-}}}
+      if [ -n "$base" ]; then
+        git cat-file -e "$base^{commit}" 2>/dev/null || { git fetch --quiet --depth=1 origin "$base"; base=FETCH_HEAD; }
+        # The target branch's files, and those that the job has added to the checkout.
+        rm -rf .runbook/base && mkdir -p .runbook/base
+        git ls-files -z --others --exclude=.runbook --exclude=node_modules | tar -c --null -T - | tar -x -C .runbook/base
+        git archive "$base" | tar -x -C .runbook/base
+        if runbook validate ".runbook/base/$RUNBOOK_PLAYBOOK" > /dev/null 2>&1; then set -- --after ".runbook/base/$RUNBOOK_PLAYBOOK"
+        else echo "The target branch has no valid $RUNBOOK_PLAYBOOK, so the plan is for bare hosts."; fi
+      fi
     # A plan that a rule refuses (12) is shown like any other, and fails at the check: else the last one's note would stand.
-    - runbook plan "$RUNBOOK_PLAYBOOK" --offline --out plan.json --format gitlab > widget.json || [ $? = 12 ]
+    - runbook plan "$RUNBOOK_PLAYBOOK" --offline "$@" --out plan.json --format gitlab > widget.json || [ $? = 12 ]
     - runbook show plan.json --format junit > junit.xml
     - runbook ci comment plan.json
     - runbook ci check plan.json
@@ -18,3 +35,40 @@ runbook plan:
     reports:
       terraform: widget.json
       junit: junit.xml
+
+# Replaces the note with the plan for the real hosts: the one that reviewers approve.
+# This job runs the branch's pipeline and the playbook's own checks with access to the hosts. Unless everybody who can push
+# a branch may have that access, protect its environment.
+runbook review:
+  needs: [{ job: runbook plan, artifacts: false }]
+  tags: [$RUNBOOK_RUNNER]
+  environment: { name: production-plan, action: prepare }
+  rules:
+    - if: $RUNBOOK_RUNNER && $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
+  script:
+    - *runbook
+    - runbook plan "$RUNBOOK_PLAYBOOK" --out plan.json || [ $? = 12 ]
+    - runbook ci comment plan.json
+    - runbook ci check plan.json
+  artifacts:
+    when: always
+    paths: [plan.json]
+
+# If approvals are missing, sign the artifact with `runbook approve`, and run a new pipeline with the variable
+# RUNBOOK_SIGNATURES set to the content of plan.json.approvals.json.
+runbook apply:
+  tags: [$RUNBOOK_RUNNER]
+  environment: production
+  resource_group: runbook-production
+  variables: { GIT_DEPTH: 0 }
+  rules:
+    - if: $RUNBOOK_RUNNER && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  script:
+    - *runbook
+    - git fetch --quiet origin "+refs/heads/$CI_DEFAULT_BRANCH:refs/remotes/origin/$CI_DEFAULT_BRANCH"
+    - runbook plan "$RUNBOOK_PLAYBOOK" --out plan.json
+    - if [ -n "${RUNBOOK_SIGNATURES:-}" ]; then printf '%s\n' "$RUNBOOK_SIGNATURES" > plan.json.approvals.json; fi
+    - runbook apply plan.json --yes --no-input --approvals-from "origin/$CI_DEFAULT_BRANCH"
+  artifacts:
+    when: on_failure
+    paths: [plan.json]

@@ -3,12 +3,8 @@ import { isAbsolute, join, relative, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readSavedPlan } from '../plan/saved.ts'
 import type { HostLease } from '../run/leaseState.ts'
-import {
-  approvalsPath,
-  requireSignatures,
-  RULES_FILE,
-  readApprovalRules,
-} from '../workflow/review/approvals.ts'
+import { readApprovalRules, RULES_FILE } from '../workflow/review/approvalRules.ts'
+import { approvalsPath, countApprovals, describeUnapprovedPlan } from '../workflow/review/approvals.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { Approval, StageResult, ChangeStages, ChangeRequest } from './change.ts'
@@ -68,7 +64,7 @@ export function createChangeStages(io: Io, rulesFrom: string): ChangeStages {
     },
     missing(id, request, plan, received) {
       const path = write(id, plan, received)
-      return Promise.resolve(checkApprovals(request.file, path, plan, rulesFrom, io))
+      return Promise.resolve(checkApprovals(request, path, plan, rulesFrom, io))
     },
     async apply(id, request, plan, received) {
       const path = write(id, plan, received)
@@ -94,7 +90,7 @@ export function ensureWorkflowFolder(kind: 'changes' | 'schedules', id: string, 
 }
 
 function checkApprovals(
-  file: string,
+  { file, by }: ChangeRequest,
   path: string,
   plan: string,
   rulesFrom: string,
@@ -105,10 +101,13 @@ function checkApprovals(
     if (rules === undefined)
       return {
         code: exits.invalid,
-        said: `nobody can approve a plan: ${rulesFrom} has no ${RULES_FILE} beside ${file} (docs/plans.md shows one)`,
+        said: `nobody can approve a plan: ${rulesFrom} has no ${RULES_FILE} beside ${file} (docs/approvals.md shows one)`,
       }
-    requireSignatures(rules, path, readSavedPlan(plan), io)
-    return null
+    const saved = readSavedPlan(plan)
+    const { unmet } = countApprovals(rules, path, saved, io, { requesters: [by] })
+    return unmet.length === 0
+      ? null
+      : { code: exits.unanswered, said: `${describeUnapprovedPlan(saved, unmet)}\n` }
   } catch (error) {
     return quitToResult(error)
   }

@@ -6,6 +6,14 @@ import {
   requireEnvVars,
   filterObjects,
   getStringField,
+  type Account,
+  type Call,
+  findHeadAt,
+  getField,
+  getTimeField,
+  type JsonObject,
+  type PullRequest,
+  readAccount,
 } from './forge.ts'
 
 const VERSION = 'api-version=7.1'
@@ -17,55 +25,53 @@ export function createAzureForge(job: CiJob): Forge {
     SYSTEM_COLLECTIONURI: collection,
     SYSTEM_TEAMPROJECT: project,
     BUILD_REPOSITORY_ID: repository,
-    SYSTEM_PULLREQUEST_PULLREQUESTID: number,
     SYSTEM_ACCESSTOKEN: token,
   } = requireEnvVars(env, [
     'SYSTEM_COLLECTIONURI',
     'SYSTEM_TEAMPROJECT',
     'BUILD_REPOSITORY_ID',
-    'SYSTEM_PULLREQUEST_PULLREQUESTID',
     'SYSTEM_ACCESSTOKEN',
   ])
-  const pull = `${collection.replace(/\/$/, '')}/${encodeURIComponent(project)}/_apis/git/repositories/${repository}/pullRequests/${number}`
+  const pulls = `${collection.replace(/\/$/, '')}/${encodeURIComponent(project)}/_apis/git/repositories/${repository}/pullRequests`
+  const pull = (
+    number = requireEnvVars(env, ['SYSTEM_PULLREQUEST_PULLREQUESTID']).SYSTEM_PULLREQUEST_PULLREQUESTID,
+  ): string => `${pulls}/${number}`
   const call = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
   const account = `${collection.replace(/\/$/, '')}/_apis/connectionData`
-  const isOurs = createAuthorCheck(
-    call,
-    account,
-    'id',
-    answer => filterObjects([answer])[0]?.['authenticatedUser'],
-  )
+  const isOurs = createAuthorCheck(call, account, 'id', answer => getField(answer, 'authenticatedUser'))
   return {
     name: 'azure',
     commentBudget: 140_000,
     html: true,
-    async find(marker) {
-      const answer = (await call('GET', `${pull}/threads?${VERSION}`)) as { readonly value?: unknown } | null
-      for (const thread of filterObjects(answer?.value)) {
+    async find(marker, pullNumber) {
+      for (const thread of await readList(call, `${pull(pullNumber)}/threads?${VERSION}`)) {
         const first = filterObjects(thread['comments'])[0]
         if (thread['isDeleted'] === true || !getStringField(first, 'content').startsWith(marker)) continue
         if (!(await isOurs(first?.['author'], true))) continue
         return {
           id: `${getStringField(thread, 'id')}/comments/${getStringField(first, 'id')}`,
           body: getStringField(first, 'content'),
+          // A "like" changes lastUpdatedDate too, so prefer the other field.
+          editedMs: getTimeField(first, 'lastContentUpdatedDate') || getTimeField(first, 'lastUpdatedDate'),
         }
       }
       return undefined
     },
+    findPullRequest: (commit, branch) => findPullRequest(pulls, call, commit, branch),
     async create(body) {
-      await call('POST', `${pull}/threads?${VERSION}`, {
+      await call('POST', `${pull()}/threads?${VERSION}`, {
         comments: [{ parentCommentId: 0, content: body, commentType: 1 }],
         // Create the thread as closed (4), so that it does not block the merge.
         status: 4,
       })
     },
     async update({ id }, body) {
-      await call('PATCH', `${pull}/threads/${id}?${VERSION}`, { content: body })
+      await call('PATCH', `${pull()}/threads/${id}?${VERSION}`, { content: body })
     },
     async check({ name, state, title }) {
       await call(
         'POST',
-        `${pull}/statuses?${VERSION}`,
+        `${pull()}/statuses?${VERSION}`,
         {
           state: state === 'failure' ? 'failed' : 'succeeded',
           description: title,
@@ -75,4 +81,78 @@ export function createAzureForge(job: CiJob): Forge {
       )
     },
   }
+}
+
+async function readList(call: Call, url: string): Promise<readonly JsonObject[]> {
+  return filterObjects(getField(await call('GET', url), 'value'))
+}
+
+/** Number of newest pull requests among which a commit is looked for. */
+const RECENT_PULL_REQUESTS = 500
+/** The vote 10 means "approved", and 5 "approved with suggestions". */
+const LOWEST_APPROVING_VOTE = 5
+/** The identity with which Azure DevOps itself writes comments. */
+const SERVICE_IDENTITY = '00000002-0000-8888-8000-000000000000'
+
+/**
+ * A vote names neither time nor commit. The time comes from the system thread that records the vote, and the commit from
+ * the iteration of that time.
+ * @see https://learn.microsoft.com/en-us/rest/api/azure/devops/git/pull-request-threads/list
+ * @see https://learn.microsoft.com/en-us/rest/api/azure/devops/git/pull-request-iterations/list
+ */
+async function findPullRequest(
+  pulls: string,
+  call: Call,
+  commit: string,
+  branch: string,
+): Promise<PullRequest | undefined> {
+  const criteria = `searchCriteria.status=all&searchCriteria.targetRefName=${encodeURIComponent(`refs/heads/${branch}`)}`
+  const pull = (await readList(call, `${pulls}?${criteria}&$top=${RECENT_PULL_REQUESTS}&${VERSION}`)).find(
+    candidate =>
+      candidate['status'] === 'completed'
+        ? getField(candidate, 'lastMergeCommit', 'commitId') === commit
+        : candidate['status'] === 'active' &&
+          getField(candidate, 'lastMergeSourceCommit', 'commitId') === commit,
+  )
+  if (pull === undefined) return undefined
+  const number = getStringField(pull, 'pullRequestId')
+  const threads = await readList(call, `${pulls}/${number}/threads?${VERSION}`)
+  const pushes = (await readList(call, `${pulls}/${number}/iterations?${VERSION}`)).map(iteration => ({
+    atMs: getTimeField(iteration, 'createdDate'),
+    commit: getStringField(iteration, 'sourceRefCommit', 'commitId'),
+  }))
+  return {
+    number,
+    author: readIdentity(pull['createdBy']),
+    head: getStringField(pull, 'lastMergeSourceCommit', 'commitId'),
+    base: getStringField(pull, 'lastMergeTargetCommit', 'commitId'),
+    reviews: filterObjects(pull['reviewers'])
+      .filter(reviewer => Number(reviewer['vote']) >= LOWEST_APPROVING_VOTE)
+      .map(reviewer => {
+        const times = threads
+          .filter(thread => isVoteOf(thread, getStringField(reviewer, 'id')))
+          .map(thread => getTimeField(thread, 'publishedDate'))
+        const atMs = times.length === 0 ? NaN : Math.max(...times)
+        return { by: readIdentity(reviewer), atMs, commit: findHeadAt(pushes, atMs) }
+      }),
+  }
+}
+
+function isVoteOf(thread: JsonObject, reviewerId: string): boolean {
+  const property = (name: string): string => getStringField(thread, 'properties', name, '$value')
+  const voter =
+    property('CodeReviewVotedByTfId') ||
+    getStringField(thread, 'identities', property('CodeReviewVotedByIdentity'), 'id')
+  // Anybody can post a thread with these properties, but not in the name of the service or of the voter.
+  const writer = filterObjects(thread['comments'])[0]?.['author']
+  const isGenuine =
+    getField(writer, 'isContainer') === true ||
+    [SERVICE_IDENTITY, voter].includes(getStringField(writer, 'id'))
+  return property('CodeReviewThreadType') === 'VoteUpdate' && voter === reviewerId && isGenuine
+}
+
+/** The subject descriptor of a build service starts with 'svc.', and that of a service principal with 'aadsp.'. */
+function readIdentity(identity: unknown): Account {
+  const isService = /^(svc|aadsp)\./.test(getStringField(identity, 'descriptor'))
+  return readAccount(identity, ['uniqueName', 'id'], getField(identity, 'isContainer') !== true && !isService)
 }

@@ -4,7 +4,17 @@ import {
   type Forge,
   toUniqueIdentifier,
   type CiJob,
-  MAX_COMMENT_PAGES,
+  type Account,
+  type Call,
+  collect,
+  findHeadAt,
+  getField,
+  getTimeField,
+  isSameCommit,
+  type JsonObject,
+  type PullRequest,
+  readAccount,
+  readPages,
   requireEnvVars,
   filterObjects,
   getStringField,
@@ -20,31 +30,23 @@ export function createBitbucketForge(job: CiJob): Forge {
   } = requireEnvVars(env, ['BITBUCKET_WORKSPACE', 'BITBUCKET_REPO_SLUG', 'BITBUCKET_TOKEN'])
   const api = env['BITBUCKET_API_URL'] ?? 'https://api.bitbucket.org/2.0'
   const base = `${api}/repositories/${workspace}/${slug}`
-  const comments = (): string =>
-    `${base}/pullrequests/${requireEnvVars(env, ['BITBUCKET_PR_ID']).BITBUCKET_PR_ID}/comments`
+  const comments = (number = requireEnvVars(env, ['BITBUCKET_PR_ID']).BITBUCKET_PR_ID): string =>
+    `${base}/pullrequests/${number}/comments`
   const call = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
   const isOurs = createAuthorCheck(call, `${api}/user`, 'uuid')
   return {
     name: 'bitbucket',
     commentBudget: 30_000,
     html: false,
-    async find(marker) {
-      let url: string | undefined = `${comments()}?pagelen=100`
-      for (let page = 1; url !== undefined && page <= MAX_COMMENT_PAGES; page++) {
-        const answer = (await call('GET', url)) as {
-          readonly values?: unknown
-          readonly next?: unknown
-        } | null
-        for (const comment of filterObjects(answer?.values)) {
-          const body = getStringField(getCommentContent(comment), 'raw')
-          if (body.startsWith(marker) && (await isOurs(comment['user'], true)))
-            return { id: getStringField(comment, 'id'), body }
-        }
-        // Only follow links within the repository's API, so that the token is not sent elsewhere.
-        url = typeof answer?.next === 'string' && answer.next.startsWith(`${base}/`) ? answer.next : undefined
+    async find(marker, pullNumber) {
+      for await (const comment of readLinkedPages(call, `${comments(pullNumber)}?pagelen=100`)) {
+        const body = getStringField(comment, 'content', 'raw')
+        if (body.startsWith(marker) && comment['deleted'] !== true && (await isOurs(comment['user'], true)))
+          return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_on') }
       }
       return undefined
     },
+    findPullRequest: (commit, branch) => findPullRequest(base, call, commit, branch),
     async create(body) {
       await call('POST', comments(), { content: { raw: body } })
     },
@@ -71,8 +73,72 @@ export function createBitbucketForge(job: CiJob): Forge {
   }
 }
 
-function getCommentContent(comment: {
-  readonly [key: string]: unknown
-}): { readonly [key: string]: unknown } | undefined {
-  return filterObjects([comment['content']])[0]
+/** Yields the items of a list whose pages link to the next one. */
+function readLinkedPages(call: Call, firstUrl: string): AsyncGenerator<JsonObject, void> {
+  let query = new URL(firstUrl).search
+  return readPages(async () => {
+    if (query === '') return []
+    const answer = await call('GET', new URL(query, firstUrl).href)
+    // Take only the query of the link, so that the token is not sent elsewhere.
+    const next = getStringField(answer, 'next')
+    query = URL.canParse(next) ? new URL(next).search : ''
+    return getField(answer, 'values')
+  })
+}
+
+/** Number of recently updated pull requests among which a commit is looked for. */
+const RECENT_PULL_REQUESTS = 50
+
+/**
+ * Searches the recent pull requests, because the endpoint that lists those of a commit needs an add-on. An approval names
+ * no commit, so the commit comes from the activity log.
+ * @see https://developer.atlassian.com/cloud/bitbucket/rest/api-group-pullrequests/
+ */
+async function findPullRequest(
+  base: string,
+  call: Call,
+  commit: string,
+  branch: string,
+): Promise<PullRequest | undefined> {
+  const findRecent = async (state: string, ...hashPath: readonly string[]) => {
+    const url = `${base}/pullrequests?state=${state}&sort=-updated_on&pagelen=${RECENT_PULL_REQUESTS}`
+    return filterObjects(getField(await call('GET', url), 'values')).find(
+      candidate =>
+        getField(candidate, 'destination', 'branch', 'name') === branch &&
+        isSameCommit(getStringField(candidate, ...hashPath), commit),
+    )
+  }
+  const listed =
+    (await findRecent('MERGED', 'merge_commit', 'hash')) ??
+    (await findRecent('OPEN', 'source', 'commit', 'hash'))
+  if (listed === undefined) return undefined
+  const number = getStringField(listed, 'id')
+  // Lists leave the participants out.
+  const pull = await call('GET', `${base}/pullrequests/${number}`)
+  const activity = await collect(readLinkedPages(call, `${base}/pullrequests/${number}/activity?pagelen=50`))
+  const pushes = activity.map(({ update }) => ({
+    atMs: getTimeField(update, 'date'),
+    commit: getStringField(update, 'source', 'commit', 'hash'),
+  }))
+  return {
+    number,
+    author: readUser(getField(pull, 'author')),
+    head: getStringField(pull, 'source', 'commit', 'hash'),
+    base: getStringField(pull, 'destination', 'commit', 'hash'),
+    reviews: filterObjects(getField(pull, 'participants'))
+      .filter(participant => participant['approved'] === true)
+      .map(({ user }) => {
+        // The log lists the newest entry first.
+        const entry = activity.find(
+          ({ approval }) => getField(approval, 'user', 'uuid') === getField(user, 'uuid'),
+        )
+        const atMs = getTimeField(entry, 'approval', 'date')
+        return { by: readUser(user), atMs, commit: findHeadAt(pushes, atMs) }
+      }),
+  }
+}
+
+/** Leaves the nickname out, because anybody can choose the nickname of somebody else. */
+function readUser(user: unknown): Account {
+  return readAccount(user, ['account_id', 'uuid'], getField(user, 'type') === 'user')
 }

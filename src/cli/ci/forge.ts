@@ -2,13 +2,44 @@ import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/world.ts'
 import { createProxyFetch } from '../../workflow/reach/http/proxy.ts'
 import { sendWithRetries } from '../../workflow/reach/http/retry.ts'
+import type { AccountName } from '../../workflow/review/approvalRules.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
 /** A pull request comment that runbook posted earlier. */
 export interface ExistingComment {
   readonly id: string
   readonly body: string
+  /** Time of the last edit, by the forge's clock. NaN if the forge does not tell. */
+  readonly editedMs: number
 }
+
+export interface Account {
+  /** Names and ids by which approvals.yml may name the account. The first is shown in messages. */
+  readonly names: readonly AccountName[]
+  /** False for bots, apps and groups. */
+  readonly isPerson: boolean
+}
+
+/** An approval that its reviewer has not withdrawn and that nobody has dismissed. */
+export interface Review {
+  readonly by: Account
+  /** Time of the approval, by the forge's clock. NaN if the forge does not tell. */
+  readonly atMs: number
+  /** The head of the pull request at that time. Empty if the forge does not tell. */
+  readonly commit: string
+}
+
+export interface PullRequest {
+  readonly number: string
+  readonly author: Account
+  /** The last commit that was pushed. */
+  readonly head: string
+  /** A commit of the target branch that contains nothing of the pull request. */
+  readonly base: string
+  readonly reviews: readonly Review[]
+}
+
+export type JsonObject = { readonly [key: string]: unknown }
 
 /** Result of a CI check, as reported to the code hosting service. */
 export interface CheckResult {
@@ -34,7 +65,10 @@ export interface Forge {
   readonly html: boolean
   /** Escapes text that the service would otherwise run as a command. */
   written?(text: string): string
-  find(marker: string): Promise<ExistingComment | undefined>
+  /** Finds runbook's comment in the given pull request, by default in that of the job. */
+  find(marker: string, pullNumber?: string): Promise<ExistingComment | undefined>
+  /** Finds the pull request into `branch` that was merged as `commit`, or that is open with `commit` as its head. */
+  findPullRequest?(commit: string, branch: string): Promise<PullRequest | undefined>
   create(body: string): Promise<void>
   update(found: ExistingComment, body: string): Promise<void>
   check(verdict: CheckResult): Promise<void>
@@ -65,8 +99,8 @@ export class Unanswered extends Quit {}
 const TIMEOUT_MS = 30_000
 /** Total retry wait. Must exceed the one minute that GitHub asks rate-limited clients to wait. */
 const WAIT_MS = 150_000
-/** Maximum number of comment pages to search. */
-export const MAX_COMMENT_PAGES = 30
+/** Maximum number of pages to read of one list. */
+const MAX_PAGES = 50
 
 /** Creates a JSON API client with retries. Error messages include the request and response, but never the token. */
 export function createApiClient({ env, clock }: CiJob, headers: { readonly [name: string]: string }): Call {
@@ -126,7 +160,7 @@ export function createAuthorCheck(
 ): (author: unknown, isUnknownOurs: boolean) => Promise<boolean> {
   let lookup: Promise<string> | undefined
   return async (author, isUnknownOurs) => {
-    const nameOf = (account: unknown): string => getStringField(filterObjects([account])[0], key)
+    const nameOf = (account: unknown): string => getStringField(account, key)
     // Some services do not let job tokens look up their own account.
     lookup ??= call('GET', url).then(
       answer => nameOf(ownAccount(answer)),
@@ -135,6 +169,41 @@ export function createAuthorCheck(
     const ownName = await lookup
     return ownName === '' ? isUnknownOurs : nameOf(author) === ownName
   }
+}
+
+/** Yields the items of a list whose pages are numbered from 1. @throws Quit if the list is too long to read */
+export async function* readPages(
+  readPage: (page: number) => Promise<unknown>,
+): AsyncGenerator<JsonObject, void> {
+  for (let page = 1; page <= MAX_PAGES; page++) {
+    const items = filterObjects(await readPage(page))
+    if (items.length === 0) return
+    yield* items
+  }
+  // An unread page might withdraw an approval.
+  throw new Quit(
+    'refused',
+    `a list of the forge has more than ${MAX_PAGES} pages and was not read to its end`,
+  )
+}
+
+export async function collect<Item>(items: AsyncIterable<Item>): Promise<readonly Item[]> {
+  const all: Item[] = []
+  for await (const item of items) all.push(item)
+  return all
+}
+
+/** Returns the commit of the last push before a time, for forges whose approvals do not name a commit. */
+export function findHeadAt(
+  pushes: readonly { readonly atMs: number; readonly commit: string }[],
+  timeMs: number,
+): string {
+  return pushes.filter(({ atMs }) => atMs <= timeMs).sort((a, b) => b.atMs - a.atMs)[0]?.commit ?? ''
+}
+
+/** Compares two hashes, either of which may be abbreviated to 12 digits as by Bitbucket. */
+export function isSameCommit(a: string, b: string): boolean {
+  return Math.min(a.length, b.length) >= 12 && (a.startsWith(b) || b.startsWith(a))
 }
 
 /** Formats the root cause of an error, such as a proxy refusing the connection. */
@@ -150,17 +219,33 @@ export function toUniqueIdentifier(name: string, sanitized: string): string {
 }
 
 /** Returns the objects in a JSON array, or an empty list if the value is not an array. */
-export function filterObjects(list: unknown): readonly { readonly [key: string]: unknown }[] {
+export function filterObjects(list: unknown): readonly JsonObject[] {
   if (!Array.isArray(list)) return []
-  return list.filter(
-    (item): item is { readonly [key: string]: unknown } => typeof item === 'object' && item !== null,
-  )
+  return list.filter((item): item is JsonObject => typeof item === 'object' && item !== null)
+}
+
+/** Returns the value at a path of keys in a JSON value, or undefined. */
+export function getField(value: unknown, ...path: readonly string[]): unknown {
+  return path.reduce((parent, key) => filterObjects([parent])[0]?.[key], value)
 }
 
 /** Returns a string or number field as a string, and '' for any other type. */
-export function getStringField(object: { readonly [key: string]: unknown } | undefined, key: string): string {
-  const value = object?.[key]
-  return typeof value === 'string' ? value : typeof value === 'number' ? String(value) : ''
+export function getStringField(value: unknown, ...path: readonly string[]): string {
+  const field = getField(value, ...path)
+  return typeof field === 'string' ? field : typeof field === 'number' ? String(field) : ''
+}
+
+/** Returns a timestamp field in milliseconds, and NaN if it is missing. */
+export function getTimeField(value: unknown, ...path: readonly string[]): number {
+  return Date.parse(getStringField(value, ...path))
+}
+
+/** Reads an account from the given fields of a forge's user object. */
+export function readAccount(user: unknown, nameFields: readonly string[], isPerson: boolean): Account {
+  const names = nameFields
+    .map(field => getField(user, field))
+    .filter(name => typeof name === 'string' || typeof name === 'number')
+  return { names, isPerson }
 }
 
 /** Reads required environment variables. Throws `NotAllowed` if only tokens are missing, and `Quit` otherwise. */

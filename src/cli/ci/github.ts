@@ -6,9 +6,15 @@ import {
   createApiClient,
   type Forge,
   type CiJob,
-  MAX_COMMENT_PAGES,
+  type Account,
+  collect,
+  getField,
+  getTimeField,
+  type JsonObject,
+  type PullRequest,
+  readAccount,
+  readPages,
   requireEnvVars,
-  filterObjects,
   getStringField,
 } from './forge.ts'
 
@@ -33,6 +39,7 @@ export function createGithubForge(job: CiJob): Forge {
     commentBudget: 60_000,
     html: true,
     ...createIssueCommentApi(base, () => requirePullNumber(env), call, 'per_page=100', `${api}/user`),
+    findPullRequest: (commit, branch) => findPullRequest(base, call, commit, branch),
     async check({ name, state, title, summary, annotations }) {
       await call('POST', `${base}/check-runs`, {
         name,
@@ -95,20 +102,14 @@ function createIssueCommentApi(
 ): Pick<Forge, 'find' | 'create' | 'update'> {
   const isOurs = createAuthorCheck(call, account, 'login')
   return {
-    async find(marker) {
-      for (let page = 1; page <= MAX_COMMENT_PAGES; page++) {
-        const list = filterObjects(
-          await call('GET', `${base}/issues/${number()}/comments?${pageSize}&page=${page}`),
-        )
-        for (const comment of list) {
-          if (!getStringField(comment, 'body').startsWith(marker)) continue
-          // GitHub's job token cannot look up its own account, so accept any bot as the author. Gitea has no bot
-          // accounts.
-          const type = getStringField(filterObjects([comment['user']])[0], 'type')
-          if (await isOurs(comment['user'], type !== 'User'))
-            return { id: getStringField(comment, 'id'), body: getStringField(comment, 'body') }
-        }
-        if (list.length === 0) return undefined
+    async find(marker, pullNumber = number()) {
+      const url = `${base}/issues/${pullNumber}/comments?${pageSize}`
+      for await (const comment of readPages(page => call('GET', `${url}&page=${page}`))) {
+        const body = getStringField(comment, 'body')
+        // GitHub's job token cannot look up its own account, so accept any bot as the author. Gitea has no bot accounts.
+        const isBot = getStringField(comment, 'user', 'type') !== 'User'
+        if (body.startsWith(marker) && (await isOurs(comment['user'], isBot)))
+          return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_at') }
       }
       return undefined
     },
@@ -119,6 +120,51 @@ function createIssueCommentApi(
       await call('PATCH', `${base}/issues/comments/${id}`, { body })
     },
   }
+}
+
+/**
+ * @see https://docs.github.com/en/rest/commits/commits#list-pull-requests-associated-with-a-commit
+ * @see https://docs.github.com/en/rest/pulls/reviews#list-reviews-for-a-pull-request
+ */
+async function findPullRequest(
+  base: string,
+  call: Call,
+  commit: string,
+  branch: string,
+): Promise<PullRequest | undefined> {
+  const list = (path: string) =>
+    collect(readPages(page => call('GET', `${base}/${path}?per_page=100&page=${page}`)))
+  const pull = (await list(`commits/${commit}/pulls`)).find(
+    candidate =>
+      getField(candidate, 'base', 'ref') === branch &&
+      (typeof candidate['merged_at'] === 'string'
+        ? candidate['merge_commit_sha'] === commit
+        : candidate['state'] === 'open' && getField(candidate, 'head', 'sha') === commit),
+  )
+  if (pull === undefined) return undefined
+  const number = getStringField(pull, 'number')
+  // Reviews come in chronological order. A later verdict replaces an earlier one; a mere comment does not.
+  const verdicts = new Map<string, JsonObject>()
+  for (const review of await list(`pulls/${number}/reviews`))
+    if (review['state'] !== 'COMMENTED' && review['state'] !== 'PENDING')
+      verdicts.set(getStringField(review, 'user', 'id'), review)
+  return {
+    number,
+    author: readUser(pull['user']),
+    head: getStringField(pull, 'head', 'sha'),
+    base: getStringField(pull, 'base', 'sha'),
+    reviews: [...verdicts.values()]
+      .filter(review => review['state'] === 'APPROVED')
+      .map(review => ({
+        by: readUser(review['user']),
+        atMs: getTimeField(review, 'submitted_at'),
+        commit: getStringField(review, 'commit_id'),
+      })),
+  }
+}
+
+function readUser(user: unknown): Account {
+  return readAccount(user, ['login', 'id'], getField(user, 'type') === 'User')
 }
 
 function requirePullNumber(env: NodeJS.ProcessEnv): string {
@@ -135,14 +181,14 @@ function requirePullNumber(env: NodeJS.ProcessEnv): string {
 
 /** Returns the head commit of the pull request. GITHUB_SHA would be a temporary merge commit. */
 export function getPushedSha(env: NodeJS.ProcessEnv): string | undefined {
-  const sha = getStringField(filterObjects([readPullRequestEvent(env)?.['head']])[0], 'sha')
+  const sha = getStringField(readPullRequestEvent(env), 'head', 'sha')
   return sha === '' ? env['GITHUB_SHA'] : sha
 }
 
 /** True for pull requests from forks or from Dependabot, whose jobs get no secrets. */
 export function isPullFromFork(env: NodeJS.ProcessEnv): boolean {
-  const head = filterObjects([readPullRequestEvent(env)?.['head']])[0]
-  const from = getStringField(filterObjects([head?.['repo']])[0], 'full_name')
+  const head = readPullRequestEvent(env)?.['head']
+  const from = getStringField(head, 'repo', 'full_name')
   return (
     env['GITHUB_ACTOR'] === 'dependabot[bot]' || (head !== undefined && from !== env['GITHUB_REPOSITORY'])
   )
@@ -152,10 +198,10 @@ function requireHeadSha(env: NodeJS.ProcessEnv): string {
   return getPushedSha(env) ?? requireEnvVars(env, ['GITHUB_SHA']).GITHUB_SHA
 }
 
-function readPullRequestEvent(env: NodeJS.ProcessEnv): { readonly [key: string]: unknown } | undefined {
+function readPullRequestEvent(env: NodeJS.ProcessEnv): JsonObject | undefined {
   try {
     const event = JSON.parse(readFileSync(env['GITHUB_EVENT_PATH'] ?? '', 'utf8')) as {
-      readonly pull_request?: { readonly [key: string]: unknown }
+      readonly pull_request?: JsonObject
     }
     return event.pull_request
   } catch {

@@ -3,7 +3,15 @@ import {
   createApiClient,
   type Forge,
   type CiJob,
-  MAX_COMMENT_PAGES,
+  type Account,
+  type Call,
+  collect,
+  findHeadAt,
+  getField,
+  getTimeField,
+  type PullRequest,
+  readAccount,
+  readPages,
   requireEnvVars,
   filterObjects,
   getStringField,
@@ -20,8 +28,8 @@ export function createGitlabForge(job: CiJob): Forge {
   const base = `${api}/projects/${encodeURIComponent(project)}`
   // A fork's pipeline runs in the fork, but the merge request belongs to the target project.
   const target = env['CI_MERGE_REQUEST_PROJECT_ID'] || project
-  const notes = (): string =>
-    `${api}/projects/${encodeURIComponent(target)}/merge_requests/${requireEnvVars(env, ['CI_MERGE_REQUEST_IID']).CI_MERGE_REQUEST_IID}/notes`
+  const notes = (number = requireEnvVars(env, ['CI_MERGE_REQUEST_IID']).CI_MERGE_REQUEST_IID): string =>
+    `${api}/projects/${encodeURIComponent(target)}/merge_requests/${number}/notes`
   const call = createApiClient(job, { 'PRIVATE-TOKEN': token, Accept: 'application/json' })
   const isOurs = createAuthorCheck(call, `${api}/user`, 'username')
   return {
@@ -32,16 +40,17 @@ export function createGitlabForge(job: CiJob): Forge {
     // blocks).
     // https://docs.gitlab.com/user/project/quick_actions/
     written: text => text.replace(/^\//gm, ' /'),
-    async find(marker) {
-      for (let page = 1; page <= MAX_COMMENT_PAGES; page++) {
-        const list = filterObjects(await call('GET', `${notes()}?per_page=100&page=${page}`))
-        for (const note of list)
-          if (getStringField(note, 'body').startsWith(marker) && (await isOurs(note['author'], true)))
-            return { id: getStringField(note, 'id'), body: getStringField(note, 'body') }
-        if (list.length === 0) return undefined
+    async find(marker, pullNumber) {
+      for await (const note of readPages(page =>
+        call('GET', `${notes(pullNumber)}?per_page=100&page=${page}`),
+      )) {
+        const body = getStringField(note, 'body')
+        if (body.startsWith(marker) && (await isOurs(note['author'], true)))
+          return { id: getStringField(note, 'id'), body, editedMs: getTimeField(note, 'updated_at') }
       }
       return undefined
     },
+    findPullRequest: (commit, branch) => findMergeRequest(base, call, commit, branch),
     async create(body) {
       await call('POST', notes(), { body })
     },
@@ -62,4 +71,61 @@ export function createGitlabForge(job: CiJob): Forge {
       )
     },
   }
+}
+
+/**
+ * An approval names no commit, and before GitLab 18 no time. The time comes from the system note that GitLab writes for
+ * it, and the commit from the diff version of that time.
+ * @see https://docs.gitlab.com/api/merge_request_approvals/
+ * @see https://docs.gitlab.com/api/merge_requests/#get-merge-request-diff-versions
+ */
+async function findMergeRequest(
+  base: string,
+  call: Call,
+  commit: string,
+  branch: string,
+): Promise<PullRequest | undefined> {
+  const list = (path: string) =>
+    collect(readPages(page => call('GET', `${base}/${path}?per_page=100&page=${page}`)))
+  const request = (await list(`repository/commits/${commit}/merge_requests`)).find(
+    ({ state, target_branch, merge_commit_sha, squash_commit_sha, sha }) =>
+      target_branch === branch &&
+      (state === 'merged' || state === 'opened') &&
+      // A fast-forward merge has no merge commit.
+      (merge_commit_sha ?? squash_commit_sha ?? sha) === commit,
+  )
+  if (request === undefined) return undefined
+  const number = getStringField(request, 'iid')
+  const head = getStringField(request, 'sha')
+  const approvals = await call('GET', `${base}/merge_requests/${number}/approvals`)
+  const versions = await list(`merge_requests/${number}/versions`)
+  const approvalNotes = (await list(`merge_requests/${number}/notes`)).filter(
+    note => note['system'] === true && note['body'] === 'approved this merge request',
+  )
+  const pushes = versions.map(version => ({
+    atMs: getTimeField(version, 'created_at'),
+    commit: getStringField(version, 'head_commit_sha'),
+  }))
+  return {
+    number,
+    author: readUser(request['author']),
+    head,
+    base: getStringField(
+      versions.find(version => version['head_commit_sha'] === head),
+      'base_commit_sha',
+    ),
+    reviews: filterObjects(getField(approvals, 'approved_by')).map(({ user }) => {
+      const times = approvalNotes
+        .filter(note => getField(note, 'author', 'id') === getField(user, 'id'))
+        .map(note => getTimeField(note, 'created_at'))
+      const atMs = times.length === 0 ? NaN : Math.max(...times)
+      return { by: readUser(user), atMs, commit: findHeadAt(pushes, atMs) }
+    }),
+  }
+}
+
+/** GitLab's lists do not mark bots, but it names those of access tokens and service accounts by a pattern. */
+function readUser(user: unknown): Account {
+  const isBot = /^((project|group)_\d+_bot|service_account_)/.test(getStringField(user, 'username'))
+  return readAccount(user, ['username', 'id'], !isBot)
 }

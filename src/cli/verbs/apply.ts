@@ -7,7 +7,7 @@ import { planAndRun, type PlanRequest, requireValidArgs, type RunArgs } from '..
 import { scopeFlagsOf } from '../../workflow/reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { applyMayFail } from '../../workflow/reach/mayFail.ts'
-import { requireApprovals } from '../../workflow/review/approvals.ts'
+import { findRequiredApprovals } from '../../workflow/review/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/review/stale.ts'
 import { confirmPlan, requireAnswer } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
@@ -70,8 +70,10 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       if (isReplanned(now)) show(describePlanChanges(saved, now, paint))
       else requireSamePlan(saved, now)
     },
-    agree(report, now) {
-      requireApprovals(args, playbook, now, io)
+    async agree(report, now) {
+      const required = findRequiredApprovals(args, playbook, io)
+      if (required !== undefined)
+        await (await import('../ci/reviews.ts')).requireReviewsOrSignatures(required, playbook, now, io)
       if (isReplanned(now)) return confirmChangedPlan(report, io)
       return args.yes ? undefined : confirmPlan(report, io)
     },

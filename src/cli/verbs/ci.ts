@@ -1,6 +1,7 @@
-import { appendFileSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
+import { decodeText } from '../../plan/encoding.ts'
 import { isRehearsalClean } from '../../plan/rehearsed.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { StepId } from '../../plan/step.ts'
@@ -8,10 +9,19 @@ import { type Annotation, buildAnnotations } from '../../views/annotation.ts'
 import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/markdown.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import { countForecasts, renderPlanSummary } from '../../views/text.ts'
-import { type Forge, toUniqueIdentifier, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
+import {
+  adaptMarkdown,
+  beginsWithText,
+  formatMarker,
+  readApprovalLine,
+  renderApprovableComment,
+  renderWarnings,
+} from '../ci/comment.ts'
+import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
 import { getPushedCommit, detectForge, isFromFork } from '../ci/pullRequest.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
+import { namesAccounts, parseApprovalRules, RULES_FILE } from '../../workflow/review/approvalRules.ts'
 import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
 import { formatAge } from '../../workflow/review/snapshot.ts'
 
@@ -63,33 +73,59 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
     return exits.ok
   }
   const forge = detectForge(io)
-  const report = getPlanReport(saved)
-  const marked = (named: typeof toUniqueIdentifier): string => {
-    const encode = (name: string): string => named(name, name.replace(/[^\w./-]/g, '_'))
-    const id = `runbook:plan v1 file=${encode(saved.playbook)} env=${encode(saved.plan.name)}`
-    return forge.html ? `<!-- ${id} -->` : `[//]: # (${id})`
-  }
-  const marker = marked(toUniqueIdentifier)
+  const marker = formatMarker(forge, saved)
   // Also look for the marker format of older releases, which had no hash suffix.
-  const legacyMarker = marked((_, form) => form)
+  const legacyMarker = formatMarker(forge, saved, (_, sanitized) => sanitized)
   const found =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
-  const { run, depend } = countForecasts(report.outlooks)
+  const { run, depend } = countForecasts(getPlanReport(saved).outlooks)
   if (run + depend === 0 && found === undefined) {
     io.err('the plan has no changes, so no comment was posted\n')
     return exits.ok
   }
-  const text = renderMarkdownWithinBudget(
-    report,
-    buildMarkdownOptions(args, saved, io),
-    forge.commentBudget - marker.length - 1,
-  )
-  const body = `${marker}\n${forge.written?.(text) ?? stripHtmlIfUnsupported(text, forge.html)}`
+  const body = renderComment(args, saved, forge, found?.body ?? '', io)
   if (found?.body.trim() === body.trim()) io.err(`the comment at ${forge.name} is already up to date\n`)
   else if (found === undefined) await createCommentOnce(forge, marker, body)
   else await forge.update(found, body)
   io.err(`${found === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)
   return exits.ok
+}
+
+/** Returns the comment's text. Any edit voids the reviews so far, so a job that runs again keeps an approvable comment. */
+function renderComment(args: CiArgs, saved: SavedPlan, forge: Forge, current: string, io: Io): string {
+  const commit = getPushedCommit(io.env)
+  if (commit !== undefined && forge.findPullRequest !== undefined && isApprovableByReviews(saved, io)) {
+    const approvable = renderApprovableComment(forge, saved, commit)
+    return beginsWithText(current, approvable)
+      ? current
+      : approvable + adaptMarkdown(forge, renderWarnings(saved))
+  }
+  if (saved.level !== 'live' && isSameCommit(readApprovalLine(current)?.commit ?? '', commit ?? ''))
+    return current
+  const marker = formatMarker(forge, saved)
+  const options = buildMarkdownOptions(args, saved, io)
+  const budget = forge.commentBudget - marker.length - 1
+  return `${marker}\n${adaptMarkdown(forge, renderMarkdownWithinBudget(getPlanReport(saved), options, budget))}`
+}
+
+/** The checked-out rules only choose the form of the comment. `apply` reads those of the base branch. */
+function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
+  const file = join(dirname(saved.playbook), RULES_FILE)
+  const path = resolve(io.cwd, file)
+  return (
+    saved.level === 'live' &&
+    !hasErrors(saved) &&
+    listPendingSteps(getPlanReport(saved)).length > 0 &&
+    existsSync(path) &&
+    namesAccounts(parseApprovalRules(decodeText(readFileSync(path)), file))
+  )
+}
+
+function hasErrors({ findings, rehearsed }: SavedPlan): boolean {
+  return (
+    findings.some(({ finding }) => finding.severity === 'error') ||
+    (rehearsed !== undefined && !isRehearsalClean(rehearsed))
+  )
 }
 
 /** Posts a comment. If the outcome is unknown, checks whether the comment exists before retrying, to avoid a duplicate. */
@@ -133,16 +169,13 @@ function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
 async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   const report = getPlanReport(saved)
   const moving = listPendingSteps(report)
-  const hasErrors =
-    report.findings.some(({ finding }) => finding.severity === 'error') ||
-    (report.rehearsed !== undefined && !isRehearsalClean(report.rehearsed))
   const reached = {
     error: false,
     irreversible: moving.some(step => step.risk === 'irreversible'),
     interrupts: moving.some(step => step.risk !== 'none'),
     changes: moving.length > 0,
   }[args.failOn]
-  const state = hasErrors || reached ? 'failure' : moving.length === 0 ? 'neutral' : 'success'
+  const state = hasErrors(saved) || reached ? 'failure' : moving.length === 0 ? 'neutral' : 'success'
   const title = (renderPlanSummary(report).split('\nplan ')[0] ?? '').replaceAll(/\s*\n\s*/g, ' ')
   const verdict: CheckResult = {
     name: `runbook ${saved.playbook}`,
@@ -218,13 +251,4 @@ function escapeCommandData(text: string): string {
 
 function escapeCommandProperty(text: string): string {
   return escapeCommandData(text).replaceAll(':', '%3A').replaceAll(',', '%2C')
-}
-
-/** Replaces `<details>` blocks with bold headings for services that do not render HTML. */
-function stripHtmlIfUnsupported(text: string, html: boolean): string {
-  if (html) return text
-  return text
-    .replace(/^<details><summary>(.*)<\/summary>$/gm, '**$1**')
-    .replace(/^<\/details>$/gm, '')
-    .replace(/&(amp|lt|gt);/g, (_, name: string) => ({ amp: '&', lt: '\\<', gt: '\\>' })[name] ?? '')
 }

@@ -13,53 +13,9 @@ import { connectWorld } from '../../../src/workflow/reach/connect.ts'
 import { requireTrustedJob } from '../../../src/workflow/terminal/trusted.ts'
 import { bare, built, half, plan } from '../../views/sample.ts'
 import { heard } from '../heard.ts'
-import { type ForgeName, standIn } from './standIn.ts'
+import { environments, type ForgeName, standIn } from './standIn.ts'
 
 const sha = 'a'.repeat(40)
-const environments: { readonly [name in ForgeName]: (url: string) => NodeJS.ProcessEnv } = {
-  github: url => ({
-    GITHUB_ACTIONS: 'true',
-    GITHUB_API_URL: url,
-    GITHUB_REPOSITORY: 'o/r',
-    GITHUB_TOKEN: 't0ken',
-    GITHUB_REF: 'refs/pull/7/merge',
-    GITHUB_SHA: sha,
-  }),
-  gitea: url => ({
-    GITEA_ACTIONS: 'true',
-    GITHUB_ACTIONS: 'true',
-    GITHUB_SERVER_URL: url,
-    GITHUB_REPOSITORY: 'o/r',
-    GITHUB_TOKEN: 't0ken',
-    GITHUB_REF: 'refs/pull/7/head',
-    GITHUB_SHA: sha,
-  }),
-  gitlab: url => ({
-    GITLAB_CI: 'true',
-    CI_API_V4_URL: `${url}/api/v4`,
-    CI_PROJECT_ID: '42',
-    GITLAB_TOKEN: 't0ken',
-    CI_MERGE_REQUEST_IID: '7',
-    CI_COMMIT_SHA: sha,
-  }),
-  bitbucket: url => ({
-    BITBUCKET_BUILD_NUMBER: '1',
-    BITBUCKET_API_URL: `${url}/2.0`,
-    BITBUCKET_WORKSPACE: 'w',
-    BITBUCKET_REPO_SLUG: 'r',
-    BITBUCKET_TOKEN: 't0ken',
-    BITBUCKET_PR_ID: '7',
-    BITBUCKET_COMMIT: sha,
-  }),
-  azure: url => ({
-    TF_BUILD: 'True',
-    SYSTEM_COLLECTIONURI: `${url}/org/`,
-    SYSTEM_TEAMPROJECT: 'My Project',
-    BUILD_REPOSITORY_ID: 'rid',
-    SYSTEM_PULLREQUEST_PULLREQUESTID: '7',
-    SYSTEM_ACCESSTOKEN: 't0ken',
-  }),
-}
 const forges = Object.keys(environments) as ForgeName[]
 
 let folder = ''

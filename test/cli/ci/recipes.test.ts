@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -159,6 +159,60 @@ describe('templates/gitlab.yml', () => {
     })
     await server.close()
   }, 60_000)
+})
+
+describe('the ready-made checks', () => {
+  const git = (cwd: string, ...words: string[]): string =>
+    execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example.com', ...words], {
+      cwd,
+      encoding: 'utf8',
+    }).trim()
+  const read = (file: string): unknown => parse(readFileSync(join(root, file), 'utf8'))
+  const { runs } = read('action.yml') as { readonly runs: { readonly steps: readonly Step[] } }
+  const gitlab = read('templates/gitlab.yml') as {
+    readonly 'runbook plan': { readonly script: readonly string[] }
+  }
+  const scripts = {
+    github: runs.steps.find(({ name }) => name === 'plan')?.run ?? '',
+    gitlab: gitlab['runbook plan'].script.filter(line => !/runbook (ci|show)/.test(line)).join('\n'),
+  }
+  const commits = { empty: '', base: '' }
+  beforeAll(() => {
+    const origin = join(folder, 'origin')
+    const commit = (): string => {
+      git(origin, 'add', '-A')
+      git(origin, 'commit', '-q', '--allow-empty', '-m', 'x')
+      return git(origin, 'rev-parse', 'HEAD')
+    }
+    git(folder, 'init', '-q', origin)
+    commits.empty = commit()
+    cpSync(join(folder, 'files'), join(origin, 'files'), { recursive: true })
+    const text = readFileSync(join(folder, 'minimal.yml'), 'utf8')
+    writeFileSync(join(origin, 'site.yml'), text)
+    commits.base = commit()
+    writeFileSync(join(origin, 'site.yml'), text.replace('version: 2.7.6', 'version: 2.8.2'))
+    commit()
+  })
+
+  it.each([
+    ['github', 'base', true],
+    ['gitlab', 'base', true],
+    ['github', 'empty', false],
+  ] as const)(
+    'of %s compare a shallow clone with the %s commit',
+    async (forge, base, isUpgrade) => {
+      const clone = join(folder, `${forge}-${base}`)
+      git(folder, 'clone', '-q', '--depth=1', `file://${folder}/origin`, clone)
+      const { stdout } = await bash(`cd '${clone}'\n${scripts[forge]}`, {
+        ...{ PLAYBOOK: 'site.yml', SNAPSHOT: '', LIVE: 'false', AFTER: 'base', EVENT_BASE: commits[base] },
+        ...{ RUNNER_TEMP: clone, GITHUB_OUTPUT: join(clone, 'output') },
+        ...{ RUNBOOK_PLAYBOOK: 'site.yml', CI_MERGE_REQUEST_DIFF_BASE_SHA: commits[base] },
+      })
+      expect(readFileSync(join(clone, 'plan.json'), 'utf8').includes('"kind":"dtr.upgrade"')).toBe(isUpgrade)
+      expect(stdout.includes('the plan is for bare hosts')).toBe(!isUpgrade)
+    },
+    60_000,
+  )
 })
 
 describe('.pre-commit-hooks.yaml', () => {

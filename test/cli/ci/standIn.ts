@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
 /** What a forge documents of one request: anything else is answered with 422 and kept in `wrong`. */
-interface Shape {
+export interface Shape {
   readonly method: string
   readonly path: RegExp
   readonly header: readonly [name: string, value: string]
@@ -11,17 +11,78 @@ interface Shape {
   readonly answer: (comments: Comment[], seen: { path: string; body: unknown; base: string }) => unknown
 }
 
-interface Comment {
+export interface Comment {
   readonly id: number
   readonly by: string
   text: string
+  editedAt: string
+}
+
+let seconds = 0
+/** The forge's clock: a second later at each call. */
+export const tick = (): string => new Date(Date.UTC(2026, 0, 1) + ++seconds * 1000).toISOString()
+
+/** Two items to a page, so that a client that reads only the first page fails. */
+export function page<Item>(list: readonly Item[], path: string): readonly Item[] {
+  const number = Number(/[?&]page=(\d+)/.exec(path)?.[1] ?? '1')
+  return list.slice((number - 1) * 2, number * 2)
 }
 
 /** The account that the token is for. */
-const BOT = 'runbook-bot'
+export const BOT = 'runbook-bot'
 
 const longest = { github: 65_536, gitlab: 1_000_000, bitbucket: 32_768, azure: 150_000, gitea: 65_536 }
 export type ForgeName = keyof typeof longest
+
+const SHA = 'a'.repeat(40)
+/** The variables of a pull request's job. */
+export const environments: {
+  readonly [name in ForgeName]: (url: string, sha?: string) => NodeJS.ProcessEnv
+} = {
+  github: (url, sha = SHA) => ({
+    GITHUB_ACTIONS: 'true',
+    GITHUB_API_URL: url,
+    GITHUB_REPOSITORY: 'o/r',
+    GITHUB_TOKEN: 't0ken',
+    GITHUB_REF: 'refs/pull/7/merge',
+    GITHUB_SHA: sha,
+  }),
+  gitea: (url, sha = SHA) => ({
+    GITEA_ACTIONS: 'true',
+    GITHUB_ACTIONS: 'true',
+    GITHUB_SERVER_URL: url,
+    GITHUB_REPOSITORY: 'o/r',
+    GITHUB_TOKEN: 't0ken',
+    GITHUB_REF: 'refs/pull/7/head',
+    GITHUB_SHA: sha,
+  }),
+  gitlab: (url, sha = SHA) => ({
+    GITLAB_CI: 'true',
+    CI_API_V4_URL: `${url}/api/v4`,
+    CI_PROJECT_ID: '42',
+    GITLAB_TOKEN: 't0ken',
+    CI_MERGE_REQUEST_IID: '7',
+    CI_COMMIT_SHA: sha,
+  }),
+  bitbucket: (url, sha = SHA) => ({
+    BITBUCKET_BUILD_NUMBER: '1',
+    BITBUCKET_API_URL: `${url}/2.0`,
+    BITBUCKET_WORKSPACE: 'w',
+    BITBUCKET_REPO_SLUG: 'r',
+    BITBUCKET_TOKEN: 't0ken',
+    BITBUCKET_PR_ID: '7',
+    BITBUCKET_COMMIT: sha,
+  }),
+  azure: (url, sha) => ({
+    TF_BUILD: 'True',
+    SYSTEM_COLLECTIONURI: `${url}/org/`,
+    SYSTEM_TEAMPROJECT: 'My Project',
+    BUILD_REPOSITORY_ID: 'rid',
+    SYSTEM_PULLREQUEST_PULLREQUESTID: '7',
+    SYSTEM_PULLREQUEST_SOURCECOMMITID: sha,
+    SYSTEM_ACCESSTOKEN: 't0ken',
+  }),
+}
 
 /** What else may be with a forge. */
 interface Moods {
@@ -31,6 +92,8 @@ interface Moods {
   readonly busy?: number
   /** The first comment is taken, and the connection lost before the answer. */
   readonly drops?: boolean
+  /** More requests that the forge knows. They take precedence. */
+  readonly shapes?: readonly Shape[]
 }
 
 /** A forge on loopback that knows only the requests its documentation shows. */
@@ -49,11 +112,12 @@ export async function standIn(
     id: i + 1,
     by: 'reviewer',
     text: `a reviewer says ${i}`,
+    editedAt: tick(),
   }))
   const requests: string[] = []
   const checks: unknown[] = []
   const wrong: string[] = []
-  const shapes = shapesOf(forge, checks, wrong)
+  const shapes = [...(moods.shapes ?? []), ...shapesOf(forge, checks, wrong)]
   let busy = moods.busy ?? 0
   let drops = moods.drops === true
   const server = createServer((request, response) => {
@@ -113,24 +177,19 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
   const add =
     (member: string) =>
     (comments: Comment[], { body }: { body: unknown }) => {
-      const comment = { id: comments.length + 1, by: BOT, text: at(body, member) ?? '' }
+      const comment = { id: comments.length + 1, by: BOT, text: at(body, member) ?? '', editedAt: tick() }
       comments.push(comment)
       return { id: comment.id }
     }
   const put =
     (member: string, id: RegExp) => (comments: Comment[], seen: { path: string; body: unknown }) => {
       const found = comments.find(one => String(one.id) === id.exec(seen.path)?.[1])
-      if (found !== undefined) found.text = at(seen.body, member) ?? ''
+      if (found !== undefined) Object.assign(found, { text: at(seen.body, member) ?? '', editedAt: tick() })
       return {}
     }
   const keep = (_: unknown, { body }: { body: unknown }): unknown => {
     checks.push(body)
     return {}
-  }
-  // Two to a page, so that whoever reads only the first one is found out.
-  const page = (list: readonly unknown[], path: string): readonly unknown[] => {
-    const number = Number(/[?&]page=(\d+)/.exec(path)?.[1] ?? '1')
-    return list.slice((number - 1) * 2, number * 2)
   }
   switch (forge) {
     case 'github':
@@ -144,7 +203,12 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
           header,
           answer: (list, { path }) =>
             page(
-              list.map(({ id, by, text }) => ({ id, user: { login: by, type: 'User' }, body: text })),
+              list.map(({ id, by, text, editedAt }) => ({
+                id,
+                user: { login: by, type: 'User' },
+                body: text,
+                updated_at: editedAt,
+              })),
               path,
             ),
         },
@@ -195,7 +259,12 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
           header,
           answer: (list, { path }) =>
             page(
-              list.map(({ id, by, text }) => ({ id, author: { username: by }, body: text })),
+              list.map(({ id, by, text, editedAt }) => ({
+                id,
+                author: { username: by },
+                body: text,
+                updated_at: editedAt,
+              })),
               path,
             ),
         },
@@ -227,7 +296,12 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
           header,
           answer: (list, { path, base }) => {
             const values = page(
-              list.map(({ id, by, text }) => ({ id, user: { uuid: by }, content: { raw: text } })),
+              list.map(({ id, by, text, editedAt }) => ({
+                id,
+                user: { uuid: by },
+                content: { raw: text },
+                updated_on: editedAt,
+              })),
               path,
             )
             const number = Number(/[?&]page=(\d+)/.exec(path)?.[1] ?? '1')
@@ -273,10 +347,10 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
           path: new RegExp(`^${root}/threads${version}`),
           header,
           answer: list => ({
-            value: list.map(({ id, by, text }) => ({
+            value: list.map(({ id, by, text, editedAt }) => ({
               id: id + 100,
               isDeleted: false,
-              comments: [{ id, author: { id: by }, content: text }],
+              comments: [{ id, author: { id: by }, content: text, lastContentUpdatedDate: editedAt }],
             })),
           }),
         },

@@ -1,0 +1,218 @@
+import { dirname, resolve } from 'node:path'
+import type { SavedPlan } from '../../plan/saved.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import {
+  type ApprovalRules,
+  findPeopleByAccount,
+  namesAccounts,
+  readApprovalRules,
+  type ReviewingForge,
+  RULES_FILE,
+} from '../../workflow/review/approvalRules.ts'
+import {
+  countApprovals,
+  describeUnapprovedPlan,
+  type RequiredApprovals,
+  requireSignatures,
+} from '../../workflow/review/approvals.ts'
+import { isAncestor, readGit, resolveCommit } from '../../workflow/review/git.ts'
+import { getPlanReport } from '../../workflow/review/planFile.ts'
+import { Quit } from '../../workflow/terminal/exit.ts'
+import type { Io } from '../../workflow/terminal/io.ts'
+import { beginsWithText, formatMarker, readApprovalLine, renderApprovableComment } from './comment.ts'
+import {
+  type ExistingComment,
+  type Forge,
+  isSameCommit,
+  NotAllowed,
+  type PullRequest,
+  type Review,
+} from './forge.ts'
+import { detectForge } from './pullRequest.ts'
+
+/** The pull request of the commit that is being applied, with all that decides whether its reviews count. */
+interface ReviewedChange {
+  readonly forgeName: ReviewingForge
+  readonly pull: PullRequest
+  /** Each version of the rules since the base of the pull request, by its commit. */
+  readonly earlierRules: ReadonlyMap<string, ApprovalRules>
+  readonly comment: ExistingComment | undefined
+  /** The reason why the comment does not show the plan that is being applied. */
+  readonly commentProblem: string | undefined
+}
+
+/**
+ * Checks that a plan is approved, by signatures or by reviews of the pull request that the checked-out commit belongs to.
+ * @throws Quit 'unanswered' with the reason for each review that does not count
+ */
+export async function requireReviewsOrSignatures(
+  required: RequiredApprovals,
+  playbook: string,
+  saved: SavedPlan,
+  io: Io,
+): Promise<void> {
+  if (listPendingSteps(getPlanReport(saved)).length === 0) return
+  const change = await readReviewedChange(required, playbook, saved, io)
+  if ('noReviews' in change) {
+    if (namesAccounts(required.rules))
+      io.err(`reviews are not counted, only signatures: ${change.noReviews}\n`)
+    requireSignatures(required, saved, io)
+    return
+  }
+  // After the merge, the branch has the pull request's own rules. The earlier ones must be met too.
+  for (const [source, rules] of [...change.earlierRules, [required.branch, required.rules] as const]) {
+    const { reviewers, ignored } = judgeReviews(change, rules)
+    const requesters = findPeopleByAccount(rules, change.forgeName, change.pull.author.names)
+    const { approvers, unmet } = countApprovals(rules, required.planFile, saved, io, {
+      reviewers,
+      requesters,
+    })
+    const where = `pull request ${change.pull.number}, ${RULES_FILE} of ${source}`
+    if (unmet.length > 0)
+      throw new Quit(
+        'unanswered',
+        describeUnapprovedPlan(saved, [...unmet, `${where}:`, ...ignored.map(reason => `  ${reason}`)]),
+        `have the current plan reviewed in a pull request, or signed: runbook approve ${required.planFile ?? 'PLAN'}; nothing was changed`,
+      )
+    if (rules === required.rules && approvers.length > 0)
+      io.err(`plan ${saved.digest.slice(0, 12)} is approved by ${approvers.join(', ')} (${where})\n`)
+  }
+}
+
+/** Returns a reason instead if there is no forge to ask, or no pull request. */
+async function readReviewedChange(
+  { rules, branch }: RequiredApprovals,
+  playbook: string,
+  saved: SavedPlan,
+  io: Io,
+): Promise<ReviewedChange | { readonly noReviews: string }> {
+  let forge: Forge
+  try {
+    forge = detectForge(io)
+  } catch (error) {
+    if (!(error instanceof Quit)) throw error
+    return { noReviews: error.message }
+  }
+  if (forge.name === 'gitea' || forge.findPullRequest === undefined)
+    return { noReviews: `runbook does not read the reviews of ${forge.name}` }
+  const folder = resolve(io.cwd, dirname(playbook))
+  const commit = resolveCommit(folder, 'HEAD') ?? ''
+  const fullName = readGit(folder, ['rev-parse', '--symbolic-full-name', branch]) ?? ''
+  const [, target] = /^refs\/(?:heads|remotes\/[^/]+)\/(.+)$/m.exec(fullName) ?? []
+  if (target === undefined) return { noReviews: `--approvals-from names ${branch}, which is not a branch` }
+  const pull = await forge.findPullRequest(commit, target).catch((error: unknown) => {
+    // A team that only signs may have a token that cannot read pull requests.
+    if (error instanceof NotAllowed && !namesAccounts(rules)) return undefined
+    throw error
+  })
+  if (pull === undefined)
+    return { noReviews: `commit ${commit.slice(0, 12)} comes from no pull request into ${target}` }
+  const comment = await forge.find(formatMarker(forge, saved), pull.number)
+  return {
+    forgeName: forge.name,
+    pull,
+    earlierRules: readEarlierRules(pull, commit, branch, playbook, io),
+    comment,
+    commentProblem: findCommentProblem(forge, comment, pull, saved),
+  }
+}
+
+/** @throws Quit if the checkout lacks the history, or if the pull request itself brought the rules */
+function readEarlierRules(
+  pull: PullRequest,
+  commit: string,
+  branch: string,
+  playbook: string,
+  io: Io,
+): ReviewedChange['earlierRules'] {
+  const folder = resolve(io.cwd, dirname(playbook))
+  const base = resolveCommit(folder, pull.base)
+  if (base === undefined || isAncestor(folder, commit, base))
+    throw new Quit(
+      'unanswered',
+      `the rules from before pull request ${pull.number} cannot be read: its base '${pull.base}' is not an earlier commit of this checkout`,
+      'check out the whole history (fetch-depth: 0, GIT_DEPTH: 0, or git fetch --unshallow); nothing was changed',
+    )
+  const later = readGit(folder, [
+    'rev-list',
+    '--first-parent',
+    '--reverse',
+    `${base}..${branch}`,
+    '--',
+    RULES_FILE,
+  ])
+  // The last change of the file is what the branch has now.
+  const commits = [base, ...(later?.match(/\w+/g) ?? [])].slice(0, -1)
+  return new Map(
+    commits.map(version => {
+      const rules = readApprovalRules(version, playbook, io)
+      if (rules !== undefined) return [version.slice(0, 12), rules]
+      throw new Quit(
+        'unanswered',
+        `commit ${version.slice(0, 12)}, from before pull request ${pull.number} was merged, has no ${RULES_FILE} beside ${playbook}`,
+        `merge ${RULES_FILE} first, and the change in a later pull request; nothing was changed`,
+      )
+    }),
+  )
+}
+
+function findCommentProblem(
+  forge: Forge,
+  comment: ExistingComment | undefined,
+  { head }: PullRequest,
+  saved: SavedPlan,
+): string | undefined {
+  if (comment === undefined)
+    return `there is no comment of this token's account with a plan of ${saved.playbook}`
+  const claimed = readApprovalLine(comment.body)
+  if (claimed === undefined)
+    return 'the plan in the comment cannot be approved: it must be made from the real hosts, not with --offline, and have no errors'
+  if (!isSameCommit(claimed.commit, head))
+    return `the comment shows the plan of commit ${claimed.commit}, but the last push was ${head.slice(0, 12)}`
+  if (claimed.digest !== saved.digest)
+    return `the comment shows plan ${claimed.digest.slice(0, 12)}: the hosts or the playbook have changed since`
+  if (!beginsWithText(comment.body, renderApprovableComment(forge, saved, head)))
+    return 'the text of the comment is not that of this plan: it was edited, or written by another version of runbook'
+  return undefined
+}
+
+/** Returns the people whose review counts, and the reasons why other reviews do not. */
+function judgeReviews(
+  change: ReviewedChange,
+  rules: ApprovalRules,
+): { readonly reviewers: readonly string[]; readonly ignored: readonly string[] } {
+  const { forgeName, pull, commentProblem } = change
+  if (commentProblem !== undefined) return { reviewers: [], ignored: [`no review counts: ${commentProblem}`] }
+  const reviewers: string[] = []
+  const ignored: string[] = []
+  for (const review of pull.reviews) {
+    const people = findPeopleByAccount(rules, forgeName, review.by.names)
+    const problem =
+      people.length === 0
+        ? `the rules do not name this ${forgeName} account`
+        : findReviewProblem(review, change, rules)
+    if (problem === undefined) reviewers.push(...people)
+    else
+      ignored.push(
+        `the review of ${people[0] ?? review.by.names[0] ?? 'a deleted account'} does not count: ${problem}`,
+      )
+  }
+  return { reviewers, ignored: ignored.length > 0 ? ignored : ['there is no other approving review'] }
+}
+
+function findReviewProblem(
+  { by, atMs, commit }: Review,
+  { pull, comment }: ReviewedChange,
+  { selfApproval }: ApprovalRules,
+): string | undefined {
+  if (!by.isPerson) return 'the account is a bot or a group'
+  if (selfApproval !== true && by.names.some(name => pull.author.names.includes(name)))
+    return 'this is the author of the pull request'
+  const editedMs = comment?.editedMs ?? NaN
+  if (Number.isNaN(atMs + editedMs))
+    return 'the forge does not tell when it was given, or when the comment was written'
+  if (!isSameCommit(commit, pull.head))
+    return `it was given for commit ${commit.slice(0, 12) || 'unknown'}, but the last push was ${pull.head.slice(0, 12)}`
+  if (atMs <= editedMs) return 'it was given before the comment was last changed'
+  return undefined
+}

@@ -1,0 +1,145 @@
+import { dirname, resolve } from 'node:path'
+import { parseForeignYaml } from '../../playbook/yaml.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { readGit, resolveCommit } from './git.ts'
+
+export const RULES_FILE = 'approvals.yml'
+
+const forgeNames = ['github', 'gitlab', 'bitbucket', 'azure'] as const
+export type ReviewingForge = (typeof forgeNames)[number]
+const ruleNames = ['changes', 'interrupts', 'irreversible'] as const
+export type RuleName = (typeof ruleNames)[number]
+
+/** An account at a forge: its name, or its numeric id. */
+export type AccountName = string | number
+/** Public SSH keys in the form 'ssh-ed25519 AAAA...'. */
+type Keys = string | readonly string[]
+type Identities = { readonly ssh?: Keys } & { readonly [forge in ReviewingForge]?: AccountName }
+
+/** The approvals that a plan needs before CI may apply it. Read from the base branch to prevent self-approval. */
+export interface ApprovalRules {
+  readonly people: { readonly [name: string]: Keys | Identities }
+  /** Required approvals by risk level. The `changes` rule applies to every plan that changes anything. */
+  readonly approvals: {
+    readonly [when in RuleName]?: { readonly count: number; readonly of: readonly string[] }
+  }
+  /** True if the person who asked for a change counts like any other approver. */
+  readonly selfApproval?: boolean
+}
+
+/** Reads the approval rules from the base branch; undefined if it has none. @throws Quit on a read error */
+export function readApprovalRules(
+  base: string,
+  playbook: string,
+  io: Pick<Io, 'cwd'>,
+): ApprovalRules | undefined {
+  if (base.startsWith('-')) throw new Quit('usage', `'${base}' is no branch`)
+  const folder = resolve(io.cwd, dirname(playbook))
+  if (resolveCommit(folder, base) === undefined)
+    throw new Quit(
+      'usage',
+      `the base branch '${base}' is not in this checkout`,
+      'fetch the branch first, with `git fetch`',
+    )
+  const text = readGit(folder, ['show', `${base}:./${RULES_FILE}`])
+  return text === undefined ? undefined : parseApprovalRules(text, `${base}:${RULES_FILE}`)
+}
+
+/** Validates strictly, so that a typo cannot silently disable a rule. @throws Quit */
+export function parseApprovalRules(text: string, where: string): ApprovalRules {
+  const parsed = parseForeignYaml(text)
+  if ('message' in parsed) throw new Quit('invalid', `${where}:${parsed.line}: ${parsed.message}`)
+  const given: unknown = parsed.root?.value
+  const problem = findRulesProblem(given)
+  if (problem === undefined) return given as ApprovalRules
+  throw new Quit('invalid', `${where}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
+}
+
+export function listPublicKeys(rules: ApprovalRules, person: string): readonly string[] {
+  return [identitiesOf(rules, person).ssh ?? []].flat()
+}
+
+/** Returns the people whose account at the forge has one of the given names. */
+export function findPeopleByAccount(
+  rules: ApprovalRules,
+  forge: ReviewingForge,
+  names: readonly AccountName[],
+): readonly string[] {
+  return Object.keys(rules.people).filter(person => {
+    const account = identitiesOf(rules, person)[forge]
+    return account !== undefined && names.map(ignoreCase).includes(ignoreCase(account))
+  })
+}
+
+export function namesAccounts(rules: ApprovalRules): boolean {
+  return Object.keys(rules.people).some(person =>
+    forgeNames.some(forge => identitiesOf(rules, person)[forge] !== undefined),
+  )
+}
+
+/** True if two names are equal, or share a key or an account. */
+export function isSamePerson(rules: ApprovalRules, a: string, b: string): boolean {
+  const listIdentities = (person: string): readonly string[] => [
+    ...listPublicKeys(rules, person).map(key => key.split(' ', 2).join(' ')),
+    ...forgeNames.flatMap(forge => {
+      const account = identitiesOf(rules, person)[forge]
+      return account === undefined ? [] : [`${forge} ${ignoreCase(account)}`]
+    }),
+  ]
+  return a === b || listIdentities(a).some(identity => listIdentities(b).includes(identity))
+}
+
+/** Keeps numbers as they are, so that an account named '42' is not taken for the account with the id 42. */
+const ignoreCase = (name: AccountName): AccountName => (typeof name === 'string' ? name.toLowerCase() : name)
+
+function identitiesOf({ people }: ApprovalRules, person: string): Identities {
+  return toIdentities(Object.hasOwn(people, person) ? people[person] : {})
+}
+
+function toIdentities(entry: unknown): { readonly [kind: string]: unknown } {
+  return isObject(entry) ? entry : { ssh: entry }
+}
+
+function findRulesProblem(given: unknown): string | undefined {
+  if (!isObject(given)) return "expected a mapping with the keys 'people' and 'approvals'"
+  const { people, approvals, selfApproval = false, ...others } = given
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) return `unknown key '${unknown}'`
+  if (!isObject(people) || !isObject(approvals)) return "it needs 'people' and 'approvals'"
+  if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
+  return [
+    ...Object.entries(people).map(([name, entry]) => findPersonProblem(name, entry)),
+    ...Object.entries(approvals).map(([name, rule]) => findRuleProblem(name, rule, people)),
+  ].find(problem => problem !== undefined)
+}
+
+const PUBLIC_KEY = /^(?:sk-)?(?:ssh|ecdsa)-[a-z0-9@.-]+ [A-Za-z0-9+/=]+(?: [^\r\n]*)?$/
+
+function findPersonProblem(name: string, entry: unknown): string | undefined {
+  if (!/^[\w.@-]+$/.test(name)) return `'${name}' is not a valid name for a person`
+  const { ssh = [], ...accounts } = toIdentities(entry)
+  if (![ssh].flat().every(key => typeof key === 'string' && PUBLIC_KEY.test(key)))
+    return `${name} has no public SSH key`
+  for (const [forge, account] of Object.entries(accounts)) {
+    if (!forgeNames.some(known => known === forge))
+      return `unknown key '${forge}' of ${name}; expected ssh, ${forgeNames.join(', ')}`
+    if (!Number.isInteger(account) && (typeof account !== 'string' || !/^[^@\s]\S*$/.test(account)))
+      return `'${forge}' of ${name} must be the name or id of one account, without a leading @ (quote an id in braces)`
+  }
+  return undefined
+}
+
+function findRuleProblem(name: string, rule: unknown, people: object): string | undefined {
+  if (!ruleNames.some(known => known === name)) return `unknown rule '${name}'`
+  const { of, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
+  if (!Array.isArray(of) || !of.every(person => typeof person === 'string' && Object.hasOwn(people, person)))
+    return `'of' of ${name} must name people of this file`
+  if (!Number.isInteger(count) || (count as number) < 1 || (count as number) > new Set(of).size)
+    return `'count' of ${name} must be from 1 to ${of.length}`
+  return undefined
+}
+
+export function isObject(value: unknown): value is { readonly [key: string]: unknown } {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}

@@ -1,0 +1,31 @@
+# From a pull request to a changed cluster, as azure-pipelines.yml. Write your playbook for site.yml, and add the pipeline
+# to the build validation of the branch main.
+# It needs an agent pool that reaches the hosts and has runbook installed, and approvals.yml beside the playbook
+# (docs/approvals.md).
+# The step `review` runs the branch's pipeline and the playbook's own checks with access to the hosts. Unless everybody who
+# can push a branch may have that access, put an approval check on the pool.
+trigger:
+  batch: true
+  branches:
+    include: [main]
+pool: bastion
+steps:
+  - checkout: self
+    fetchDepth: 0
+  - name: review
+    condition: and(succeeded(), eq(variables['Build.Reason'], 'PullRequest'))
+    bash: |
+      set -e
+      # A plan that a rule refuses (12) is shown like any other, and fails at the check.
+      runbook plan site.yml --out plan.json || [ $? = 12 ]
+      runbook ci comment plan.json
+      runbook ci check plan.json
+    env:
+      SYSTEM_ACCESSTOKEN: $(System.AccessToken)
+      UCP_ADMIN_PASSWORD: $(UCP_ADMIN_PASSWORD)
+  - name: apply
+    condition: and(succeeded(), eq(variables['Build.SourceBranch'], 'refs/heads/main'))
+    bash: runbook apply site.yml --yes --no-input --approvals-from origin/main
+    env:
+      SYSTEM_ACCESSTOKEN: $(System.AccessToken)
+      UCP_ADMIN_PASSWORD: $(UCP_ADMIN_PASSWORD)
