@@ -2,7 +2,7 @@ import { digest } from '../plan/canonical.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
 import { MAJORITY_LOSS_CODE } from '../plan/majority.ts'
-import { keepPlaybookSteps } from '../plan/only.ts'
+import { keepOnlyUserDefinedSteps } from '../plan/only.ts'
 import { sortByDependencies } from '../plan/order.ts'
 import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
@@ -34,7 +34,7 @@ export function compilePlan(
     from: { playbook, facts: digest(Object.fromEntries(stableFacts(products, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
     quorums,
-    steps: only?.steps === undefined ? ordered : keepPlaybookSteps(ordered),
+    steps: only?.steps === undefined ? ordered : keepOnlyUserDefinedSteps(ordered),
     ...(only && {
       only: {
         chosen: only.chosen,
@@ -61,17 +61,17 @@ export function buildProductSteps(
   products: readonly Product[],
   facts: Facts,
 ): readonly ProductSteps[] {
-  const steps: Step[] = []
+  const allSteps: Step[] = []
   let after: readonly StepId[] = []
   return products
     .filter(product => product.wanted(topology))
     .map(product => {
-      const converged = product.plays.converge({ topology, facts, after })
-      steps.push(...converged)
+      const productSteps = product.plays.converge({ topology, facts, after })
+      allSteps.push(...productSteps)
       // Products run in sequence: the next product depends on the final steps of all earlier products.
-      const needed = new Set(steps.flatMap(step => step.needs))
-      after = steps.filter(step => !needed.has(step.id)).map(step => step.id)
-      return { name: product.name, steps: converged }
+      const dependencyIds = new Set(allSteps.flatMap(step => step.needs))
+      after = allSteps.filter(step => !dependencyIds.has(step.id)).map(step => step.id)
+      return { name: product.name, steps: productSteps }
     })
 }
 
@@ -81,13 +81,13 @@ export function listRequiredFacts(
   products: readonly Product[],
   plan: Pick<Plan, 'steps' | 'quorums'>,
 ): readonly FactRef[] {
-  const playInputs = products
+  const planningQueries = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.asks(topology))
-  const health = products
+  const healthChecks = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.healthy(topology))
-  return uniqueQueries([...playInputs, ...listPlanQueries(plan), ...health])
+  return uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
 }
 
 /** Runs every product's playbook rules and, if facts are given, its host checks. */

@@ -207,10 +207,10 @@ const VERSION_3 = Buffer.from('a003020102', 'hex')
 /** Returns why Go refuses a signature that OpenSSL verifies; undefined if it does not. */
 function findSignatureFlaw(issuer: X509Certificate, certificate: X509Certificate): string | undefined {
   // Version, serial number and signature algorithm are a certificate's first fields.
-  const head = ({ raw }: X509Certificate): Buffer => raw.subarray(0, 56)
-  if (WEAK_SIGNATURES.some(oid => head(certificate).includes(Buffer.from(oid, 'hex'))))
+  const derHeader = ({ raw }: X509Certificate): Buffer => raw.subarray(0, 56)
+  if (WEAK_SIGNATURES.some(oid => derHeader(certificate).includes(Buffer.from(oid, 'hex'))))
     return `${formatSubject(certificate)} is signed with SHA-1 or MD5, which Docker refuses`
-  if (!issuer.ca && head(issuer).includes(VERSION_3))
+  if (!issuer.ca && derHeader(issuer).includes(VERSION_3))
     return `${formatSubject(certificate)} is signed by ${formatSubject(issuer)}, which is not marked as a certificate authority (CA:TRUE)`
   return undefined
 }

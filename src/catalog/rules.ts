@@ -4,30 +4,30 @@ import { backupRequiredPages } from './backup/wanted.ts'
 import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { pages as backupRulePages, rules as backupRules } from './backup/rules.ts'
+import { pages as backupRulePages, checkBackupSpec as backupRules } from './backup/rules.ts'
 import { dockerPreflightPages } from './docker/preflight.ts'
-import { pages as dockerRulePages, rules as dockerRules } from './docker/rules.ts'
+import { dockerRulePages, checkDockerSpec as dockerRules } from './docker/rules.ts'
 import { dtrFindingPages } from './dtr/pages.ts'
-import { pages as dtrRulePages, rules as dtrRules } from './dtr/rules.ts'
+import { dtrRulePages, checkDtrSpec as dtrRules } from './dtr/rules.ts'
 import { balancerFindingPages } from './loadBalancer/findings.ts'
 import { imageFindingPages } from './images/pages.ts'
-import { pages as imagesRulePages, rules as imagesRules } from './images/rules.ts'
-import { balancerRulePages, balancerRules } from './loadBalancer/rules.ts'
+import { bundleRulePages as imagesRulePages, checkBundleHasReleases as imagesRules } from './images/rules.ts'
+import { balancerRulePages, checkBalancerSpec } from './loadBalancer/rules.ts'
 import { certificateRulePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
 import { osFindingPages } from './os/preflight.ts'
 import { formerPages } from './registry/formerMembers.ts'
 import { upstreamPages } from './registry/mirror.ts'
-import { registryRulePages, registryRules } from './registry/rules.ts'
+import { registryRulePages, checkRegistrySpec } from './registry/rules.ts'
 import { registryFindingPages } from './registry/findings.ts'
 import { playbookStepPages } from '../steps/pages.ts'
 import { storageFindingPages } from './storage/findings.ts'
-import { storageRulePages, storageRules } from './storage/rules.ts'
+import { storageRulePages, listStorageRuleFindings } from './storage/rules.ts'
 import { swarmFindingPages } from './swarm/findings.ts'
-import { pages as swarmRulePages, rules as swarmRules } from './swarm/rules.ts'
+import { swarmRulePages, checkSwarmSpec as swarmRules } from './swarm/rules.ts'
 import { ucpFindingPages } from './ucp/pages.ts'
 import { supportPages } from './support.ts'
-import { pages as ucpRulePages, rules as ucpRules } from './ucp/rules.ts'
+import { ucpRulePages, checkUcpSpec as ucpRules } from './ucp/rules.ts'
 
 const acceptPages: readonly RulePage[] = [
   {
@@ -52,9 +52,9 @@ const productRules = [
   ucpRules,
   swarmRules,
   dtrRules,
-  registryRules,
-  storageRules,
-  balancerRules,
+  checkRegistrySpec,
+  listStorageRuleFindings,
+  checkBalancerSpec,
   backupRules,
 ]
 const productPages = [

@@ -2,7 +2,7 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 
 /** Finds a site whose outage would cost a group its majority. Needs at least two sites and three members. */
-export function findCriticalSite(
+export function findSiteWhoseLossBreaksQuorum(
   topology: Topology,
   members: readonly HostName[],
 ): { readonly site: string; readonly count: number } | undefined {

@@ -25,15 +25,15 @@ export function findEndOfSupport(
   overrides: readonly SupportOverride[] = [],
 ): SupportEnd {
   const lines = listSupportLines(product, overrides)
-  const found = lines.find(({ line }) => coversVersion(line, version)) ?? {
+  const releaseLine = lines.find(({ line }) => coversVersion(line, version)) ?? {
     line: parseVersionNumbers(version).slice(0, 2).join('.'),
   }
-  if (found.ends !== undefined) return found
+  if (releaseLine.ends !== undefined) return releaseLine
   const later = lines.find(
     (entry): entry is Required<SupportLine> =>
       entry.ends !== undefined && compareVersions(entry.line, version) > 0,
   )
-  return later === undefined ? found : { ...found, later }
+  return later === undefined ? releaseLine : { ...releaseLine, later }
 }
 
 /** Lists the later release lines that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
@@ -56,14 +56,14 @@ function listSupportLines(
   product: SupportedProduct,
   overrides: readonly SupportOverride[],
 ): readonly SupportLine[] {
-  const corrected = overrides
+  const overridden = overrides
     .filter(entry => entry.product === product)
     .map(({ line, ends }) => ({ line, ends, source: '`support` of the playbook' }))
   const others = supportLines[product].filter(
     ({ line }) =>
-      !corrected.some(entry => coversVersion(entry.line, line) || coversVersion(line, entry.line)),
+      !overridden.some(entry => coversVersion(entry.line, line) || coversVersion(line, entry.line)),
   )
-  return [...corrected, ...others].sort((a, b) => compareVersions(a.line, b.line))
+  return [...overridden, ...others].sort((a, b) => compareVersions(a.line, b.line))
 }
 
 export const supportPages: readonly RulePage[] = [

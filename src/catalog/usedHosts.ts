@@ -4,18 +4,20 @@ import { getClusterSpec } from './swarm/clusterSpec.ts'
 
 /** Returns the hosts to query and lock: no pure jump hosts and, without a swarm, only hosts that are used. */
 export function usedHosts(topology: Topology): HostName[] {
-  const { ways, named, all } = classifyHosts(topology)
+  const { ways: jumpHosts, named, all } = groupHostsByUse(topology)
   if (named.size === 0) return all
-  return all.filter(host => named.has(host) || (getClusterSpec(topology) !== undefined && !ways.has(host)))
+  return all.filter(
+    host => named.has(host) || (getClusterSpec(topology) !== undefined && !jumpHosts.has(host)),
+  )
 }
 
 /** Returns all hosts that an earlier run may have locked: every host except pure jump hosts. */
 export function lockableHosts(topology: Topology): HostName[] {
-  const { ways, named, all } = classifyHosts(topology)
-  return all.filter(host => named.has(host) || !ways.has(host))
+  const { ways: jumpHosts, named, all } = groupHostsByUse(topology)
+  return all.filter(host => named.has(host) || !jumpHosts.has(host))
 }
 
-function classifyHosts(topology: Topology) {
+function groupHostsByUse(topology: Topology) {
   const { hosts, docker, registry, roles, steps = [], loadBalancer, backup, absent } = topology
   const named = new Set([
     ...docker.hosts,
@@ -27,6 +29,6 @@ function classifyHosts(topology: Topology) {
     ...(absent?.nodes ?? []),
     ...steps.flatMap(step => step.hosts),
   ])
-  const ways = new Set(Object.values(hosts).flatMap(({ jump }) => jump ?? []))
-  return { named, ways, all: Object.keys(hosts) }
+  const jumpHosts = new Set(Object.values(hosts).flatMap(({ jump }) => jump ?? []))
+  return { named, ways: jumpHosts, all: Object.keys(hosts) }
 }

@@ -2,7 +2,7 @@ import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
 import { isVersionAtLeast, compareVersions, parseVersionNumbers } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { findViolatedRules, formatCompatibilityRule } from './upgrades/rules.ts'
+import { findViolatedCompatibilityRules, formatCompatibilityRule } from './upgrades/rules.ts'
 
 /**
  * Compatible versions according to the release notes; from 3.4 on partly inferred from Mirantis' pages. The vendor's
@@ -108,7 +108,7 @@ export function checkUcpVersion({ ucp, docker }: Topology): readonly Finding[] {
   if (!pair.engines.some(engine => versionsMatch(engine, docker.version)))
     return [createFinding('RB0401', ['docker', 'version'], message, `use ${pair.engines.join(' or ')}`)]
   // The minor versions are compatible, but some patch releases are not.
-  const [rule] = findViolatedRules({ engine: docker.version, ucp: ucp.version })
+  const [rule] = findViolatedCompatibilityRules({ engine: docker.version, ucp: ucp.version })
   return rule ? [createFinding('RB0401', ['docker', 'version'], message, formatCompatibilityRule(rule))] : []
 }
 
@@ -138,9 +138,11 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
   const pair = ucp === undefined ? undefined : compatibleVersions[majorMinorOf(ucp.version)]
   if (ucp === undefined || pair === undefined) return []
   if (pair.dtr.includes(majorMinorOf(dtr.version))) {
-    const rule = findViolatedRules({ engine: docker.version, ucp: ucp.version, dtr: dtr.version }).find(
-      ({ from, wants }) => [from[0], wants[0]].sort().join() === 'dtr,engine',
-    )
+    const rule = findViolatedCompatibilityRules({
+      engine: docker.version,
+      ucp: ucp.version,
+      dtr: dtr.version,
+    }).find(({ from, wants }) => [from[0], wants[0]].sort().join() === 'dtr,engine')
     if (!rule) return []
     const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
     return [createFinding('RB0402', path, message, formatCompatibilityRule(rule))]

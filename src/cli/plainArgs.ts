@@ -80,13 +80,13 @@ function tryParseArgs(
 
 /** Returns the flag's value or default, undefined if the flag has neither, or 'odd' if yargs must decide. */
 function convertFlagValue(
-  given: string | boolean | undefined,
+  rawValue: string | boolean | undefined,
   flag: Flag,
 ): { readonly is: unknown } | 'odd' | undefined {
-  if (given === undefined) return flag.default === undefined ? undefined : { is: flag.default }
-  if (flag.choices !== undefined && !flag.choices.includes(String(given))) return 'odd'
-  if (flag.type !== 'number') return { is: given }
-  return /^\d{1,9}$/.test(String(given)) ? { is: Number(given) } : 'odd'
+  if (rawValue === undefined) return flag.default === undefined ? undefined : { is: flag.default }
+  if (flag.choices !== undefined && !flag.choices.includes(String(rawValue))) return 'odd'
+  if (flag.type !== 'number') return { is: rawValue }
+  return /^\d{1,9}$/.test(String(rawValue)) ? { is: Number(rawValue) } : 'odd'
 }
 
 /** True for arguments that Node's `parseArgs` and yargs interpret differently. */

@@ -5,9 +5,10 @@ import { Quit } from '../workflow/terminal/exit.ts'
 const BACKUP_SET_COMMANDS = ['backup', 'restore']
 
 /** Returns the command or `drill` subcommand in the arguments, if it reads a playbook. */
-function findPlaybookCommand(argv: readonly string[]): string | undefined {
-  const at = argv.findIndex(word => word === 'drill' || COMMANDS_WITH_SET.includes(word))
-  const verb = argv[at] === 'drill' ? `drill ${argv[at + 1] ?? ''}` : (argv[at] ?? '')
+function findCommandThatAcceptsSet(argv: readonly string[]): string | undefined {
+  const commandIndex = argv.findIndex(word => word === 'drill' || COMMANDS_WITH_SET.includes(word))
+  const verb =
+    argv[commandIndex] === 'drill' ? `drill ${argv[commandIndex + 1] ?? ''}` : (argv[commandIndex] ?? '')
   return COMMANDS_WITH_SET.includes(verb) ? verb : undefined
 }
 
@@ -19,7 +20,7 @@ export function extractSetOptions(argv: readonly string[]): {
   readonly words: readonly string[]
   readonly set: readonly string[]
 } {
-  const verb = findPlaybookCommand(argv)
+  const verb = findCommandThatAcceptsSet(argv)
   if (verb === undefined) return { words: argv, set: [] }
   const [words, set]: [string[], string[]] = [[], []]
   for (let i = 0; i < argv.length; i++) {

@@ -70,9 +70,13 @@ const BOOLEAN_FLAGS = Object.entries(flags).flatMap(([name, flag]) =>
  * false), and a repeated list flag (only the last is kept).
  */
 export function rejectAmbiguousFlags(argv: readonly string[]): void {
-  const twice = findRepeatedListFlag(argsBeforeSeparator(argv))
-  if (twice !== undefined)
-    throw new Quit('usage', `--${twice} stands there twice`, `name all in one: --${twice} ONE,OTHER`)
+  const repeatedFlag = findRepeatedListFlag(argsBeforeSeparator(argv))
+  if (repeatedFlag !== undefined)
+    throw new Quit(
+      'usage',
+      `--${repeatedFlag} stands there twice`,
+      `name all in one: --${repeatedFlag} ONE,OTHER`,
+    )
   for (const word of argsBeforeSeparator(argv)) {
     const [, dashes = '', flag = '', value = ''] = /^(--?)([^=]+)=(.*)$/s.exec(word) ?? []
     const name = flag.replace(/^no-/, '').replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)

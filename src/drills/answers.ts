@@ -65,7 +65,7 @@ const placeholderValues: { readonly [type: string]: Json } = {
 }
 
 /** Builds placeholder answers for a planned or simulated drill: always yes, after the phase's planned duration. */
-export function assumeAnswers(drill: Drill): Answers {
+export function buildPlaceholderAnswers(drill: Drill): Answers {
   return new Map(
     drill.phases
       .filter(phase => needsHumanAnswer(phase, 'rehearse'))
@@ -93,7 +93,7 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   const missing = wanted.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
     const given = answers.get(phase.id)
-    const problem = given === undefined ? undefined : findTypeMismatch(phase, given.answer)
+    const problem = given === undefined ? undefined : findAnswerTypeMismatch(phase, given.answer)
     if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
     const refusal = given === undefined ? undefined : checkExcludedPerson(drill, given.by)
     if (refusal !== undefined) throw new Quit('refused', refusal)
@@ -139,9 +139,9 @@ async function promptLine(question: string, io: Io): Promise<string> {
 
 async function promptForName(drill: Drill, io: Io): Promise<string> {
   for (;;) {
-    const by = (await promptLine('who answers? ', io)) || localUserName()
-    const refusal = checkExcludedPerson(drill, by)
-    if (refusal === undefined) return by
+    const name = (await promptLine('who answers? ', io)) || localUserName()
+    const refusal = checkExcludedPerson(drill, name)
+    if (refusal === undefined) return name
     io.err(`${refusal}\n`)
   }
 }
@@ -162,7 +162,7 @@ function checkExcludedPerson({ excluded: excludedPeople }: Drill, by: string): s
   return excludedPeople.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
 }
 
-function findTypeMismatch(phase: Phase, answer: Json): string | undefined {
+function findAnswerTypeMismatch(phase: Phase, answer: Json): string | undefined {
   if (phase.kind !== 'manual') return undefined
   const given = isObject(answer) ? answer : {}
   for (const [name, type] of Object.entries(phase.expect)) {

@@ -9,7 +9,7 @@ import { readAllDrills, type SavedDrill } from './folder.ts'
 import { buildSavedDrillReport } from './reports.ts'
 
 /** Returns the days since the named drill last completed in one of the given modes, or undefined if it never did. */
-export function daysSinceLastCompleted(
+export function countDaysSinceLastCompletedDrill(
   name: string,
   reports: readonly DrillReport[],
   modes: readonly string[],
@@ -22,7 +22,7 @@ export function daysSinceLastCompleted(
 }
 
 /** Filters by host address, because other clusters may keep drills of the same name in the same folder. */
-export function buildReportsForHosts(
+export function buildReportsOfDrillsOnHosts(
   hosts: Plan['hosts'],
   drills: readonly SavedDrill[],
 ): readonly DrillReport[] {
@@ -54,10 +54,10 @@ export function findOverdueDrills(
       return [{ name: file.name, path, everyDays: Number.parseInt(file.cadence, 10) }]
     })
   if (scheduled.length === 0) return []
-  const reports = buildReportsForHosts(hosts, readAllDrills(resolve(io.cwd, drillsDir), io.err))
+  const reports = buildReportsOfDrillsOnHosts(hosts, readAllDrills(resolve(io.cwd, drillsDir), io.err))
   return scheduled
     .flatMap(({ name, path, everyDays }) => {
-      const days = daysSinceLastCompleted(name, reports, ['isolated', 'live'], io.clock.now())
+      const days = countDaysSinceLastCompletedDrill(name, reports, ['isolated', 'live'], io.clock.now())
       if (days !== undefined && days <= everyDays) return []
       return [
         {

@@ -38,12 +38,12 @@ function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, step
   }
 }
 
-export function buildUndoPlan(
+export function buildUndoFaultsPlan(
   playbook: ValidPlaybook,
   faults: readonly { readonly fault: string; readonly host: HostName }[],
-  by: string,
+  undoneBy: string,
 ): Plan {
-  const steps = faults.map(({ fault, host }) => buildUndoStep(host, fault, by))
+  const steps = faults.map(({ fault, host }) => buildUndoStep(host, fault, undoneBy))
   return wrapStepsInPlan(playbook, 'undo the faults', steps)
 }
 

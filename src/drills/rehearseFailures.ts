@@ -14,7 +14,7 @@ import {
   mulberry32,
   createSimulatedHosts,
 } from '../workflow/review/rehearsal.ts'
-import { assumeAnswers } from './answers.ts'
+import { buildPlaceholderAnswers } from './answers.ts'
 import { createSimulatedWorld, runDrillSegment } from './runSegment.ts'
 import type { ValidDrill } from './load.ts'
 
@@ -93,7 +93,7 @@ async function simulateDrill(
   const world = createSimulatedWorld(loaded.playbook, structuredClone(before))
   const { hosts, connect } = world
   const drill = { ...loaded.drill, mode: 'rehearse' as const }
-  const answers = assumeAnswers(drill)
+  const answers = buildPlaceholderAnswers(drill)
   const events: Event[] = []
   const plans = new Map<string, Plan>()
   let outcome: DrillOutcome = 'stopped'
@@ -128,11 +128,11 @@ async function simulateDrill(
   const on =
     computeDrillState(events).faults.length === 0 && outcome === 'done'
       ? []
-      : await listFaultsAfterTimers(world)
+      : await listFaultsActiveAfterUndoTimers(world)
   return { events, outcome, calls, on }
 }
 
-async function listFaultsAfterTimers(world: World): Promise<readonly string[]> {
+async function listFaultsActiveAfterUndoTimers(world: World): Promise<readonly string[]> {
   await world.clock.sleep(LONGEST_TIMER_MS)
   const refs = Object.keys(world.hosts).map(host => ({ fact: 'drill.faults', host }))
   const observed = await readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect))

@@ -36,13 +36,15 @@ function withVisibleCharacters(render: ReportRenderer): ReportRenderer {
 
 /** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
 export function buildSavedDrillReport({ at, record, past }: SavedDrill): DrillReport {
-  const journal = createHash('sha256').update(readFileSync(at.journal).subarray(0, past.bytes)).digest('hex')
+  const journalSha256 = createHash('sha256')
+    .update(readFileSync(at.journal).subarray(0, past.bytes))
+    .digest('hex')
   const earlierIds = listDrillIds(dirname(at.folder)).filter(
     id => id < at.id && id.includes(record.drill.name),
   )
   const { note } = past
   return buildDrillReport(
-    { ...record, journal, ...(note !== undefined && { note }) },
+    { ...record, journal: journalSha256, ...(note !== undefined && { note }) },
     past.events,
     earlierIds.at(-1),
   )

@@ -22,7 +22,7 @@ import type { ValidPlaybook } from '../workflow/reach/load.ts'
 import { createSimulatedHosts, createSimulationStage } from '../workflow/review/rehearsal.ts'
 import { type Answers, getAnswer } from './answers.ts'
 import type { ValidDrill } from './load.ts'
-import { buildPhasePlan, buildUndoPlan } from './phasePlan.ts'
+import { buildPhasePlan, buildUndoFaultsPlan } from './phasePlan.ts'
 
 /** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
 export interface DrillSegment {
@@ -77,12 +77,12 @@ export async function runDrillSegment(
       const savedPlan = kept(phase.id)
       const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
       const planned = await (hasStarted && savedPlan !== undefined
-        ? resumePhasePlan(savedPlan, phase, of, id, world, sessions)
+        ? rebuildPhasePlanForResume(savedPlan, phase, of, id, world, sessions)
         : buildPhasePlan(playbook, drill, id, phase, world, sessions))
       keep(phase.id, planned)
       return planned
     },
-    undoPlan: (faults, by) => buildUndoPlan(playbook, faults, by),
+    undoPlan: (faults, by) => buildUndoFaultsPlan(playbook, faults, by),
     answer: phase => getAnswer(phase, drill, job.answers, io),
     isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
   }
@@ -98,17 +98,19 @@ function listWatchedQuorums({ topology, digest }: ValidPlaybook): readonly Quoru
 }
 
 /** A phase that has already started continues with its saved plan, even if the hosts have changed since. */
-async function resumePhasePlan(
+async function rebuildPhasePlanForResume(
   plan: Plan,
   phase: Phase,
   { playbook, drill }: ValidDrill,
-  id: string,
+  drillId: string,
   world: World,
   sessions: Sessions,
 ): Promise<PhasePlan> {
   const observed = { facts: new Map(), refs: listPlanQueries(plan) }
   const faults =
-    phase.kind === 'fault' ? (await buildPhasePlan(playbook, drill, id, phase, world, sessions)).faults : []
+    phase.kind === 'fault'
+      ? (await buildPhasePlan(playbook, drill, drillId, phase, world, sessions)).faults
+      : []
   return { plan, observed, faults }
 }
 

@@ -10,7 +10,7 @@ export function canonicalJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`
   if (typeof value === 'object' && value !== null) {
     const prototype: unknown = Object.getPrototypeOf(value)
-    if (prototype !== Object.prototype && prototype !== null) throw notJsonError(value)
+    if (prototype !== Object.prototype && prototype !== null) throw createNotJsonError(value)
     let members = ''
     for (const key of Object.keys(value).sort()) {
       const member = (value as { readonly [key: string]: unknown })[key]
@@ -21,10 +21,10 @@ export function canonicalJson(value: unknown): string {
   }
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return JSON.stringify(value)
   if (typeof value === 'number' && Number.isFinite(value)) return JSON.stringify(value)
-  throw notJsonError(value)
+  throw createNotJsonError(value)
 }
 
-function notJsonError(value: unknown): TypeError {
+function createNotJsonError(value: unknown): TypeError {
   return new TypeError(`not JSON, so it has no canonical form: ${String(value)}`)
 }
 

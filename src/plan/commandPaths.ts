@@ -78,7 +78,7 @@ function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   const isShell = program === 'sh' && flag === '-c' && line !== undefined && more.length === 0
   const commands = isShell ? parseShellLine(line) : [{ words: argv, into: [], from: [] }]
   const found = commands?.map(({ words, into, from }) => {
-    const operands = analyzeProgramCall(words)
+    const operands = findPathsAccessedByProgram(words)
     return operands && { reads: [...operands.reads, ...from], writes: [...operands.writes, ...into] }
   })
   if (found === undefined || !found.every(paths => paths !== undefined)) return undefined
@@ -92,7 +92,7 @@ function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   return { reads: reads.map(normalizePath), writes: writes.map(normalizePath) }
 }
 
-function analyzeProgramCall(argv: readonly string[]): AccessedPaths | undefined {
+function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | undefined {
   const [program = '', ...words] = argv[0] === '!' ? argv.slice(1) : argv
   if (PROGRAMS_WITHOUT_FILES.has(program)) return { reads: [], writes: [] }
   if (program === 'test' || program === '[') {
@@ -121,9 +121,9 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
   const commands: SimpleCommand[] = [{ words: [], into: [], from: [] }]
   let into: 'words' | 'into' | 'from' = 'words'
   while (token.lastIndex < line.length) {
-    const [, end, , redirect, word] = token.exec(line) ?? []
+    const [, separator, , redirect, word] = token.exec(line) ?? []
     if (token.lastIndex === 0) return undefined
-    if (end !== undefined) commands.push({ words: [], into: [], from: [] })
+    if (separator !== undefined) commands.push({ words: [], into: [], from: [] })
     else if (redirect !== undefined) into = redirect === '<' ? 'from' : 'into'
     else if (word !== undefined) {
       commands.at(-1)?.[into].push(word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
@@ -134,14 +134,14 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
 }
 
 /** True if a command's text mentions the path or a parent folder. A glob counts up to its first wildcard. */
-export function mentionsPath(text: string, path: string, isWanted: boolean): boolean {
+export function mentionsPath(text: string, path: string, mustExist: boolean): boolean {
   const candidates = [...text.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(([word]) => word)
   return candidates.some(word => {
     const wildcard = /[*?[{$]/.exec(word)
     if (wildcard !== null) return path.startsWith(word.slice(0, wildcard.index))
     const mentioned = normalizePath(word)
     // A folder that should be absent is also recreated by writing a path inside it.
-    return isInFolder(path, mentioned) || (!isWanted && isInFolder(mentioned, path))
+    return isInFolder(path, mentioned) || (!mustExist && isInFolder(mentioned, path))
   })
 }
 

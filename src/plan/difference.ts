@@ -39,7 +39,7 @@ export function comparePlans(before: Plan, after: Plan): PlanDifference {
     removed: before.steps.filter(step => !newSteps.has(step.id)).map(step => step.id),
     changed: changed.map(({ was: oldStep, step }) => compareSteps(oldStep, step)),
     unchanged: common.length - changed.length,
-    inputs: listChangedInputs(before, after),
+    inputs: listChangedPlanParts(before, after),
   }
 }
 
@@ -47,15 +47,15 @@ export function arePlansEqual(planDifference: PlanDifference): boolean {
   return planDifference.from === planDifference.to
 }
 
-function compareSteps(oldStep: Step, step: Step): ChangedStep {
-  const [oldMembers, newMembers] = [serializeMembers(oldStep), serializeMembers(step)]
-  const names = [...new Set([...oldMembers.keys(), ...newMembers.keys()])]
+function compareSteps(oldStep: Step, newStep: Step): ChangedStep {
+  const [oldMembers, newMembers] = [serializeMembers(oldStep), serializeMembers(newStep)]
+  const changedFields = [...new Set([...oldMembers.keys(), ...newMembers.keys()])]
     .filter(name => oldMembers.get(name) !== newMembers.get(name))
     .sort()
-  const [before, after] = [oldStep.run.map(describeOp), step.run.map(describeOp)]
+  const [before, after] = [oldStep.run.map(describeOp), newStep.run.map(describeOp)]
   return {
-    step: step.id,
-    members: names,
+    step: newStep.id,
+    members: changedFields,
     commands: {
       removed: before.filter(command => !after.includes(command)),
       added: after.filter(command => !before.includes(command)),
@@ -73,8 +73,8 @@ function serializeMembers(step: Step): ReadonlyMap<string, string> {
   return new Map(Object.entries(step).map(([name, value]) => [name, canonicalJson([value])]))
 }
 
-function listChangedInputs(before: Plan, after: Plan): readonly string[] {
-  const order = (plan: Plan): string =>
+function listChangedPlanParts(before: Plan, after: Plan): readonly string[] {
+  const serializeSharedStepOrder = (plan: Plan): string =>
     canonicalJson(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
   const ids = new Set(before.steps.map(step => step.id))
   const sharedIds = new Set(after.steps.map(step => step.id).filter(id => ids.has(id)))
@@ -84,6 +84,6 @@ function listChangedInputs(before: Plan, after: Plan): readonly string[] {
     ...(before.from.facts === after.from.facts ? [] : ['facts']),
     ...(canonicalJson(before.hosts) === canonicalJson(after.hosts) ? [] : ['hosts']),
     ...(canonicalJson(before.quorums) === canonicalJson(after.quorums) ? [] : ['quorums']),
-    ...(order(before) === order(after) ? [] : ['order']),
+    ...(serializeSharedStepOrder(before) === serializeSharedStepOrder(after) ? [] : ['order']),
   ]
 }

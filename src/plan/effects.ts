@@ -44,7 +44,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
     step,
     touches,
     results: (touches?.goalPaths ? step.goal : []).flatMap(check => {
-      const path = checkedPath(check)
+      const path = getPathOfCheck(check)
       return path === undefined ? [] : [{ path, is: check.is }]
     }),
     writes,
@@ -72,7 +72,7 @@ export function commandText({ argv, env, stdin }: Command): string {
 const checkedPathCache = new WeakMap<Check, string | undefined>()
 
 /** Returns the path that a check asks about, if any. */
-export function checkedPath(check: Check): string | undefined {
+export function getPathOfCheck(check: Check): string | undefined {
   if (!checkedPathCache.has(check)) {
     const path = getMember(check.args, 'path')
     checkedPathCache.set(check, typeof path === 'string' ? normalizePath(path) : undefined)

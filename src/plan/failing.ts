@@ -1,6 +1,6 @@
 import { comesFromPlaybook } from './only.ts'
 import type { HostName, Plan, Step, StepId } from './step.ts'
-import { createHostDependencyTest } from './without.ts'
+import { createExcludedHostDependencyFinder } from './without.ts'
 
 /** Tracks the failed hosts of groups that tolerate failures (`Step.mayFail`). */
 export class FailedHosts {
@@ -31,7 +31,7 @@ export function listContinuableSteps(
   failedHosts: readonly HostName[],
   isDone: (step: StepId) => boolean,
 ): readonly Step[] {
-  const needsFailedHost = createHostDependencyTest(plan, failedHosts)
+  const needsFailedHost = createExcludedHostDependencyFinder(plan, failedHosts)
   const workOnOtherHosts = new Set(
     plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost),
   )

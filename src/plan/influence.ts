@@ -1,4 +1,4 @@
-import { listStepCommands, type Effects, getMember, checkedPath } from './effects.ts'
+import { listStepCommands, type Effects, getMember, getPathOfCheck } from './effects.ts'
 import { OWED_FACT } from './owed.ts'
 import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
@@ -10,56 +10,61 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
  * Returns the effect of a step on a check of the later playbook step `asking`, on the same host. Steps declare what they touch.
  * The arguments of the check tell what it is about: a command (`argv`), a `path`, the network (`port`, `url`) or a `name`.
  */
-export function predictInfluence(effects: Effects, check: Check, asking: Step): Influence {
+export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
   // `Step.leaves` predicts owed restarts, and a precondition is no reason to run a step.
-  if (check.fact === OWED_FACT || asking.requires.some(({ fact }) => fact === check.fact)) return 'none'
+  if (check.fact === OWED_FACT || laterStep.requires.some(({ fact }) => fact === check.fact)) return 'none'
   const { touches } = effects
   if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
   const argv = getMember(check.args, 'argv')
-  if (Array.isArray(argv)) return changesCommand(effects, argv as readonly string[], asking) ? 'may' : 'none'
-  const path = checkedPath(check)
+  if (Array.isArray(argv))
+    return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
+  const path = getPathOfCheck(check)
   // A mount point is among the paths that its step touches, and is checked as a mount, not as a file.
-  const isFile = path !== undefined && asking.touches?.paths?.includes(path) !== true
-  for (const result of isFile ? effects.results : []) {
+  const checksForeignFile = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
+  for (const result of checksForeignFile ? effects.results : []) {
     const verdict = compareResult(result, path ?? '', check)
     if (verdict !== 'none') return verdict
   }
-  const mayChange = isFile ? changesFile(effects, path, check) : changesSetting(effects, check, asking)
-  return mayChange || changesByName(effects, check) ? 'may' : 'none'
+  const mayChange = checksForeignFile
+    ? mayChangeFile(effects, path, check)
+    : mayChangeSetting(effects, check, laterStep)
+  return mayChange || mayChangeNamedObject(effects, check) ? 'may' : 'none'
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
-function changesCommand(
+function mayChangeCommandResult(
   { touches, results, paths }: Effects,
   argv: readonly string[],
-  asking: Step,
+  laterStep: Step,
 ): boolean {
   const accessed = findAccessedPaths(argv)
   if (accessed === undefined || accessed.writes.length > 0) return true
-  const changed = [...paths, ...results.map(({ path }) => path)]
-  if (accessed.reads.some(path => changed.some(other => pathsOverlap(path, other)))) return true
+  const changedPaths = [...paths, ...results.map(({ path }) => path)]
+  if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
   // Assume that other programs do not change a file that the checked step writes itself. Playbook commands might.
   const ownFiles = touches.commands
     ? []
-    : listStepCommands(asking).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
-  const spared = [...touches.programs.spare, ...ownFiles]
-  return accessed.reads.some(path => isVolatile(path) || !spared.some(folder => isInFolder(path, folder)))
+    : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
+  const untouchedPaths = [...touches.programs.spare, ...ownFiles]
+  return accessed.reads.some(
+    path => isVolatile(path) || !untouchedPaths.some(folder => isInFolder(path, folder)),
+  )
 }
 
-function changesFile({ touches, paths, text }: Effects, path: string, check: Check): boolean {
-  const isWanted = wantsPresence(check)
-  if (paths.some(other => isInFolder(path, other) || (!isWanted && isInFolder(other, path)))) return true
+function mayChangeFile({ touches, paths, text }: Effects, path: string, check: Check): boolean {
+  const mustExist = wantsPresence(check)
+  if (paths.some(other => isInFolder(path, other) || (!mustExist && isInFolder(other, path)))) return true
   if (touches?.programs !== undefined && isVolatile(path)) return true
   // Any command may remove the path that `creates` names.
-  return text !== '' && (check.is === true || mentionsPath(text, path, isWanted))
+  return text !== '' && (check.is === true || mentionsPath(text, path, mustExist))
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
-function changesSetting(
+function mayChangeSetting(
   { step, touches, results, writes, text }: Effects,
   check: Check,
-  asking: Step,
+  laterStep: Step,
 ): boolean {
   if (getMember(check.args, 'port') !== undefined || getMember(check.args, 'url') !== undefined)
     return touches?.programs !== undefined
@@ -69,9 +74,9 @@ function changesSetting(
     step.goal.some(goalCheck => goalCheck.fact === check.fact && checkSubject(goalCheck) === subject)
   )
     return true
-  if (subject !== undefined && mentionsName(text, subject)) return true
+  if (subject !== undefined && containsWordStartingWith(text, subject)) return true
   // A setting can also change through the files that store it, which its step lists in `touches`.
-  return (asking.touches?.paths ?? []).some(
+  return (laterStep.touches?.paths ?? []).some(
     store =>
       results.some(
         ({ path, is }) =>
@@ -83,12 +88,12 @@ function changesSetting(
 }
 
 /** True if the check mentions a name that the step touches, or wants something absent that the step may bring along. */
-function changesByName({ touches }: Effects, check: Check): boolean {
+function mayChangeNamedObject({ touches }: Effects, check: Check): boolean {
   if (touches?.addsUnknown && !wantsPresence(check)) return true
   const names = touches?.names
   if (names === undefined) return false
   return [checkSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')].some(
-    word => typeof word === 'string' && names.some(name => mentionsName(word, name)),
+    word => typeof word === 'string' && names.some(name => containsWordStartingWith(word, name)),
   )
 }
 
@@ -126,11 +131,11 @@ function wantsPresence({ is }: Check): boolean {
 
 function checkSubject(check: Check): string | undefined {
   const name = getMember(check.args, 'name')
-  return checkedPath(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
+  return getPathOfCheck(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }
 
 /** True if a word of the text is the name or begins with it (chrony, chronyd). */
-function mentionsName(text: string, name: string): boolean {
+function containsWordStartingWith(text: string, name: string): boolean {
   for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1))
     if (!/[A-Za-z0-9]/.test(text[at - 1] ?? '')) return true
   return false

@@ -3,12 +3,12 @@ import { distance } from 'fastest-levenshtein'
 /** Returns the candidate that `word` is most likely a typo of, ignoring case, or undefined if none is close. */
 export function findClosestMatch(word: string, candidates: readonly string[]): string | undefined {
   const lower = word.toLowerCase()
-  const allowed = Math.max(1, Math.floor(word.length / 3))
+  const maxDistance = Math.max(1, Math.floor(word.length / 3))
   let best: { candidate: string; apart: number } | undefined
   for (const candidate of candidates) {
-    if (Math.abs(word.length - candidate.length) > allowed) continue
+    if (Math.abs(word.length - candidate.length) > maxDistance) continue
     const apart = typoDistance(lower, candidate.toLowerCase())
-    if (apart <= allowed && (best === undefined || apart < best.apart)) best = { candidate, apart }
+    if (apart <= maxDistance && (best === undefined || apart < best.apart)) best = { candidate, apart }
   }
   return best?.candidate
 }

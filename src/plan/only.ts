@@ -7,7 +7,7 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
 }
 
 /** Removes the products' steps, and keeps the order of the remaining steps by passing dependencies through. */
-export function keepPlaybookSteps(steps: readonly Step[]): readonly Step[] {
+export function keepOnlyUserDefinedSteps(steps: readonly Step[]): readonly Step[] {
   const bypassed = new Map<StepId, readonly StepId[]>()
   const kept: Step[] = []
   for (const step of steps) {

@@ -59,10 +59,10 @@ export function writeNotesOp(cause: string, steps: readonly NoteName[]): Op {
 }
 
 /** Returns an operation that deletes a step's notes on the host `on`. */
-export function clearNotesOp(on: HostName, step: NoteName): Op {
+export function clearNotesOp(host: HostName, step: NoteName): Op {
   return {
     exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, step] },
-    on,
+    on: host,
     timeoutSeconds: 30,
   }
 }

@@ -20,7 +20,7 @@ export interface DurationSample {
 const MIN_SAMPLES = 3
 
 /** Returns the median and 90th percentile for each step kind that has enough samples. */
-export function computePaces(samples: readonly DurationSample[]): Paces {
+export function computeDurationPercentilesByKind(samples: readonly DurationSample[]): Paces {
   const byKind = new Map<string, number[]>()
   for (const { kind, share } of samples) byKind.set(kind, [...(byKind.get(kind) ?? []), share])
   return Object.fromEntries(

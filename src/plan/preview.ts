@@ -3,7 +3,7 @@ import { canonicalJson } from './canonical.ts'
 import { contradicts, checkHolds } from './check.ts'
 import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
-import { predictInfluence } from './influence.ts'
+import { predictEffectOnCheck } from './influence.ts'
 import { assumeChecks, assumeChecksInPlace } from './project.ts'
 import { type Margin, computeMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
@@ -32,10 +32,10 @@ export interface StepForecast {
  * earlier step determines it.
  */
 export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
-  const expected = new Map(facts)
-  const guessed = new Set<string>()
+  const expectedFacts = new Map(facts)
+  const guessedFactKeys = new Set<string>()
   const guess = (checks: readonly Check[]): void => {
-    for (const key of checks.map(factKey)) if (!facts.has(key)) guessed.add(key)
+    for (const key of checks.map(factKey)) if (!facts.has(key)) guessedFactKeys.add(key)
   }
   const activeSteps: Step[] = []
   const activeIds = new Set<StepId>()
@@ -43,14 +43,14 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   const pendingNotes = new PendingNoteTracker()
   return plan.steps.map(step => {
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
-    if (knownAfter.length > 0) dropStaleLateAnswers(step, expected)
-    const changedBy = influences.on(step, expected)
-    const because = pendingNotes.against(step, expected)
+    if (knownAfter.length > 0) dropStaleLateAnswers(step, expectedFacts)
+    const changedBy = influences.on(step, expectedFacts)
+    const because = pendingNotes.against(step, expectedFacts)
     const { will: needed, decided } = combineForecasts(
-      forecastGoal(step, expected, guessed),
-      forecastOnlyFor(step, expected, guessed, influences),
+      forecastStepFromGoal(step, expectedFacts, guessedFactKeys),
+      forecastWhetherStepIsNeeded(step, expectedFacts, guessedFactKeys, influences),
     )
-    const after = needed === 'run' ? findIndirectCauses(step, decided, activeSteps) : []
+    const after = needed === 'run' ? findStepsThatMaySatisfyGoal(step, decided, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
     const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
     influences.add(step, will !== 'hold')
@@ -61,11 +61,11 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
     if (will !== 'hold') guess([...step.during, ...step.goal])
     const lowest = computeMargins(
       plan.quorums,
-      will === 'hold' ? expected : assumeChecks(expected, step.during),
-      guessed,
+      will === 'hold' ? expectedFacts : assumeChecks(expectedFacts, step.during),
+      guessedFactKeys,
     )
-    if (will !== 'hold') assumeChecksInPlace(expected, step.goal)
-    pendingNotes.add(step, will, expected)
+    if (will !== 'hold') assumeChecksInPlace(expectedFacts, step.goal)
+    pendingNotes.add(step, will, expectedFacts)
     return {
       step: step.id,
       will,
@@ -74,15 +74,15 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       ...(because.length > 0 && { because }),
       ...(will !== 'hold' && knownAfter.length > 0 && { knownAfter }),
       lowest,
-      margins: computeMargins(plan.quorums, expected, guessed),
+      margins: computeMargins(plan.quorums, expectedFacts, guessedFactKeys),
     }
   })
 }
 
 /** Discards answers to checks that use a late value, since that value will change. An answer of "does not exist" stays valid. */
-function dropStaleLateAnswers({ goal, onlyFor = [] }: Step, expected: Map<string, Json>): void {
-  const affected = [...onlyFor, ...goal.filter(check => expected.get(factKey(check)) !== null)]
-  for (const check of affected) if (containsLateValue(check.args)) expected.delete(factKey(check))
+function dropStaleLateAnswers({ goal, onlyFor = [] }: Step, expectedFacts: Map<string, Json>): void {
+  const affected = [...onlyFor, ...goal.filter(check => expectedFacts.get(factKey(check)) !== null)]
+  for (const check of affected) if (containsLateValue(check.args)) expectedFacts.delete(factKey(check))
 }
 
 function containsLateValue(value: Json | undefined): boolean {
@@ -97,7 +97,7 @@ class EffectTracker {
   readonly #settled = new Map<string, number>()
 
   /** Applies earlier effects to the expected answers of a step's goal, and returns the steps that may change those answers. */
-  on(step: Step, expected: Map<string, Json>): readonly StepId[] {
+  on(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
     for (const check of step.goal) {
@@ -105,12 +105,12 @@ class EffectTracker {
       const effects = this.#effects.get(check.host) ?? []
       let possibleCauses: StepId[] = []
       for (const effect of effects.slice(this.#settled.get(key) ?? 0)) {
-        const verdict = predictInfluence(effect, check, step)
+        const verdict = predictEffectOnCheck(effect, check, step)
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
         possibleCauses = []
-        if (verdict === 'makes') assumeChecksInPlace(expected, [check])
-        else if (checkHolds(check, expected)) expected.set(key, check.is === null ? {} : null)
+        if (verdict === 'makes') assumeChecksInPlace(expectedFacts, [check])
+        else if (checkHolds(check, expectedFacts)) expectedFacts.set(key, check.is === null ? {} : null)
       }
       for (const id of possibleCauses) changedBy.add(id)
     }
@@ -132,26 +132,26 @@ class PendingNoteTracker {
   readonly #by = new Map<string, StepId[]>()
 
   /** Returns the steps whose notes may make this step's goal unmet. */
-  against({ goal }: Step, expected: Facts): readonly StepId[] {
+  against({ goal }: Step, expectedFacts: Facts): readonly StepId[] {
     if (this.#by.size === 0) return []
-    const missing = goal.filter(check => !checkHolds(check, expected))
+    const missing = goal.filter(check => !checkHolds(check, expectedFacts))
     return [...new Set(missing.flatMap(check => this.#by.get(factKey(check)) ?? []))]
   }
 
   /** Records a step's notes: as present if the step will run, and as unknown if it only may run. */
-  add({ id, leaves = [] }: Step, will: StepForecast['will'], expected: Map<string, Json>): void {
+  add({ id, leaves = [] }: Step, will: StepForecast['will'], expectedFacts: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
       const key = factKey(check)
       this.#by.set(key, [...(this.#by.get(key) ?? []), id])
-      if (will === 'run') assumeChecksInPlace(expected, [check])
-      else if (!checkHolds(check, expected)) expected.delete(key)
+      if (will === 'run') assumeChecksInPlace(expectedFacts, [check])
+      else if (!checkHolds(check, expectedFacts)) expectedFacts.delete(key)
     }
   }
 }
 
 /** Returns the earlier steps that may meet this step's unmet checks as a side effect, according to `mayFollow`. */
-function findIndirectCauses(
+function findStepsThatMaySatisfyGoal(
   { mayFollow }: Step,
   unmet: readonly Check[],
   activeSteps: readonly Step[],
@@ -173,40 +173,40 @@ function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
 }
 
 /** Predicts whether a step is needed according to its `onlyFor` checks. */
-function forecastOnlyFor(
+function forecastWhetherStepIsNeeded(
   step: Step,
-  expected: Map<string, Json>,
-  guessed: ReadonlySet<string>,
+  expectedFacts: Map<string, Json>,
+  guessedFactKeys: ReadonlySet<string>,
   influences: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
   // `onlyFor` holds goals of playbook steps, so evaluate it like the goal of a playbook step.
-  const wanted = { ...step, kind: 'step.', goal: step.onlyFor }
-  const mayChange = influences.on(wanted, expected).length > 0
-  const { will } = forecastGoal(wanted, expected, guessed)
+  const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
+  const mayChange = influences.on(conditionStep, expectedFacts).length > 0
+  const { will } = forecastStepFromGoal(conditionStep, expectedFacts, guessedFactKeys)
   return will === 'hold' && mayChange ? 'depend' : will
 }
 
 /** A step certainly runs only if both its goal and its `onlyFor` say so. */
 function combineForecasts(
-  goalForecast: ReturnType<typeof forecastGoal>,
+  goalForecast: ReturnType<typeof forecastStepFromGoal>,
   needed: StepForecast['will'],
-): ReturnType<typeof forecastGoal> {
+): ReturnType<typeof forecastStepFromGoal> {
   if (needed === 'run' || goalForecast.will === 'hold') return goalForecast
   return { ...goalForecast, will: needed }
 }
 
 /** Predicts a step from its goal alone. `decided` lists the checks that are known to fail. */
-function forecastGoal(
+function forecastStepFromGoal(
   step: Step,
-  expected: Facts,
-  guessed: ReadonlySet<string>,
+  expectedFacts: Facts,
+  guessedFactKeys: ReadonlySet<string>,
 ): { readonly will: StepForecast['will']; readonly decided: readonly Check[] } {
-  const missing = step.goal.filter(check => !checkHolds(check, expected))
-  const decided = missing.filter(check => {
+  const unmetChecks = step.goal.filter(check => !checkHolds(check, expectedFacts))
+  const decided = unmetChecks.filter(check => {
     const key = factKey(check)
-    return guessed.has(key) ? contradicts(check.is, expected.get(key)) : expected.has(key)
+    return guessedFactKeys.has(key) ? contradicts(check.is, expectedFacts.get(key)) : expectedFacts.has(key)
   })
   if (step.goal.length === 0) return { will: step.barrier ? 'hold' : 'run', decided }
-  return { will: missing.length === 0 ? 'hold' : decided.length > 0 ? 'run' : 'depend', decided }
+  return { will: unmetChecks.length === 0 ? 'hold' : decided.length > 0 ? 'run' : 'depend', decided }
 }

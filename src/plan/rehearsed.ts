@@ -32,12 +32,12 @@ export function isRehearsalClean({ stuck, diverged, wrong }: RehearsalResult): b
 
 /** Returns a summary such as 'rehearsed on the twin from bare hosts: 400 of 1685 failures injected (seed 1), 0 stuck'. */
 export function summarizeRehearsal(result: RehearsalResult): string {
-  const failureCount =
+  const failuresText =
     result.seed === undefined
       ? `${result.injected} failures`
       : `${result.injected} of ${result.faults} failures`
   return [
-    `rehearsed on the twin from ${result.from}: ${failureCount} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
+    `rehearsed on the twin from ${result.from}: ${failuresText} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
     ...(result.pairs === undefined ? [] : [`${result.pairs} pairs as well`]),
     `${result.stuck.length} stuck`,
     ...(result.diverged.length === 0 ? [] : [`${result.diverged.length} ended elsewhere`]),

@@ -32,7 +32,7 @@ export function findRuntimeValues(plan: Plan, outlooks: readonly StepForecast[])
   const producers = new ProducerIndex()
   for (const step of plan.steps) {
     if (held.has(step.id)) continue
-    for (const { ref, pick } of listLateValues(step)) {
+    for (const { ref, pick } of listValuesResolvedAtRunTime(step)) {
       const key = `${ref.fact}@${ref.host} ${pick}`
       if (alreadyAvailable.has(key)) continue
       const known = found.get(key)
@@ -81,16 +81,18 @@ function factPrefix(fact: string): string {
 }
 
 /** Returns the distinct fact references in a step's operations. */
-function listLateValues(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
-  const found = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
+function listValuesResolvedAtRunTime(
+  step: Step,
+): readonly { readonly ref: FactRef; readonly pick: string }[] {
+  const valuesByKey = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
   const visit = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
     if ('pick' in value && 'fact' in value && typeof value.fact === 'object') {
       const { fact: ref, pick } = value as { readonly fact: FactRef; readonly pick: string }
-      found.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
+      valuesByKey.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
     }
     Object.values(value).forEach(visit)
   }
   visit(step.run)
-  return [...found.values()]
+  return [...valuesByKey.values()]
 }

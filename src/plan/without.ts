@@ -54,8 +54,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       ? excluded
       : Object.keys(plan.hosts).filter(host => excluded.includes(host) || !only.hosts.includes(host))
   const [needsOut, needsBeyond] = [
-    createHostDependencyTest(plan, excluded),
-    createHostDependencyTest(plan, excludedForProducts),
+    createExcludedHostDependencyFinder(plan, excluded),
+    createExcludedHostDependencyFinder(plan, excludedForProducts),
   ]
   const needs = (step: Step): string | undefined => (comesFromPlaybook(step) ? needsOut : needsBeyond)(step)
   /** True if a step whose goal is met can be dropped, because checking it again would need an excluded host. */
@@ -117,7 +117,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     left: [...before.left, ...undone],
   }
   return {
-    plan: { ...plan, without, steps: reduceFailureLimits(plan, steps, excluded) },
+    plan: { ...plan, without, steps: countExcludedHostsAsFailures(plan, steps, excluded) },
     endangered: plan.quorums.flatMap(quorum => {
       const changing = steps.filter(step => !isMet(step))
       if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
@@ -131,7 +131,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
 }
 
 /** Counts excluded hosts against each group's `mayFail` limit. */
-function reduceFailureLimits(
+function countExcludedHostsAsFailures(
   plan: Plan,
   steps: readonly Step[],
   excluded: readonly HostName[],
@@ -150,11 +150,14 @@ function reduceFailureLimits(
 }
 
 /** Returns a function that explains why a step needs an excluded host, or returns undefined if it does not. */
-export function createHostDependencyTest(
+export function createExcludedHostDependencyFinder(
   plan: Plan,
   excluded: readonly HostName[],
 ): (step: Step) => string | undefined {
-  const names = new Set([...excluded, ...plan.quorums.flatMap(quorum => listVoterAliases(quorum, excluded))])
+  const names = new Set([
+    ...excluded,
+    ...plan.quorums.flatMap(quorum => listMemberIdsOfExcludedVoters(quorum, excluded)),
+  ])
   return step => {
     const host = [step.host, ...listOpHosts(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
@@ -172,15 +175,15 @@ function stepIdPrefix({ id }: Step): string {
 }
 
 /** Returns the names by which a quorum's checks refer to excluded voters: keys that no other voter has. */
-function listVoterAliases({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
+function listMemberIdsOfExcludedVoters({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
-  const keysOf = ({ is }: Check): readonly string[] =>
+  const listExpectedKeys = ({ is }: Check): readonly string[] =>
     typeof is === 'object' && is !== null && !Array.isArray(is) ? Object.keys(is) : []
   return voters
     .filter(voter => excluded.includes(voter.member.host))
     .flatMap(voter =>
-      keysOf(voter.member).filter(key =>
-        voters.every(other => other === voter || !keysOf(other.member).includes(key)),
+      listExpectedKeys(voter.member).filter(key =>
+        voters.every(other => other === voter || !listExpectedKeys(other.member).includes(key)),
       ),
     )
 }

@@ -52,7 +52,7 @@ const ANSIBLE_STATES: { readonly [word: string]: readonly string[] } = {
   unmounted: ['absent'],
 }
 
-export function helpForAnsibleState(word: string, choices: readonly string[]): string | undefined {
+export function suggestStateForAnsibleWord(word: string, choices: readonly string[]): string | undefined {
   const equivalent = Object.hasOwn(ANSIBLE_STATES, word)
     ? ANSIBLE_STATES[word]?.find(state => choices.includes(state))
     : undefined

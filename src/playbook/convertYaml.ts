@@ -2,7 +2,7 @@ import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Pair } 
 import { type Lines, offsetToPosition } from './lines.ts'
 import type { LocatedNode, Range } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { depthMax, invalidKeyProblem, tooDeepProblem } from './syntax.ts'
+import { depthMax, createInvalidKeyProblem, createTooDeepProblem } from './syntax.ts'
 
 /** Limit on nodes created by alias expansion, as protection against YAML bombs. Normal playbooks need a few hundred. */
 const aliasedNodesMax = 20_000
@@ -46,7 +46,7 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
     const range = getNodeRange(node, fallback)
     if (isAlias(node)) return expandAlias(node.source, range, depth)
     if (depth > depthMax) {
-      if (!budget.isSpent) problems.push(tooDeepProblem(range))
+      if (!budget.isSpent) problems.push(createTooDeepProblem(range))
       budget.isSpent = true
       return leafNode(null, range)
     }
@@ -127,7 +127,7 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
       const keyRange = getNodeRange(pair.key, range)
       const key = isScalar(pair.key) ? keyToString(pair.key.value) : undefined
       if (key === undefined) {
-        problems.push(invalidKeyProblem(keyRange))
+        problems.push(createInvalidKeyProblem(keyRange))
         continue
       }
       const child = visit(pair.value, keyRange, depth + 1)

@@ -54,7 +54,7 @@ export function createDiagnostic(
     endColumn,
     message: sanitizeMessage(message),
     ...(help !== undefined && { help: sanitizeMessage(help) }),
-    ...extractExcerpt(shown, column),
+    ...extractMaskedExcerpt(shown, column),
   }
 }
 
@@ -109,10 +109,10 @@ const excerptMax = 120
  * Cuts a long line to the part around the column. Masking starts 500 characters earlier, because the key of a secret
  * may precede the cut.
  */
-function extractExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
+function extractMaskedExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
   const start = line.length <= excerptMax ? 0 : Math.max(0, Math.min(column - 41, line.length - excerptMax))
-  const before = Math.max(0, start - 500)
-  const excerpt = maskSecrets(line.slice(before, start + excerptMax)).slice(start - before)
+  const maskingStart = Math.max(0, start - 500)
+  const excerpt = maskSecrets(line.slice(maskingStart, start + excerptMax)).slice(start - maskingStart)
   return { excerpt, excerptColumn: start + 1 }
 }
 

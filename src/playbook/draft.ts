@@ -69,7 +69,7 @@ export function renderDraft({ playbook, remarks, head }: Draft, schema: string):
     if (isScalar(key)) key.spaceBefore = true
   }
   const top = [`yaml-language-server: $schema=${schema}`, ...head].map(line => `# ${line}\n`).join('')
-  const end = unplaced.map(remark => `${formatRemark(remark)}\n`).join('#\n')
+  const end = unplaced.map(remark => `${formatRemarkAsYamlComment(remark)}\n`).join('#\n')
   const body = document.toString({ lineWidth: 0, flowCollectionPadding: true, nullStr: '' })
   return `${top}${body.replaceAll(/: \[ (.*) \]$/gm, ': [$1]')}${end === '' ? '' : `\n${end}`}`
 }
@@ -121,7 +121,7 @@ function insertRemark(document: Document, remark: Remark): boolean {
     }
     const node = key as Node
     const before = node.commentBefore
-    const text = formatRemark(remark).replaceAll(/^#/gm, '')
+    const text = formatRemarkAsYamlComment(remark).replaceAll(/^#/gm, '')
     node.commentBefore = before === undefined || before === null ? text : `${before}\n${text}`
     return true
   }
@@ -130,7 +130,7 @@ function insertRemark(document: Document, remark: Remark): boolean {
 
 const WIDTH = 100
 
-function formatRemark({ text, todo, original }: Remark): string {
+function formatRemarkAsYamlComment({ text, todo, original }: Remark): string {
   const lines: string[] = []
   let line = todo ? '# TODO' : '#'
   for (const word of text.split(/\s+/)) {

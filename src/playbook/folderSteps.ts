@@ -3,7 +3,7 @@ import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
-import { type Actions, actionsOf, type LocalFileAccess } from './resolveActions.ts'
+import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import type { StepSpec } from './steps.ts'
 
 type FileKeys = NonNullable<Actions['file']>
@@ -75,7 +75,11 @@ export function expandFolderCopy(
               source: `${source.replace(/\/+$/, '')}/${one.name}`,
               mode: mode ?? (one.runs ? '0755' : '0644'),
             }
-    return { name: `${name} ${names[i] ?? ''}`, ...inherited, actions: actionsOf({ file }, path, files) }
+    return {
+      name: `${name} ${names[i] ?? ''}`,
+      ...inherited,
+      actions: resolveStepActions({ file }, path, files),
+    }
   })
   const pruneStep: StepSpec = {
     name: `${name}: nothing else`,

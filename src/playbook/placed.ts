@@ -19,8 +19,8 @@ export type Path = readonly (string | number)[]
 /** Returns the node at a path, or undefined if the file does not contain the path. */
 export function getNodeAt(root: LocatedNode, path: Path): LocatedNode | undefined {
   let node: LocatedNode | undefined = root
-  for (const step of path) {
-    node = typeof step === 'number' ? node?.items?.[step] : node?.members?.get(step)?.node
+  for (const segment of path) {
+    node = typeof segment === 'number' ? node?.items?.[segment] : node?.members?.get(segment)?.node
   }
   return node
 }
@@ -32,9 +32,9 @@ export function getNodeAt(root: LocatedNode, path: Path): LocatedNode | undefine
 export function findSourceRange(root: LocatedNode, path: Path): Range {
   let node = root
   let range = getFirstKeyRange(root)
-  for (const step of path) {
-    const member = typeof step === 'string' ? node.members?.get(step) : undefined
-    const next = typeof step === 'number' ? node.items?.[step] : member?.node
+  for (const segment of path) {
+    const member = typeof segment === 'string' ? node.members?.get(segment) : undefined
+    const next = typeof segment === 'number' ? node.items?.[segment] : member?.node
     if (next === undefined) return range
     node = next
     const isScalar = node.members === undefined && node.items === undefined

@@ -51,7 +51,7 @@ export function checkReferences(playbook: Playbook, find: Find): readonly Findin
     ...checkSwarmSection(playbook, find),
     ...findAbsentMembers(playbook, references, find),
     ...checkJumpHosts(playbook, find),
-    ...findReservedRoles(playbook, find),
+    ...reportReservedRoles(playbook, find),
     ...findUnusedHosts(playbook, references, find),
   ]
 }
@@ -200,7 +200,7 @@ function checkJumpHosts(playbook: Playbook, find: Find): readonly Finding[] {
   })
 }
 
-function findReservedRoles(playbook: Playbook, find: Find): readonly Finding[] {
+function reportReservedRoles(playbook: Playbook, find: Find): readonly Finding[] {
   // `registry` is reserved only if that section exists, because older playbooks may use it as a custom role.
   const builtIn: readonly string[] = [...builtInRoles, ...(playbook.registry ? ['registry'] : [])]
   return Object.entries(playbook.hosts).flatMap(([name, { roles }]) =>

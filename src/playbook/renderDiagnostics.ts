@@ -23,7 +23,7 @@ export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): s
     `${gutter}${cyan('┌─')} ${place}`,
   ]
   if (excerpt !== '') {
-    const { text, from, length } = layOutExcerpt(diagnostic)
+    const { text, from, length } = locateHighlightInExcerpt(diagnostic)
     out.push(`${cyan(`${String(line).padStart(gutter.length)}│`)} ${text}`)
     out.push(`${gutter}${cyan('│')} ${' '.repeat(from)}${paint('^'.repeat(length))}`)
   }
@@ -35,10 +35,10 @@ export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): s
 /** Renders up to twenty diagnostics, followed by a line with the totals. */
 export function renderDiagnostics(diagnostics: readonly Diagnostic[], isColoured: boolean): string {
   const shown = selectMostSevere(diagnostics).map(diagnostic => renderDiagnostic(diagnostic, isColoured))
-  const more = diagnostics.length - shown.length
+  const hiddenCount = diagnostics.length - shown.length
   return [
     ...shown,
-    `${formatDiagnosticCounts(diagnostics)}${more > 0 ? `; ${more} more not shown` : ''}`,
+    `${formatDiagnosticCounts(diagnostics)}${hiddenCount > 0 ? `; ${hiddenCount} more not shown` : ''}`,
   ].join('\n\n')
 }
 
@@ -56,14 +56,14 @@ function selectMostSevere(diagnostics: readonly Diagnostic[]): readonly Diagnost
   if (diagnostics.length <= MAX_DIAGNOSTICS_SHOWN) return diagnostics
   const kept = new Set(
     (['error', 'warning', 'note'] as const)
-      .flatMap(severity => diagnostics.filter(one => one.severity === severity))
+      .flatMap(severity => diagnostics.filter(diagnostic => diagnostic.severity === severity))
       .slice(0, MAX_DIAGNOSTICS_SHOWN),
   )
-  return diagnostics.filter(one => kept.has(one))
+  return diagnostics.filter(diagnostic => kept.has(diagnostic))
 }
 
 /** Returns the excerpt with invisible characters escaped, and the position and length of the caret. */
-function layOutExcerpt({ excerpt, excerptColumn, column, endColumn }: Diagnostic): {
+function locateHighlightInExcerpt({ excerpt, excerptColumn, column, endColumn }: Diagnostic): {
   text: string
   from: number
   length: number

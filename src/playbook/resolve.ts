@@ -2,7 +2,7 @@ import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
 import { type LocalFileKind, pinFile, type ReadLocal } from './localFile.ts'
-import { withFreshLookups } from './nfsOptions.ts'
+import { withoutNfsNegativeCache } from './nfsOptions.ts'
 import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
 import { checkReferences } from './references.ts'
@@ -81,7 +81,7 @@ export function resolvePlaybook(
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
     // Leave DTR's mount options unchanged, because changing them would reconfigure every replica.
-    storage: registry === undefined ? storage : withFreshLookups(storage),
+    storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
       bundle: resolveBundle(playbook.bundle, read, bundleStore && toBucketAddress(bundleStore)),

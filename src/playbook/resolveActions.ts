@@ -88,12 +88,16 @@ const RESOLVERS: ActionResolvers = {
 }
 
 /** Returns the actions that a step has, with their defaults applied. */
-export function actionsOf(step: Partial<Actions>, path: Path, files: LocalFileAccess): readonly ActionSpec[] {
+export function resolveStepActions(
+  step: Partial<Actions>,
+  path: Path,
+  files: LocalFileAccess,
+): readonly ActionSpec[] {
   return ACTION_KINDS.flatMap(kind => {
-    const keys = step[kind]
+    const settings = step[kind]
     // The compiler cannot see that the keys and the resolver belong to the same kind.
-    return keys === undefined
+    return settings === undefined
       ? []
-      : ({ ...RESOLVERS[kind](keys as never, [...path, kind], files), kind } as ActionSpec)
+      : ({ ...RESOLVERS[kind](settings as never, [...path, kind], files), kind } as ActionSpec)
   })
 }

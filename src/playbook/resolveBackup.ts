@@ -4,9 +4,9 @@ import type { BackupSpec } from './topology.ts'
 
 export function resolveBackup(section: BackupSection): BackupSpec {
   const { encrypt, images } = section
-  const age = encrypt && { recipients: encrypt.recipients, identity: { secret: encrypt.identity } }
+  const ageEncryption = encrypt && { recipients: encrypt.recipients, identity: { secret: encrypt.identity } }
   return {
-    store: { ...resolveStoreAddress(section.to), ...(age !== undefined && { age }) },
+    store: { ...resolveStoreAddress(section.to), ...(ageEncryption !== undefined && { age: ageEncryption }) },
     maxAgeSeconds: (section.maxAgeHours ?? 24) * 3600,
     ...(section.keep !== undefined && { keep: section.keep }),
     ...(section.swarmHost !== undefined && { swarmHost: section.swarmHost }),

@@ -18,7 +18,7 @@ import type {
   UcpSpec,
 } from './topology.ts'
 
-const find = createFindingFactory(playbookPages)
+const createFinding = createFindingFactory(playbookPages)
 
 /** Host names by role: 'manager', 'worker', 'dtr', 'loadBalancer' and custom roles. */
 export type Roles = { readonly [role: string]: readonly HostName[] }
@@ -29,7 +29,7 @@ export type Pin = (file: string, kind: LocalFileKind, path: Path) => LocalFile
 export function resolveDocker(
   { hosts, ucp, swarm, dtr, registry, docker }: Playbook,
   roles: Roles,
-  pin: Pin,
+  pinFile: Pin,
 ): DockerSpec {
   const members = unique([...(roles['manager'] ?? []), ...(roles['worker'] ?? []), ...(roles['dtr'] ?? [])])
   if (docker === undefined) return { version: '', hosts: [] }
@@ -49,7 +49,7 @@ export function resolveDocker(
         packages: install.packages,
         ...(install.source !== undefined && { source: install.source }),
         ...(install.key !== undefined && {
-          key: pin(install.key, 'public key', ['docker', 'install', 'key']),
+          key: pinFile(install.key, 'public key', ['docker', 'install', 'key']),
         }),
       },
     }),
@@ -64,7 +64,7 @@ export function resolveUcp(
   { hosts, ucp }: Playbook,
   roles: Roles,
   balancer: LoadBalancerSpec | undefined,
-  pin: Pin,
+  pinFile: Pin,
   findings: Finding[],
 ): UcpSpec | undefined {
   if (ucp === undefined) return undefined
@@ -89,9 +89,9 @@ export function resolveUcp(
     ...(ucp.config !== undefined && { config: ucp.config }),
     ...(ucp.upgrade !== undefined && { upgrade: ucp.upgrade }),
     podCidr: ucp.podCidr ?? '192.168.0.0/16',
-    ...(ucp.license !== undefined && { license: pin(ucp.license, 'license', ['ucp', 'license']) }),
+    ...(ucp.license !== undefined && { license: pinFile(ucp.license, 'license', ['ucp', 'license']) }),
     ...(ucp.certificates !== undefined && {
-      certificates: resolveCertificates(ucp.certificates, ['ucp', 'certificates'], pin),
+      certificates: resolveCertificates(ucp.certificates, ['ucp', 'certificates'], pinFile),
     }),
     extraFlags: ucp.extraFlags ?? [],
   }
@@ -99,9 +99,9 @@ export function resolveUcp(
 
 export function resolveSwarm({ swarm }: Playbook, roles: Roles): SwarmSpec | undefined {
   if (swarm === undefined) return undefined
-  const { unlockKey, ...written } = swarm
+  const { unlockKey, ...settings } = swarm
   return {
-    ...written,
+    ...settings,
     managers: roles['manager'] ?? [],
     workers: roles['worker'] ?? [],
     ...(unlockKey !== undefined && { unlockKey: { secret: unlockKey } }),
@@ -112,7 +112,7 @@ export function resolveSwarm({ swarm }: Playbook, roles: Roles): SwarmSpec | und
 export function resolveDtr(
   { name, dtr, hosts }: Playbook,
   balancer: LoadBalancerSpec | undefined,
-  pin: Pin,
+  pinFile: Pin,
   findings: Finding[],
 ): DtrSpec | undefined {
   if (dtr === undefined) return undefined
@@ -122,7 +122,7 @@ export function resolveDtr(
     const before = dtr.replicas.findIndex(other => other.id === id)
     if (id !== undefined && before < i)
       findings.push(
-        find(
+        createFinding(
           'RB0207',
           ['dtr', 'replicas', i, 'id'],
           `replica id ${id} of '${host}' is that of '${dtr.replicas[before]?.host ?? ''}' too`,
@@ -144,7 +144,7 @@ export function resolveDtr(
   if (dtr.externalUrl === undefined && balancer?.dtr === undefined) {
     const several = replicas.length > 1
     findings.push(
-      find(
+      createFinding(
         several ? 'RB0607' : 'RB0608',
         ['dtr'],
         several
@@ -163,7 +163,7 @@ export function resolveDtr(
       dtr.externalUrl?.replace(/\/$/, '') ??
       `https://${clientName.includes(':') ? `[${clientName}]` : clientName}${clientPort === 443 ? '' : `:${clientPort}`}`,
     ...(dtr.certificates !== undefined && {
-      certificates: resolveCertificates(dtr.certificates, ['dtr', 'certificates'], pin),
+      certificates: resolveCertificates(dtr.certificates, ['dtr', 'certificates'], pinFile),
     }),
     extraFlags: dtr.extraFlags ?? [],
   }
@@ -179,7 +179,7 @@ function resolveRepository(
   if (repository === undefined) return expected
   if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
     findings.push(
-      find(
+      createFinding(
         'RB0404',
         [product, 'repository'],
         `'${repository}' does not hold ${product}:${version}`,
@@ -190,10 +190,10 @@ function resolveRepository(
   return repository
 }
 
-export function resolveCertificates(certificates: Certificates, path: Path, pin: Pin): CertificateSpec {
+export function resolveCertificates(certificates: Certificates, path: Path, pinFile: Pin): CertificateSpec {
   return {
-    ca: pin(certificates.ca, 'certificate', [...path, 'ca']),
-    cert: pin(certificates.cert, 'certificate', [...path, 'cert']),
+    ca: pinFile(certificates.ca, 'certificate', [...path, 'ca']),
+    cert: pinFile(certificates.cert, 'certificate', [...path, 'cert']),
     key: { secret: certificates.key },
   }
 }

@@ -7,7 +7,7 @@ import type { LoadBalancerSpec, RegistrySpec, TokenServerSpec } from './topology
 export function resolveRegistry(
   { registry, hosts }: Playbook,
   balancer: LoadBalancerSpec | undefined,
-  pin: Pin,
+  pinFile: Pin,
 ): RegistrySpec | undefined {
   if (registry === undefined) return undefined
   const { certificates, users, tokenServer, mirrorOf, image, redirect, foreignLayers, port = 5000 } = registry
@@ -25,7 +25,7 @@ export function resolveRegistry(
       `${scheme}://${front.name.includes(':') ? `[${front.name}]` : front.name}${isDefaultPort ? '' : `:${front.port}`}`,
     ...(registry.externalUrl !== undefined && { isUrlStated: true }),
     ...(certificates !== undefined && {
-      certificates: resolveCertificates(certificates, ['registry', 'certificates'], pin),
+      certificates: resolveCertificates(certificates, ['registry', 'certificates'], pinFile),
     }),
     ...(users !== undefined && {
       users: Object.fromEntries(
@@ -34,7 +34,7 @@ export function resolveRegistry(
           .map(name => [name, { secret: users[name] ?? '' }]),
       ),
     }),
-    ...(tokenServer !== undefined && { tokenServer: resolveTokenServer(tokenServer, pin) }),
+    ...(tokenServer !== undefined && { tokenServer: resolveTokenServer(tokenServer, pinFile) }),
     uid: registry.uid ?? 5000,
     ...(mirrorOf !== undefined && { mirrorOf: resolveMirror(mirrorOf) }),
     ...(image !== undefined && { image }),
@@ -45,15 +45,15 @@ export function resolveRegistry(
 
 function resolveTokenServer(
   { rootCertBundle, jwks, username, password, ...settings }: TokenServer,
-  pin: Pin,
+  pinFile: Pin,
 ): TokenServerSpec {
   const path = ['registry', 'tokenServer']
   return {
     ...settings,
     ...(rootCertBundle !== undefined && {
-      rootCertBundle: pin(rootCertBundle, 'certificate', [...path, 'rootCertBundle']),
+      rootCertBundle: pinFile(rootCertBundle, 'certificate', [...path, 'rootCertBundle']),
     }),
-    ...(jwks !== undefined && { jwks: pin(jwks, 'public key', [...path, 'jwks']) }),
+    ...(jwks !== undefined && { jwks: pinFile(jwks, 'public key', [...path, 'jwks']) }),
     account: { username, password: { secret: password } },
   }
 }

@@ -10,7 +10,7 @@ import { findFilesNamedByValues } from './matchingFiles.ts'
 import { pinFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { OwnStep, Playbook } from './schema.gen.ts'
-import { type Actions, actionsOf, type LocalFileAccess } from './resolveActions.ts'
+import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { playbookSchema } from './schemaAt.ts'
 import { formatKeyPath } from './shape.ts'
 import type { ResolveContext } from './resolve.ts'
@@ -125,7 +125,7 @@ function resolveStep(
   const used = uses === undefined ? undefined : loadStepFile(step, path, inherited.within, context)
   const steps = uses === undefined ? step.steps : (used?.steps ?? [])
   const within = used === undefined ? inherited.within : [...inherited.within, used.file]
-  requireName(step, path, context)
+  reportMissingStepName(step, path, context)
   rejectOrderingInsideGroup(step, path, inherited, context)
   const { before, after } = inherited.group === undefined ? step : inherited
   const wanted =
@@ -139,7 +139,7 @@ function resolveStep(
     ...(after !== undefined && { after }),
     hosts,
   }
-  const { written, whole } = splitActions(step)
+  const { written, whole } = splitLiteralAndExpressionActions(step)
   for (const { kind, keys } of whole)
     if (!/^\$\{\{[^]*\}\}$/.test(keys)) {
       const message = `'${formatKeyPath([...path, kind])}' should be a map, and is a text`
@@ -166,7 +166,7 @@ function resolveStep(
     return expandFolderCopy({ ...base, actions: [] }, written.file, folder, path, { ...context, files })
   return {
     ...base,
-    actions: actionsOf(written, path, files),
+    actions: resolveStepActions(written, path, files),
     ...(whole.length > 0 && { whole }),
     ...(steps !== undefined && {
       steps: steps.map((child, i) =>
@@ -200,7 +200,7 @@ function isMisspeltForEach(key: string): boolean {
 }
 
 /** Reports a step without a name. A misspelt `name` key is already reported as an unknown key. */
-function requireName(step: OwnStep, path: Path, { find, findings }: StepContext): void {
+function reportMissingStepName(step: OwnStep, path: Path, { find, findings }: StepContext): void {
   if (step.name !== undefined || step.uses !== undefined) return
   if (Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)) return
   const help = "add 'name': What it is for, as shown in plans"
@@ -227,33 +227,33 @@ function isActionKey(key: string): boolean {
 }
 
 /** Separates actions written as maps from actions given as a single `${{ … }}` expression. */
-function splitActions(step: OwnStep): {
+function splitLiteralAndExpressionActions(step: OwnStep): {
   readonly written: Partial<Actions>
   readonly whole: readonly WholeAction[]
 } {
-  const isWhole = ([key, value]: readonly [string, unknown]): boolean =>
+  const isExpression = ([key, value]: readonly [string, unknown]): boolean =>
     typeof value === 'string' && isActionKey(key)
-  const all: readonly (readonly [string, unknown])[] = Object.entries(step)
+  const entries: readonly (readonly [string, unknown])[] = Object.entries(step)
   return {
-    written: Object.fromEntries(all.filter(entry => !isWhole(entry))),
-    whole: all.filter(isWhole).map(([kind, keys]) => ({ kind, keys }) as WholeAction),
+    written: Object.fromEntries(entries.filter(entry => !isExpression(entry))),
+    whole: entries.filter(isExpression).map(([kind, keys]) => ({ kind, keys }) as WholeAction),
   }
 }
 
 function expandHostsAndRoles(
-  wanted: readonly string[],
+  hostsAndRoles: readonly string[],
   path: Path,
-  names: readonly HostName[],
+  hostNames: readonly HostName[],
   { roles, find, findings }: StepContext,
 ): readonly HostName[] {
-  const found = wanted.flatMap((name, i) => {
-    if (names.includes(name)) return [name]
-    const role = Object.hasOwn(roles, name) ? roles[name] : undefined
-    if (role !== undefined) return role
-    const known = [...names, ...Object.keys(roles)]
+  const hosts = hostsAndRoles.flatMap((name, i) => {
+    if (hostNames.includes(name)) return [name]
+    const roleHosts = Object.hasOwn(roles, name) ? roles[name] : undefined
+    if (roleHosts !== undefined) return roleHosts
+    const known = [...hostNames, ...Object.keys(roles)]
     const help = suggestName(name, known, 'hosts and roles')
     findings.push(find('RB0201', [...path, i], `no host and no role is called '${name}'`, help))
     return []
   })
-  return [...new Set(found)]
+  return [...new Set(hosts)]
 }

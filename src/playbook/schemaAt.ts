@@ -54,7 +54,7 @@ export function findSchemaAt(
       )
     }
     value = getChild(value, step)
-    node = selectVariant(node, value)
+    node = selectSchemaVariantByKind(node, value)
   }
   return node
 }
@@ -66,7 +66,7 @@ export function listSectionKinds(section: SchemaNode | undefined): readonly stri
   )
 }
 
-function selectVariant(node: SchemaNode | undefined, value: unknown): SchemaNode | undefined {
+function selectSchemaVariantByKind(node: SchemaNode | undefined, value: unknown): SchemaNode | undefined {
   if (node?.oneOf === undefined) return node
   const kind = getChild(value, 'kind')
   return (

@@ -1,4 +1,4 @@
-import { helpForAnsibleBlock, helpForAnsibleKey, helpForAnsibleState } from './ansibleWords.ts'
+import { helpForAnsibleBlock, helpForAnsibleKey, suggestStateForAnsibleWord } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { findKeyNamingRule } from './keyNames.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
@@ -13,7 +13,7 @@ import {
 import type { Problem } from './problem.ts'
 import { listSectionKinds, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
 import type { Playbook } from './schema.gen.ts'
-import { describeValueType, helpForWrongType, describeSchemaType } from './typeWords.ts'
+import { describeValueType, suggestFixForWrongType, describeSchemaType } from './typeWords.ts'
 import { findInvalidUrls } from './urls.ts'
 import validate, { type SchemaProblem } from './validate.gen.js'
 
@@ -42,20 +42,23 @@ const problemsMax = 1000
 
 /** Validates a playbook against its JSON schema and converts the errors into readable problems. */
 export function checkShape(root: LocatedNode, source: string): Shape {
-  const other = detectOtherFileType(root)
-  if (other !== undefined) return { problems: [other] }
-  const emptyErrors = hasNothingToDo(root.value) ? [MISSING_DOCKER_ERROR] : []
+  const wrongFileType = detectOtherFileType(root)
+  if (wrongFileType !== undefined) return { problems: [wrongFileType] }
+  const emptyErrors = lacksAnyProductOrSteps(root.value) ? [MISSING_DOCKER_ERROR] : []
   const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
   const errors = [...emptyErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
   const { problems, isTyped } = describeSchemaErrors(errors, root, source, playbookKind)
-  return { problems, ...(isTyped && errors.every(isHarmless) && { playbook: root.value as Playbook }) }
+  return {
+    problems,
+    ...(isTyped && errors.every(isNonFatalSchemaError) && { playbook: root.value as Playbook }),
+  }
 }
 
 /**
  * True if the product rules can still run despite this schema error, so that more problems are reported in one pass.
  * Errors in `name` and `steps` qualify because rules only quote the name and steps are validated again later.
  */
-function isHarmless({ keyword, instancePath }: SchemaProblem): boolean {
+function isNonFatalSchemaError({ keyword, instancePath }: SchemaProblem): boolean {
   return (
     keyword === 'additionalProperties' || keyword === 'uniqueItems' || /^\/(name$|steps\/)/.test(instancePath)
   )
@@ -117,7 +120,7 @@ const MISSING_DOCKER_ERROR: SchemaProblem = {
 }
 
 /** True if the playbook has neither a product section nor any steps. */
-function hasNothingToDo(value: unknown): boolean {
+function lacksAnyProductOrSteps(value: unknown): boolean {
   return (
     typeof value === 'object' &&
     value !== null &&
@@ -182,7 +185,7 @@ function describeSchemaError(
       return {
         code: 'RB0122',
         message: `unknown key '${key}' in ${subject}`,
-        help: helpForUnknownKey(key, schema?.properties ?? {}, path, fileKind.schema),
+        help: suggestFixForUnknownKey(key, schema?.properties ?? {}, path, fileKind.schema),
         range: findKeyRange(root, path, key),
       }
     }
@@ -201,12 +204,12 @@ function describeSchemaError(
     }
     case 'type': {
       if (typeof value === 'number' && schema?.pattern?.startsWith(secretPattern) === true)
-        return plaintextSecretProblem(subject, exampleHint, range)
+        return createPlaintextSecretProblem(subject, exampleHint, range)
       const wanted = String(error.params['type'])
       return {
         code: 'RB0121',
         message: `${subject} should be ${describeSchemaType(wanted)}, and is ${describeValueType(value)}`,
-        help: helpForAnsibleBlock(path, value) ?? helpForWrongType(wanted, value, written, exampleHint),
+        help: helpForAnsibleBlock(path, value) ?? suggestFixForWrongType(wanted, value, written, exampleHint),
         range: shortenCollectionRange(range, value),
       }
     }
@@ -221,7 +224,7 @@ function describeSchemaError(
       return {
         code: 'RB0124',
         message: `'${formatKeyPath(tagPath)}' cannot be '${actual}'`,
-        help: helpForAnsibleState(actual, choices) ?? suggestName(actual, choices, 'it may be'),
+        help: suggestStateForAnsibleWord(actual, choices) ?? suggestName(actual, choices, 'it may be'),
         range: findSourceRange(root, tagPath),
       }
     }
@@ -278,7 +281,7 @@ function describeConstraintError(
         }
       }
       if (String(error.params['pattern']).startsWith(secretPattern))
-        return plaintextSecretProblem(subject, exampleHint, range)
+        return createPlaintextSecretProblem(subject, exampleHint, range)
       return {
         code: 'RB0125',
         message: `${subject} has an invalid format: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
@@ -326,7 +329,7 @@ function describeConstraintError(
   }
 }
 
-function plaintextSecretProblem(subject: string, exampleHint: string, range: Range): Problem {
+function createPlaintextSecretProblem(subject: string, exampleHint: string, range: Range): Problem {
   return {
     code: PLAINTEXT_SECRET_CODE,
     message: `${subject} must be a reference, not the secret itself`,
@@ -335,16 +338,16 @@ function plaintextSecretProblem(subject: string, exampleHint: string, range: Ran
   }
 }
 
-function helpForUnknownKey(
+function suggestFixForUnknownKey(
   key: string,
   properties: { readonly [key: string]: unknown },
   path: Path,
   rootSchema: Schema,
 ): string {
-  const ansible = path.length === 0 || path[0] === 'steps' ? helpForAnsibleKey(key) : undefined
-  if (ansible !== undefined) return ansible
-  const near = findClosestMatch(key, Object.keys(properties))
-  if (near !== undefined) return `did you mean '${near}'?`
+  const ansibleHint = path.length === 0 || path[0] === 'steps' ? helpForAnsibleKey(key) : undefined
+  if (ansibleHint !== undefined) return ansibleHint
+  const closestKey = findClosestMatch(key, Object.keys(properties))
+  if (closestKey !== undefined) return `did you mean '${closestKey}'?`
   const owningSection = Object.keys(rootSchema.properties ?? {}).find(
     section =>
       section !== path[0] && Object.hasOwn(findSchemaAt([section], {}, rootSchema)?.properties ?? {}, key),
@@ -369,17 +372,17 @@ function parseJsonPointer(pointer: string, root: LocatedNode): Path {
   return pointer
     .split('/')
     .slice(1)
-    .map(step => {
-      const word = step.replaceAll('~1', '/').replaceAll('~0', '~')
+    .map(segment => {
+      const key = segment.replaceAll('~1', '/').replaceAll('~0', '~')
       const isIndex = node?.items !== undefined
-      node = isIndex ? node?.items?.[Number(word)] : node?.members?.get(word)?.node
-      return isIndex ? Number(word) : word
+      node = isIndex ? node?.items?.[Number(key)] : node?.members?.get(key)?.node
+      return isIndex ? Number(key) : key
     })
 }
 
 /** Formats a path such as 'dtr.replicas[1].host'. */
 export function formatKeyPath(path: Path): string {
   return path
-    .map((step, i) => (typeof step === 'number' ? `[${step}]` : `${i === 0 ? '' : '.'}${step}`))
+    .map((segment, i) => (typeof segment === 'number' ? `[${segment}]` : `${i === 0 ? '' : '.'}${segment}`))
     .join('')
 }

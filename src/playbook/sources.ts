@@ -5,7 +5,7 @@ import type { Finding } from '../plan/finding.ts'
 import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
 import { type Lines, findLineStarts } from './lines.ts'
 import { pinFile, type ReadLocal } from './localFile.ts'
-import { findMatchingFiles } from './matchingFiles.ts'
+import { findFilesMatchingPathTemplate } from './matchingFiles.ts'
 import { getSeverity } from './pages.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import { parseYaml } from './yaml.ts'
@@ -50,7 +50,9 @@ export class Sources {
 
   /** Lists the existing files that a name could refer to. The name may contain expressions. */
   listExisting(name: string): readonly string[] {
-    return findMatchingFiles(name, this.#read).filter(file => this.#read.size?.(file) !== undefined)
+    return findFilesMatchingPathTemplate(name, this.#read).filter(
+      file => this.#read.size?.(file) !== undefined,
+    )
   }
 
   /** Returns the content of every file that has been loaded. */

@@ -26,7 +26,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
   }
   const deep = findTooDeepNode(document)
   if (deep !== undefined || errors.some(error => error.code === 'RESOURCE_EXHAUSTION')) {
-    return [tooDeepProblem(deep ?? getErrorRange(first))]
+    return [createTooDeepProblem(deep ?? getErrorRange(first))]
   }
   // One mistake often causes follow-up errors, so report only the first error of each line.
   const openings = errors.some(isUnclosed) ? findOpeningDelimiters(document, text) : []
@@ -36,18 +36,19 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
     const { line } = offsetToPosition(lines, range.start)
     if (seen.has(line)) return []
     seen.add(line)
-    if (error.code === 'NON_STRING_KEY') return [findUnquotedBraces(text, range) ?? invalidKeyProblem(range)]
+    if (error.code === 'NON_STRING_KEY')
+      return [findUnquotedBraces(text, range) ?? createInvalidKeyProblem(range)]
     const bare = findUnquotedExpression(text, range)
     if (bare !== undefined) {
       const message = `invalid YAML: '${bare}' needs quotes, as it stands in brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
     }
-    const help = hasHiddenSpace(text, range) ? HIDDEN_SPACE_HELP : helpForYamlError(error)
+    const help = hasHiddenSpace(text, range) ? HIDDEN_SPACE_HELP : suggestFixForYamlError(error)
     return [{ code: 'RB0106', message: `invalid YAML: ${lowerFirst(error.message)}`, help, range }]
   })
 }
 
-export function tooDeepProblem(range: Range): Problem {
+export function createTooDeepProblem(range: Range): Problem {
   return {
     code: 'RB0118',
     message: `nested more than ${depthMax} deep`,
@@ -56,7 +57,7 @@ export function tooDeepProblem(range: Range): Problem {
   }
 }
 
-export function invalidKeyProblem(range: Range): Problem {
+export function createInvalidKeyProblem(range: Range): Problem {
   return {
     code: 'RB0117',
     message: 'a key must be a plain word, not a list or a map',
@@ -67,8 +68,8 @@ export function invalidKeyProblem(range: Range): Problem {
 
 /** Finds an unquoted `${…}` inside a YAML flow collection, where the parser mistakes its brace for a map. */
 function findUnquotedExpression(text: string, { start }: Range): string | undefined {
-  const from = text.lastIndexOf('\n', start - 1) + 1
-  const before = /[^\s,[{]*\$$/.exec(text.slice(from, start))?.[0]
+  const lineStart = text.lastIndexOf('\n', start - 1) + 1
+  const before = /[^\s,[{]*\$$/.exec(text.slice(lineStart, start))?.[0]
   const after = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/.exec(text.slice(start, start + 200))?.[0]
   return before === undefined || after === undefined ? undefined : before + after
 }
@@ -93,7 +94,7 @@ function findUnquotedBraces(text: string, range: Range): Problem | undefined {
   }
 }
 
-function helpForYamlError(error: YAMLError): string {
+function suggestFixForYamlError(error: YAMLError): string {
   if (isUnclosed(error)) return 'close the quote or bracket'
   const helps: { [code: string]: string } = {
     TAB_AS_INDENT: 'indent with spaces',
@@ -117,25 +118,27 @@ function isUnclosed(error: YAMLError): boolean {
 }
 
 /** Returns the range to highlight. For an unclosed quote or bracket, points at the opening character. */
-function locateYamlError(error: YAMLError, openings: readonly number[], text: string): Range {
+function locateYamlError(error: YAMLError, openingOffsets: readonly number[], text: string): Range {
   const range = getErrorRange(error)
   if (!isUnclosed(error)) return range
   const bracket = /end with a ([\]}])/.exec(error.message)?.[1]
-  const wanted = bracket === undefined ? '"\'' : bracket === ']' ? '[' : '{'
-  const start = openings.findLast(offset => offset < range.end && wanted.includes(text.charAt(offset)))
+  const openingChars = bracket === undefined ? '"\'' : bracket === ']' ? '[' : '{'
+  const start = openingOffsets.findLast(
+    offset => offset < range.end && openingChars.includes(text.charAt(offset)),
+  )
   return start === undefined ? range : { start, end: start + 1 }
 }
 
 /** Returns the sorted offsets of opening quotes and brackets, ignoring those inside strings. */
 function findOpeningDelimiters(document: Document, text: string): readonly number[] {
-  const found: number[] = []
+  const offsets: number[] = []
   visit(document, {
     Node: (_, node) => {
       const offset = isAlias(node) ? undefined : node.range?.[0]
-      if (offset !== undefined && '"\'[{'.includes(text.charAt(offset) || ' ')) found.push(offset)
+      if (offset !== undefined && '"\'[{'.includes(text.charAt(offset) || ' ')) offsets.push(offset)
     },
   })
-  return found.sort((a, b) => a - b)
+  return offsets.sort((a, b) => a - b)
 }
 
 /** Finds a node nested beyond the depth limit. Iterates instead of recursing, to avoid a stack overflow. */

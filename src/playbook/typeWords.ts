@@ -1,19 +1,21 @@
 /** Returns the help text for a value of the wrong type. */
-export function helpForWrongType(
-  wanted: string,
+export function suggestFixForWrongType(
+  expectedType: string,
   value: unknown,
-  written: string,
+  sourceText: string,
   exampleHint: string,
 ): string {
   if (value === null) return `give it a value${exampleHint}, or delete the key`
-  if (wanted === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
-    return `quote it: '${written}'`
-  if (wanted === 'boolean' && typeof value === 'string' && /^(yes|on|y)$/i.test(value)) return 'write true'
-  if (wanted === 'boolean' && typeof value === 'string' && /^(no|off|n)$/i.test(value)) return 'write false'
-  if (wanted === 'integer' && typeof value === 'string' && /^\d+$/.test(value))
+  if (expectedType === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
+    return `quote it: '${sourceText}'`
+  if (expectedType === 'boolean' && typeof value === 'string' && /^(yes|on|y)$/i.test(value))
+    return 'write true'
+  if (expectedType === 'boolean' && typeof value === 'string' && /^(no|off|n)$/i.test(value))
+    return 'write false'
+  if (expectedType === 'integer' && typeof value === 'string' && /^\d+$/.test(value))
     return `write it without quotes: ${value}`
-  if (wanted === 'array' && typeof value === 'string') return `make it a list: [${value}]`
-  return `write ${describeSchemaType(wanted)}${exampleHint}`
+  if (expectedType === 'array' && typeof value === 'string') return `make it a list: [${value}]`
+  return `write ${describeSchemaType(expectedType)}${exampleHint}`
 }
 
 /** Translates a JSON Schema type for messages, for example 'array' to 'a list'. */

@@ -15,12 +15,12 @@ const NAME_KEYS = ['loadBalancer/ucp/name', 'loadBalancer/dtr/name', 'loadBalanc
 /** Finds URLs and host names that pass the schema's pattern but cannot be parsed, such as port 99999 or IP 300.1.1.1. */
 export function findInvalidUrls(
   root: LocatedNode,
-  known: readonly SchemaProblem[],
+  knownErrors: readonly SchemaProblem[],
 ): readonly SchemaProblem[] {
   return [...URL_KEYS, ...NAME_KEYS].flatMap(key => {
     const value = getNodeAt(root, key.split('/'))?.value
     const instancePath = `/${key}`
-    if (typeof value !== 'string' || known.some(error => error.instancePath === instancePath)) return []
+    if (typeof value !== 'string' || knownErrors.some(error => error.instancePath === instancePath)) return []
     const url = URL_KEYS.includes(key) ? value : `https://${value.includes(':') ? `[${value}]` : value}`
     return URL.canParse(url)
       ? []

@@ -50,7 +50,7 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
     hosts: mapValuesDroppingEmpty(playbook.hosts, (host, name) => layersOf(host, ['hosts', name])),
   }
   for (const name of Object.keys(playbook.roles ?? {})) checkRoleHasHosts(name, playbook, context)
-  const overrides = parseOverrides(layers, context)
+  const overrides = parseSetFlagOverrides(layers, context)
   const vars = mergeLayers([{ values: overrides, path: [] }, ...layers.common])
   const hostVars: { [host: HostName]: NamedValues } = {}
   const ofRole = Object.keys(layers.roles).map(role => ({
@@ -151,15 +151,17 @@ function checkMissingValues(
   return missing
 }
 
-function parseOverrides(layers: Layers, { given, find, findings }: VariableContext): NamedValues {
-  const all = [layers.common, ...Object.values(layers.roles), ...Object.values(layers.hosts)].flat()
+function parseSetFlagOverrides(layers: Layers, { given, find, findings }: VariableContext): NamedValues {
+  const allLayers = [layers.common, ...Object.values(layers.roles), ...Object.values(layers.hosts)].flat()
   const values: { [name: string]: Json } = {}
   for (const assignment of given) {
     const separator = assignment.indexOf('=')
     const [name, text] = [assignment.slice(0, separator), assignment.slice(separator + 1)]
-    const existing = all.flatMap(layer => (Object.hasOwn(layer.values, name) ? [layer.values[name]] : []))
+    const existing = allLayers.flatMap(layer =>
+      Object.hasOwn(layer.values, name) ? [layer.values[name]] : [],
+    )
     if (existing.length === 0) {
-      const known = [...new Set(all.flatMap(layer => Object.keys(layer.values)))]
+      const known = [...new Set(allLayers.flatMap(layer => Object.keys(layer.values)))]
       const help = `${suggestName(name, known, 'vars')}${known.length === 0 ? ': write it under vars first' : ''}`
       findings.push(find('RB0223', ['vars'], `--set ${name}: no value has that name`, help))
     }

@@ -4,11 +4,11 @@ import type { AddressSpec } from './topology.ts'
 
 /** Resolves the virtual IP that the load balancers share, and lists the balancers that can hold it. */
 export function resolveVirtualAddress(
-  written: VirtualAddress,
+  address: VirtualAddress,
   balancers: readonly string[],
   hosts: { readonly [name: string]: { readonly address: string } },
 ): AddressSpec {
-  const settings = typeof written === 'string' ? { ip: written } : written
+  const settings = typeof address === 'string' ? { ip: address } : address
   const [ip = '', bits] = settings.ip.split('/')
   return {
     ip: normalizeIp(ip),

@@ -1,6 +1,6 @@
 import type { Json } from '../plan/step.ts'
 import type { Path, LocatedNode } from './placed.ts'
-import { actionsOf, type LocalFileAccess } from './resolveActions.ts'
+import { resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { playbookSchema } from './schemaAt.ts'
 import { describeSchemaErrors } from './shape.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
@@ -60,7 +60,7 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     tree: () => undefined,
     lineEnds: () => undefined,
   }
-  const [action] = actionsOf({ [kind]: keys }, [], noFiles)
+  const [action] = resolveStepActions({ [kind]: keys }, [], noFiles)
   if (failure !== undefined || action === undefined)
     return failure ?? { code: 'RB0901', path: [], message: '', help: '' }
   return action

@@ -2,7 +2,7 @@ import { parseDocument } from 'yaml'
 import { findLineStarts, offsetToPosition } from './lines.ts'
 import type { LocatedNode } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { findSyntaxProblems, tooDeepProblem } from './syntax.ts'
+import { findSyntaxProblems, createTooDeepProblem } from './syntax.ts'
 import { type Parsed, convertYamlDocument } from './convertYaml.ts'
 
 /**
@@ -16,10 +16,10 @@ export function parseYaml(text: string): Parsed {
         { code: 'RB0105', message: 'the file is empty', range: { start: 0, end: 0 }, help: emptyHelp },
       ],
     }
-  const problem = findDirective(text) ?? findLoneCarriageReturn(text)
+  const problem = reportYamlDirective(text) ?? reportLoneCarriageReturn(text)
   if (problem !== undefined) return { problems: [problem] }
   const document = tryParseDocument(text)
-  if (document === undefined) return { problems: [tooDeepProblem({ start: 0, end: 1 })] }
+  if (document === undefined) return { problems: [createTooDeepProblem({ start: 0, end: 1 })] }
   const lines = findLineStarts(text)
   const syntax = findSyntaxProblems(document, text, lines)
   if (syntax.length > 0) return { problems: syntax }
@@ -72,17 +72,17 @@ function tryParseDocument(text: string): ReturnType<typeof parseDocument> | unde
 
 const emptyHelp = "start with 'runbook: 1'; `playbooks/minimal.yml` is a whole example"
 
-function findDirective(text: string): Problem | undefined {
-  const found = /^(?:\uFEFF)?(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text)
-  if (found?.[1] === undefined) return undefined
-  const start = found[0].length - found[1].length
+function reportYamlDirective(text: string): Problem | undefined {
+  const match = /^(?:\uFEFF)?(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text)
+  if (match?.[1] === undefined) return undefined
+  const start = match[0].length - match[1].length
   return {
     code: 'RB0108',
-    message: `the YAML directive '${found[1].trim()}' is not allowed: a playbook is always read as YAML 1.2`,
-    help: /^%YAML\s+1\.1/.test(found[1])
+    message: `the YAML directive '${match[1].trim()}' is not allowed: a playbook is always read as YAML 1.2`,
+    help: /^%YAML\s+1\.1/.test(match[1])
       ? "delete the line; in YAML 1.1 'no', '0644' and '12:30' mean other things than they seem to"
       : 'delete the line',
-    range: { start, end: found[0].length },
+    range: { start, end: match[0].length },
   }
 }
 
@@ -90,7 +90,7 @@ function findDirective(text: string): Problem | undefined {
  * Reports a carriage return without a line feed. Other tools treat it as a line break but this parser does not, so the
  * text after it could be hidden in a comment.
  */
-function findLoneCarriageReturn(text: string): Problem | undefined {
+function reportLoneCarriageReturn(text: string): Problem | undefined {
   const start = text.search(/\r(?!\n)/)
   if (start < 0) return undefined
   return {

@@ -80,7 +80,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     case 'sent-ahead':
       return { ...run, steps: markBatchSent(run, event, writable(run.steps)) }
     case 'came-back':
-      return { ...run, steps: markBatchReturned(run, event, writable(run.steps)) }
+      return { ...run, steps: markBatchStepsNotStarted(run, event, writable(run.steps)) }
     case 'output':
     case 'waiting':
       requireStepState(run, event.step, event, ['running'])
@@ -124,7 +124,7 @@ function markBatchSent(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMa
   return steps
 }
 
-function markBatchReturned(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
+function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
   for (const id of event.steps) {
     const { sent, behind, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
     if (step.state === 'waiting' ? !sent : behind === undefined)
@@ -219,12 +219,12 @@ function clearFailure(step: StepRun): StepRun {
 }
 
 /** Returns the step without its open op and without a failure. */
-function closeOpenOp(step: StepRun, endedWell: readonly number[] = []): StepRun {
+function closeOpenOp(step: StepRun, succeededOps: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {
     state,
     attempt,
-    ended: [...ended, ...endedWell],
+    ended: [...ended, ...succeededOps],
     touched,
     ...(how && { how }),
     ...(startedAt !== undefined && { startedAt }),

@@ -213,12 +213,12 @@ function openWriter(path: string, validBytes: number | undefined) {
 }
 
 /** Truncates an incomplete last line. @throws Error if complete records were appended since the journal was read */
-function truncateIncompleteLine(file: number, bytes: number): void {
-  const rest = Buffer.alloc(Math.max(0, fstatSync(file).size - bytes))
-  if (rest.length === 0) return
-  readSync(file, rest, 0, rest.length, bytes)
-  if (rest.includes(NEWLINE)) throw new Error('somebody else has written to it since it was read')
-  ftruncateSync(file, bytes)
+function truncateIncompleteLine(file: number, validBytes: number): void {
+  const tail = Buffer.alloc(Math.max(0, fstatSync(file).size - validBytes))
+  if (tail.length === 0) return
+  readSync(file, tail, 0, tail.length, validBytes)
+  if (tail.includes(NEWLINE)) throw new Error('somebody else has written to it since it was read')
+  ftruncateSync(file, validBytes)
 }
 
 /**
@@ -231,7 +231,7 @@ export function readJournal(path: string): JournalContents {
   let last = GENESIS
   let bytes = 0
   for (let end = file.indexOf(NEWLINE); end !== -1; end = file.indexOf(NEWLINE, bytes)) {
-    const record = parseRecord(file.subarray(bytes, end), `${path}:${events.length + 1}`)
+    const record = parseAndVerifyJournalRecord(file.subarray(bytes, end), `${path}:${events.length + 1}`)
     if (record.prev !== last) {
       throw new Error(
         `${path}:${events.length + 1}: this record does not follow the one before it; the journal was changed after it was written`,
@@ -253,13 +253,13 @@ interface JournalRecord {
 }
 
 /** Parses one line: the event, the previous record's checksum, and the record's own checksum. */
-function parseRecord(line: Buffer, where: string): JournalRecord {
+function parseAndVerifyJournalRecord(line: Buffer, location: string): JournalRecord {
   const sumAt = line.length - SUM_BYTES
   const body = Buffer.concat([line.subarray(0, Math.max(sumAt, 0)), Buffer.from('}')])
   const match = /^,"sum":"([0-9a-f]{64})"}$/.exec(line.subarray(Math.max(sumAt, 0)).toString('latin1'))
   const sum = match?.[1]
-  if (sum === undefined) throw new Error(`${where}: not a journal record`)
-  if (sha256(body) !== sum) throw new Error(`${where}: this record was changed after it was written`)
+  if (sum === undefined) throw new Error(`${location}: not a journal record`)
+  if (sha256(body) !== sum) throw new Error(`${location}: this record was changed after it was written`)
   const { prev, ...event } = JSON.parse(body.toString('utf8')) as Event & { readonly prev: string }
   return { event, prev, sum }
 }

@@ -90,7 +90,7 @@ export async function takeLease(
   const { clock, waitSeconds, onWait, signal } = options
   const untilMs = monotonicMs(clock) + waitSeconds * 1000
   const sorted = [...hosts].sort()
-  let snapshot = findAvailableInSnapshot(sorted, options)
+  let snapshot = readLeasesIfAllAvailable(sorted, options)
   let hasCollided = false
   for (;;) {
     const leases = snapshot ?? (await readLeasesOrThrow(sorted, sessions))
@@ -102,7 +102,7 @@ export async function takeLease(
       hasCollided = true
     }
     snapshot = undefined
-    if (hasCollided && (await waitForWithdrawal(blocked, sessions, clock))) continue
+    if (hasCollided && (await waitForLeaseWithdrawal(blocked, sessions, clock))) continue
     if (blocked.state === 'interrupted' || monotonicMs(clock) >= untilMs || signal?.aborted === true)
       return { blocked }
     onWait(blocked)
@@ -121,7 +121,7 @@ async function readLeasesOrThrow(
 }
 
 /** Returns the leases from the earlier snapshot, if the snapshot covers all hosts and all of them can be acquired. */
-function findAvailableInSnapshot(
+function readLeasesIfAllAvailable(
   hosts: readonly HostName[],
   options: TakeLeaseOptions,
 ): readonly HostLease[] | undefined {
@@ -135,7 +135,7 @@ function findAvailableInSnapshot(
 }
 
 /** True if the competing holder is gone or withdraws shortly. False if the holder keeps the lease or finishes a run. */
-async function waitForWithdrawal(
+async function waitForLeaseWithdrawal(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
   clock: Clock,
@@ -144,9 +144,9 @@ async function waitForWithdrawal(
   if (state === 'free') return true
   if (state !== 'held' || ageSeconds * 1000 > WITHDRAW_WITHIN_MS) return false
   for (;;) {
-    const seen = await sendLeaseRequest(host, sessions, { verb: 'look' })
-    if (seen.epoch !== epoch) return true
-    if (seen.ended !== undefined) return (JSON.parse(seen.ended) as LeaseEnding).how === 'withdrawn'
+    const status = await sendLeaseRequest(host, sessions, { verb: 'look' })
+    if (status.epoch !== epoch) return true
+    if (status.ended !== undefined) return (JSON.parse(status.ended) as LeaseEnding).how === 'withdrawn'
     if (monotonicMs(clock) >= untilMs) return false
     await clock.sleep(POLL_MS)
   }
@@ -176,7 +176,7 @@ async function tryTakeAll(
   /** Tries to take one host's lease. Returns the blocking lease on failure. */
   const take = async (current: HostLease): Promise<HostLease | undefined> => {
     const { host, epoch, state, holder: before, ageSeconds, since } = current
-    const freeze = options.thaws ? undefined : findFreeze(current)
+    const freeze = options.thaws ? undefined : findActiveFreeze(current)
     if (freeze !== undefined) freezes.set(host, { freeze, fromMs: monotonicMs(options.clock) })
     const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
     unsure.add(host)
@@ -254,7 +254,7 @@ interface SuspendedFreeze {
 }
 
 /** Returns the freeze that is active on a host or suspended for the current holder, with its remaining duration. */
-function findFreeze({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
+function findActiveFreeze({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
   if (state === 'frozen' && holder !== undefined)
     return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
   return state === 'free' || holder?.frozen === undefined

@@ -63,19 +63,20 @@ export interface HostLease {
 export const STALE_SECONDS = 90
 
 /** Interprets a host's raw lease record. @throws SyntaxError if runbook did not write the record */
-export function interpretLease(host: HostName, seen: LeaseStatus): HostLease {
-  const { epoch, ageSeconds } = seen
+export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
+  const { epoch, ageSeconds } = status
   // An empty record is left over from a power loss. No controller can act under such a lease.
-  if (epoch === 0 || seen.record === '') return { host, state: 'free', epoch }
-  const holder = JSON.parse(seen.record) as Holder
+  if (epoch === 0 || status.record === '') return { host, state: 'free', epoch }
+  const holder = JSON.parse(status.record) as Holder
   const base = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
-  if (seen.ended !== undefined) {
-    const { how, before } = JSON.parse(seen.ended) as LeaseEnding
-    if (before?.state === 'frozen') return resolveFreezeState({ ...base, holder: before, since: true }, seen)
+  if (status.ended !== undefined) {
+    const { how, before } = JSON.parse(status.ended) as LeaseEnding
+    if (before?.state === 'frozen')
+      return resolveFreezeState({ ...base, holder: before, since: true }, status)
     if (before !== undefined) return { ...base, state: 'interrupted', holder: before, since: true }
     return { ...base, state: how === 'left' ? 'interrupted' : 'free' }
   }
-  if (holder.state === 'frozen') return resolveFreezeState(base, seen)
+  if (holder.state === 'frozen') return resolveFreezeState(base, status)
   return { ...base, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
 }
 

@@ -221,7 +221,7 @@ async function findUploadPosition(
   local: GrowingFile | undefined,
   sessions: Sessions,
 ): Promise<UploadPosition> {
-  const stored = await downloadEncoded(host, path, sessions)
+  const stored = await downloadEncodedJournalCopy(host, path, sessions)
   const nothing = { bytes: 0, kept: 0 }
   if (stored === undefined || local === undefined) return nothing
   try {
@@ -244,8 +244,8 @@ export function chooseReplicaHosts(
   const sorted = [...hosts].sort((a, b) => (a.name < b.name ? -1 : 1))
   const [first] = sorted
   if (first === undefined) return []
-  const elsewhere = sorted.slice(1).find(host => host.site !== first.site) ?? sorted[1]
-  return [first, elsewhere].flatMap(host => (host === undefined ? [] : [host.name])).slice(0, COPIES)
+  const hostAtOtherSite = sorted.slice(1).find(host => host.site !== first.site) ?? sorted[1]
+  return [first, hostAtOtherSite].flatMap(host => (host === undefined ? [] : [host.name])).slice(0, COPIES)
 }
 
 /**
@@ -257,24 +257,24 @@ export async function fetchReplica(
   path: string,
   sessions: Sessions,
 ): Promise<Buffer | undefined> {
-  const kept = await downloadEncoded(host, path, sessions)
+  const kept = await downloadEncodedJournalCopy(host, path, sessions)
   return kept && decodeReplica(kept)
 }
 
 /** Downloads a replicated file without decoding it. */
-async function downloadEncoded(
+async function downloadEncodedJournalCopy(
   host: HostName,
   path: string,
   sessions: Sessions,
 ): Promise<Buffer | undefined> {
   const session = await sessions.to(host)
-  const pieces: Uint8Array[] = []
+  const chunks: Uint8Array[] = []
   for (let offset = 0; ;) {
-    const piece = await session.keep?.({ verb: 'get', path, offset })
-    if (piece === undefined) return undefined
-    if (piece.length === 0) return Buffer.concat(pieces)
-    pieces.push(piece)
-    offset += piece.length
+    const chunk = await session.keep?.({ verb: 'get', path, offset })
+    if (chunk === undefined) return undefined
+    if (chunk.length === 0) return Buffer.concat(chunks)
+    chunks.push(chunk)
+    offset += chunk.length
   }
 }
 

@@ -86,13 +86,13 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     // Preconditions apply only to the first effect, which may itself have changed them.
     const isReady = hasEffects || step.requires.every(check => checkHolds(check, cache.latest()))
-    const from = {
+    const progress = {
       attempt,
       ended,
       ...(open !== undefined && { open }),
       mayBegin: areFactsKnown && isReady && !isGoalMet,
     }
-    await runAttempts(step, from, midway, context).catch(async (error: unknown) => {
+    await runAttempts(step, progress, midway, context).catch(async (error: unknown) => {
       // Ignore the open command's failure if the goal is met anyway, for example after a manual fix.
       if (!isGoalMet || !hasOpEnded(error, open) || !(await verifyChecks(step.goal, context))) throw error
     })
@@ -107,16 +107,16 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
  * too.
  */
 async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boolean> {
-  const busy = await waitForBlockingOperations(step, context)
-  if (busy === undefined) {
+  const blockingFailure = await waitForBlockingOperations(step, context)
+  if (blockingFailure === undefined) {
     await readChecks([...step.goal, ...step.requires], context)
     return step.goal.length > 0 && goalHolds(step, context.cache)
   }
   throw new StepFailed({
     why: 'diverged',
-    check: busy.check,
-    seen: busy.seen,
-    detail: `something else has been at work for ${busy.afterSeconds} s and more, so this step was not begun${busy.reason === undefined ? '' : `: ${busy.reason}`}`,
+    check: blockingFailure.check,
+    seen: blockingFailure.seen,
+    detail: `something else has been at work for ${blockingFailure.afterSeconds} s and more, so this step was not begun${blockingFailure.reason === undefined ? '' : `: ${blockingFailure.reason}`}`,
   })
 }
 
@@ -145,9 +145,9 @@ type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
 }
 
 /** Finishes a step that a batch has already started. Host failures are recorded, not thrown. */
-export async function finishStep(step: Step, from: StepProgress, context: StepContext): Promise<void> {
+export async function finishStep(step: Step, progress: StepProgress, context: StepContext): Promise<void> {
   try {
-    await runAttempts(step, from, true, context)
+    await runAttempts(step, progress, true, context)
     context.record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
     context.record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
@@ -160,16 +160,16 @@ export async function finishStep(step: Step, from: StepProgress, context: StepCo
  */
 async function runAttempts(
   step: Step,
-  from: StepProgress,
+  progress: StepProgress,
   midway: boolean,
   context: StepContext,
 ): Promise<void> {
   const { record } = context
-  let { attempt, ended, open } = from
+  let { attempt, ended, open } = progress
   let retries = step.retries ?? 0
   for (let starts = midway ? 0 : 1; ; starts += 1) {
     try {
-      const { unknown, missing } = await runAttempt(step, { ...from, attempt, ended, open }, context)
+      const { unknown, missing } = await runAttempt(step, { ...progress, attempt, ended, open }, context)
       // Without a goal, there is no way to verify an op whose result is unknown.
       if (!unknown || (step.goal.length > 0 && !missing)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknown)
@@ -193,17 +193,17 @@ async function runAttempts(
 /** Runs the ops once and waits for the goal. @throws StepFailed if the attempt is known to have failed */
 async function runAttempt(
   step: Step,
-  from: Parameters<typeof runOps>[1],
+  progress: Parameters<typeof runOps>[1],
   context: StepContext,
 ): Promise<{ readonly unknown?: InDoubtFailure | undefined; readonly missing?: Failure | undefined }> {
-  const unknown = await runOps(step, from, context)
+  const unknown = await runOps(step, progress, context)
   const stillBusy = unknown && (await waitForBlockingOperations(step, context))
   if (unknown && stillBusy) throw new StepFailed(describeStillRunning(unknown, stillBusy))
   // Skip the wait if a final `await` op has just confirmed the goal.
   const isGoalMet = step.goal.length > 0 && context.cache.isFresh(step.goal) && goalHolds(step, context.cache)
   const missing = isGoalMet
     ? undefined
-    : await waitUntil(step, step.goal, goalTimeoutSeconds(step, unknown), context)
+    : await waitUntil(step, step.goal, getGoalTimeoutSeconds(step, unknown), context)
   if (!unknown && missing) throw new StepFailed(missing)
   return { unknown, missing }
 }
@@ -215,20 +215,23 @@ function isRetryableFailure(error: unknown): boolean {
 
 /** Describes a command in doubt whose work is still in progress. Such a command must not be restarted. */
 function describeStillRunning(
-  doubt: InDoubtFailure,
+  inDoubtFailure: InDoubtFailure,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
   const activity = reason ?? `${showCheck(check)} is not so: ${JSON.stringify(seen)}`
-  return { ...doubt, detail: `${doubt.detail}; still at work on ${check.host}: ${activity}` }
+  return {
+    ...inDoubtFailure,
+    detail: `${inDoubtFailure.detail}; still at work on ${check.host}: ${activity}`,
+  }
 }
 
 /**
  * Returns how long to wait for the goal. After an abort the wait is short, provided that the step's preconditions can
  * detect work that is still in progress.
  */
-function goalTimeoutSeconds(step: Step, doubt: InDoubtFailure | undefined): number {
+function getGoalTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
   const canDetectActivity = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
-  return doubt?.aborted && canDetectActivity
+  return inDoubtFailure?.aborted && canDetectActivity
     ? Math.min(step.withinSeconds, WAIT_AFTER_ABORT_SECONDS)
     : step.withinSeconds
 }
@@ -257,10 +260,10 @@ function assertPreconditions(step: Step, context: StepContext): void {
 /** Runs the ops that have not succeeded yet. Returns an in-doubt failure if an op's result is unknown. */
 async function runOps(
   step: Step,
-  from: Omit<StepProgress, 'open'> & { readonly open: number | undefined },
+  progress: Omit<StepProgress, 'open'> & { readonly open: number | undefined },
   context: StepContext,
 ): Promise<InDoubtFailure | undefined> {
-  const { attempt, ended, open } = from
+  const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
   /** Checks of the `await` ops directly before the open op. */
   const awaited: Check[] = []
@@ -272,9 +275,9 @@ async function runOps(
       continue
     }
     const begun = index === open
-    const mayBegin = begun && from.mayBegin === true && (await verifyChecks(awaited, context))
-    const doubt = await runOp(step, op, { attempt, op: index, begun, mayBegin }, context)
-    if (doubt) return doubt
+    const mayBegin = begun && progress.mayBegin === true && (await verifyChecks(awaited, context))
+    const inDoubtFailure = await runOp(step, op, { attempt, op: index, begun, mayBegin }, context)
+    if (inDoubtFailure) return inDoubtFailure
   }
   return undefined
 }

@@ -36,18 +36,22 @@ export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): b
  */
 export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
   /** Length in seconds of the longest chain of work that starts with each step. */
-  const untilEnd = new Map<Step, number>()
-  const behindStep = new Map<StepId, number>()
-  const behindPlace = new Map<string, number>()
+  const secondsToEndByStep = new Map<Step, number>()
+  const secondsAfterStep = new Map<StepId, number>()
+  const secondsAfterResource = new Map<string, number>()
   for (const step of steps.toReversed()) {
-    const places = [...listExclusiveResources(step), ...(step.during.length > 0 ? ['majority'] : [])]
-    const behind = Math.max(behindStep.get(step.id) ?? 0, ...places.map(place => behindPlace.get(place) ?? 0))
-    const seconds = behind + step.takes.p50Seconds
-    untilEnd.set(step, seconds)
-    for (const need of step.needs) behindStep.set(need, Math.max(behindStep.get(need) ?? 0, seconds))
-    for (const place of places) behindPlace.set(place, seconds)
+    const resources = [...listExclusiveResources(step), ...(step.during.length > 0 ? ['majority'] : [])]
+    const secondsAfter = Math.max(
+      secondsAfterStep.get(step.id) ?? 0,
+      ...resources.map(resource => secondsAfterResource.get(resource) ?? 0),
+    )
+    const seconds = secondsAfter + step.takes.p50Seconds
+    secondsToEndByStep.set(step, seconds)
+    for (const need of step.needs)
+      secondsAfterStep.set(need, Math.max(secondsAfterStep.get(need) ?? 0, seconds))
+    for (const resource of resources) secondsAfterResource.set(resource, seconds)
   }
-  return steps.toSorted((a, b) => (untilEnd.get(b) ?? 0) - (untilEnd.get(a) ?? 0))
+  return steps.toSorted((a, b) => (secondsToEndByStep.get(b) ?? 0) - (secondsToEndByStep.get(a) ?? 0))
 }
 
 /** Tracks the steps in doubt, which may still be running on their hosts. */
@@ -184,7 +188,7 @@ export function listVoterChecks({ quorums }: Plan, held: readonly HeldStep[]): r
  * the step may start. Empty quorums are ignored. A healthy group of one or two can never spare a member, so one
  * member at a time may go down; the plan warns about that.
  */
-export function findQuorumHold(
+export function findQuorumBlockingStep(
   step: Step,
   activeSteps: readonly Step[],
   plan: Plan,
@@ -194,10 +198,10 @@ export function findQuorumHold(
   const isNoOp =
     step.goal.length > 0 && cache.isFresh(step.goal) && step.goal.every(check => checkHolds(check, facts))
   if (isNoOp) return undefined
-  const othersDuring = activeSteps.flatMap(other => other.during)
-  const atRisk = findBrokenQuorums(step, othersDuring, plan.quorums, facts).find(
+  const outagesOfActiveSteps = activeSteps.flatMap(other => other.during)
+  const atRisk = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, facts).find(
     // A step that is allowed to break a quorum must not overlap with other disruptive steps.
-    ({ quorum }) => quorum.mayBreak === undefined || othersDuring.length > 0,
+    ({ quorum }) => quorum.mayBreak === undefined || outagesOfActiveSteps.length > 0,
   )
   return atRisk && { step: step.id, quorum: atRisk.quorum.name, up: atRisk.up, members: atRisk.members }
 }

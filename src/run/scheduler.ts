@@ -11,7 +11,7 @@ import {
   type InDoubtTracker,
   trackStepsInDoubt,
   areHostsAndLaneFree,
-  findQuorumHold,
+  findQuorumBlockingStep,
   areNeedsDone,
   sortByCriticalPath,
   findUnstartedBatchSteps,
@@ -114,7 +114,7 @@ export class Scheduler {
       }
       const active = [...[...running.values()].map(entry => entry.step), ...this.inDoubt.beside(step)]
       if (!areHostsAndLaneFree(step, active)) continue
-      const hold = findQuorumHold(step, active, this.plan, this.context.cache)
+      const hold = findQuorumBlockingStep(step, active, this.plan, this.context.cache)
       if (hold) held.push(hold)
       else this.start(step, before)
     }

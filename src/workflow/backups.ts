@@ -22,7 +22,7 @@ import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from './reach
 import { fetchSecrets, listSecretReferences } from './reach/secrets.ts'
 import { openStore } from './reach/store/open.ts'
 import {
-  filterCompleteSets,
+  listCompleteBackupsOwnHostsFirst,
   type SetSummary,
   readSetSummary,
   listSetSummaries,
@@ -185,7 +185,7 @@ export async function chooseBackupSet(
     )
   }
   const all = await listSetSummaries(store)
-  const found = filterCompleteSets(topology, all)[0] ?? all[0]
+  const found = listCompleteBackupsOwnHostsFirst(topology, all)[0] ?? all[0]
   if (found) return found
   throw new Quit(
     'refused',
@@ -201,7 +201,7 @@ export async function chooseBackupSet(
  */
 export async function requireSetInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
   const { store } = requireBackupSpec(playbook)
-  const missing = await findMissingParts(set, playbook, io).catch((error: unknown) => {
+  const missing = await findMissingBackupParts(set, playbook, io).catch((error: unknown) => {
     if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
     return { untold: error.message }
   })
@@ -220,8 +220,8 @@ export async function requireSetInStore(set: string, playbook: ValidPlaybook, io
 }
 
 /** Lists what a set lacks in the store. @throws StoreError or Quit if the store cannot be read */
-async function findMissingParts(
-  set: string,
+async function findMissingBackupParts(
+  setName: string,
   { path }: ValidPlaybook,
   io: Io,
 ): Promise<readonly string[] | { readonly untold: string }> {
@@ -230,7 +230,7 @@ async function findMissingParts(
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
       return { untold: `${showStore(spec.store)} holds no set` }
-    return names.includes(set) ? (await readSetSummary(store, set)).missing : ['it is not there']
+    return names.includes(setName) ? (await readSetSummary(store, setName)).missing : ['it is not there']
   } finally {
     await sessions.closeAll()
   }

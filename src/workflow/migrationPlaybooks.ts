@@ -77,8 +77,8 @@ function requireSeparateBalancers(source: ValidPlaybook, target: ValidPlaybook):
     (spec === undefined || spec.kind === 'external' ? [] : spec.hosts).map(
       host => hosts[host]?.address ?? host,
     )
-  const taken = balancerAddresses(source)
-  const shared = balancerAddresses(target).find(address => taken.includes(address))
+  const sourceAddresses = balancerAddresses(source)
+  const shared = balancerAddresses(target).find(address => sourceAddresses.includes(address))
   if (shared === undefined) return
   throw new Quit(
     'usage',

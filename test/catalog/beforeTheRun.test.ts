@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { askEngine } from '../../src/catalog/docker/preflight.ts'
 import { explainOutput } from '../../src/catalog/meanings.ts'
 import { askCgroups, cgroupFindings } from '../../src/catalog/os/cgroups.ts'
-import { storageRules } from '../../src/catalog/storage/rules.ts'
+import { listStorageRuleFindings } from '../../src/catalog/storage/rules.ts'
 import { askUcpNode } from '../../src/catalog/ucp/facts.ts'
 import { checkOverlayOverlap } from '../../src/catalog/ucp/networkRules.ts'
 import { checkUpgrades } from '../../src/catalog/upgrades/findings.ts'
@@ -28,7 +28,9 @@ it.each([
   [{ region: 'auto', endpoint: 'https://storage.googleapis.com' }, ['error RB1018'], ['error RB1018']],
   [{ region: 'any', endpoint: 'https://minio.example.com' }, ['note RB1019'], []],
 ])('judges a bucket with %j for DTR and for the open registry', (more, ...expected) => {
-  const found = [dtr, registry].map(topology => storageRules({ ...topology, storage: { ...s3, ...more } }))
+  const found = [dtr, registry].map(topology =>
+    listStorageRuleFindings({ ...topology, storage: { ...s3, ...more } }),
+  )
   expect(found.map(findings => findings.map(({ severity, code }) => `${severity} ${code}`))).toEqual(expected)
 })
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { needsStickyClients } from '../../src/catalog/storage/lookupCache.ts'
-import { withFreshLookups } from '../../src/playbook/nfsOptions.ts'
+import { withoutNfsNegativeCache } from '../../src/playbook/nfsOptions.ts'
 import type { StorageSpec } from '../../src/playbook/topology.ts'
 import { example } from '../catalog/dtr/onTwin.ts'
 
@@ -17,7 +17,7 @@ it.each([
   ['noacl', 'noacl,lookupcache=positive'],
   ['lookupcache=all', 'lookupcache=all'],
 ])('the open registry mounts %s as %s', (written, mounted) => {
-  expect(withFreshLookups(nfs(written))).toEqual(nfs(mounted))
+  expect(withoutNfsNegativeCache(nfs(written))).toEqual(nfs(mounted))
 })
 
 it.each<[StorageSpec, boolean]>([

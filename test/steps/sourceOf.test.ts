@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { findMatchingFiles } from '../../src/playbook/matchingFiles.ts'
+import { findFilesMatchingPathTemplate } from '../../src/playbook/matchingFiles.ts'
 import { writtenPlaybooks } from './written.ts'
 
 const head = `runbook: 1
@@ -41,11 +41,14 @@ it('finds what a name with expressions may come to, folder by folder', () => {
     'b/': ['tls.crt', 'other'],
   }
   const list = (folder: string): readonly string[] => folders[folder] ?? []
-  expect(findMatchingFiles('keys/${{ host.name }}.crt', { list })).toEqual([
+  expect(findFilesMatchingPathTemplate('keys/${{ host.name }}.crt', { list })).toEqual([
     'keys/a.crt',
     'keys/b.crt',
     'keys/x+y.crt',
   ])
-  expect(findMatchingFiles('${{ host.name }}/tls.crt', { list })).toEqual(['a/tls.crt', 'b/tls.crt'])
-  expect(findMatchingFiles('keys/${{ "a/b" }}.none', { list })).toEqual([])
+  expect(findFilesMatchingPathTemplate('${{ host.name }}/tls.crt', { list })).toEqual([
+    'a/tls.crt',
+    'b/tls.crt',
+  ])
+  expect(findFilesMatchingPathTemplate('keys/${{ "a/b" }}.none', { list })).toEqual([])
 })

@@ -9,7 +9,7 @@ import {
   keepalivedPaths,
 } from '../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
 import { renderCheckScript } from '../../src/catalog/loadBalancer/address/checks.ts'
-import { locateBalancers } from '../../src/catalog/loadBalancer/address/plan.ts'
+import { mapBalancersToNetworkAddresses } from '../../src/catalog/loadBalancer/address/plan.ts'
 import { testKeepalivedScript } from '../../src/catalog/loadBalancer/address/scripts.ts'
 import {
   renderHaproxyConfig,
@@ -105,7 +105,10 @@ const trials: readonly Trial[] = [
       put(
         root,
         '/tmp/keepalived.conf',
-        renderKeepalivedConfig('x', address, 'lb1', locateBalancers(address, new Map()), ['ucp', 'dtr']),
+        renderKeepalivedConfig('x', address, 'lb1', mapBalancersToNetworkAddresses(address, new Map()), [
+          'ucp',
+          'dtr',
+        ]),
       )
       const tested = inRoot(root, ['sh', '-c', testKeepalivedScript, 'test', '/tmp/keepalived.conf'])
       return good(tested, /./)

@@ -7,7 +7,7 @@ import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '..
 import { stepDefaults } from '../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Context, Play } from '../product.ts'
-import { licenseStoredCheck } from '../ucp/cluster.ts'
+import { buildLicenseStoredCheck } from '../ucp/cluster.ts'
 import { testImageFact, testTagFact } from './facts.ts'
 import { pushScript, repositoryScript } from './scripts.ts'
 
@@ -17,57 +17,62 @@ const TEST_TAG = 'proof'
 
 /** Tests DTR by pushing a small image through the load balancer and pulling it from every replica. */
 export const planAcceptanceTest: Play = context => {
-  const wanted = asDtrTopology(context.topology)
-  if (!wanted || !canPush(context)) return []
+  const dtrTopology = asDtrTopology(context.topology)
+  if (!dtrTopology || !hasLicenseToPush(context)) return []
   // After a migration the public name leads to another registry, so a push would not reach DTR.
   if (context.topology.loadBalancer?.dtr?.servedBy) return []
-  const donor = chooseDonorReplica(wanted, context.facts)
+  const donor = chooseDonorReplica(dtrTopology, context.facts)
   const client = pickClientHost(context.topology, donor)
   const trusted = markAsProvidedByUcp(
-    trustRegistryStep(wanted, donor, client, context.after),
-    wanted,
+    buildTrustRegistryStep(dtrTopology, donor, client, context.after),
+    dtrTopology,
     context.facts,
   )
   // If the storage may already hold the image, new replicas only pull it, after the other replicas.
-  const { replicas } = wanted.dtr
+  const { replicas } = dtrTopology.dtr
   // A replica that is down or is moving to another port counts as new too.
   const isComing = (replica: ReplicaSpec): boolean =>
-    lookUpAnswer(queryTestImage(wanted, replica), context.facts) === null ||
-    (isReplicaDown(wanted, replica, context.facts) && lookUpAnswer(askPing(replica), context.facts) === null)
+    lookUpAnswer(queryTestImage(dtrTopology, replica), context.facts) === null ||
+    (isReplicaDown(dtrTopology, replica, context.facts) &&
+      lookUpAnswer(askPing(replica), context.facts) === null)
   const coming = replicas.filter(isComing)
   const newcomers = coming.length < replicas.length ? coming : []
   const mayHaveImage = replicas.some(
     replica =>
       !newcomers.includes(replica) &&
-      (isReplicaDown(wanted, replica, context.facts) ||
-        checkHolds(imageIntactCheck(wanted, replica), context.facts)),
+      (isReplicaDown(dtrTopology, replica, context.facts) ||
+        checkHolds(buildImageIntactCheck(dtrTopology, replica), context.facts)),
   )
   const pullOnly = mayHaveImage ? newcomers : []
-  const pushed = pushTestImageStep(wanted, donor, client, [trusted.id], pullOnly)
+  const pushed = buildPushTestImageStep(dtrTopology, donor, client, [trusted.id], pullOnly)
   const isMaybeThere =
     replicas.every(replica => lookUpAnswer(askPing(replica), context.facts) === null) &&
-    replicas.some(replica => isReplicaDown(wanted, replica, context.facts))
+    replicas.some(replica => isReplicaDown(dtrTopology, replica, context.facts))
   const mayFollow = { checks: pushed.goal, hosts: replicas.map(replica => replica.host) }
   return [
     trusted,
     isMaybeThere ? { ...pushed, mayFollow } : pushed,
-    ...pullOnly.map(replica => pullTestImageStep(wanted, replica, [pushed.id])),
+    ...pullOnly.map(replica => buildPullTestImageStep(dtrTopology, replica, [pushed.id])),
   ]
 }
 
 /** True if the replica's host answered other queries but not the query for the test image. */
-function isReplicaDown(wanted: DtrTopology, replica: ReplicaSpec, facts: Facts): boolean {
+function isReplicaDown(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Facts): boolean {
   const hostAnswered = [...facts.keys()].some(key => parseFactKey(key).host === replica.host)
-  return hostAnswered && lookUpAnswer(queryTestImage(wanted, replica), facts) === undefined
+  return hostAnswered && lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === undefined
 }
 
-function imageIntactCheck(wanted: DtrTopology, replica: ReplicaSpec): Check {
-  return { ...queryTestImage(wanted, replica), is: { whole: true } }
+function buildImageIntactCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
+  return { ...queryTestImage(dtrTopology, replica), is: { whole: true } }
 }
 
 /** Returns the step that pulls the existing test image through a new or restarted replica. */
-function pullTestImageStep(wanted: DtrTopology, replica: ReplicaSpec, needs: readonly StepId[]): Step {
-  const goal = [imageIntactCheck(wanted, replica)]
+function buildPullTestImageStep(
+  dtrTopology: DtrTopology,
+  replica: ReplicaSpec,
+  needs: readonly StepId[],
+): Step {
+  const goal = [buildImageIntactCheck(dtrTopology, replica)]
   return {
     ...stepDefaults,
     id: `acceptance.pull@${replica.host}`,
@@ -84,11 +89,11 @@ function pullTestImageStep(wanted: DtrTopology, replica: ReplicaSpec, needs: rea
 }
 
 /** True if the playbook or the cluster has a licence. Without a licence, DTR rejects every push with HTTP 402. */
-export function canPush({ topology, facts }: Pick<Context, 'topology' | 'facts'>): boolean {
+export function hasLicenseToPush({ topology, facts }: Pick<Context, 'topology' | 'facts'>): boolean {
   const { ucp } = topology
   return (
     ucp?.license !== undefined ||
-    (ucp?.managers ?? []).some(host => checkHolds(licenseStoredCheck(host), facts))
+    (ucp?.managers ?? []).some(host => checkHolds(buildLicenseStoredCheck(host), facts))
   )
 }
 
@@ -103,11 +108,11 @@ export function registryName(externalUrl: string): string {
   return new URL(externalUrl).host
 }
 
-export function queryTestImage(wanted: DtrTopology, replica: ReplicaSpec): FactRef {
-  return { fact: testImageFact.name, host: replica.host, args: testImageArgs(wanted, replica) }
+export function queryTestImage(dtrTopology: DtrTopology, replica: ReplicaSpec): FactRef {
+  return { fact: testImageFact.name, host: replica.host, args: buildTestImageQueryArgs(dtrTopology, replica) }
 }
 
-export function testImageArgs({ dtr, ucp }: DtrTopology, { httpsPort }: ReplicaSpec) {
+export function buildTestImageQueryArgs({ dtr, ucp }: DtrTopology, { httpsPort }: ReplicaSpec) {
   return {
     registry: registryName(dtr.externalUrl),
     port: httpsPort,
@@ -119,28 +124,36 @@ export function testImageArgs({ dtr, ucp }: DtrTopology, { httpsPort }: ReplicaS
 }
 
 /** Returns the check that the tag has the same digest on both replicas. */
-function sameDigestCheck(wanted: DtrTopology, donor: ReplicaSpec, replica: ReplicaSpec): Check {
+function buildSameDigestCheck(
+  dtrTopology: DtrTopology,
+  referenceReplica: ReplicaSpec,
+  replica: ReplicaSpec,
+): Check {
   const digest = {
-    fact: { fact: testTagFact.name, host: donor.host, args: testImageArgs(wanted, donor) },
+    fact: {
+      fact: testTagFact.name,
+      host: referenceReplica.host,
+      args: buildTestImageQueryArgs(dtrTopology, referenceReplica),
+    },
     pick: 'digest',
   }
   return {
     fact: testTagFact.name,
     host: replica.host,
-    args: { ...testImageArgs(wanted, replica), digest },
+    args: { ...buildTestImageQueryArgs(dtrTopology, replica), digest },
     is: { same: true },
   }
 }
 
 /** Installs DTR's CA certificate in the client's /etc/docker/certs.d, in case UCP has not distributed it. */
-function trustRegistryStep(
-  wanted: DtrTopology,
+function buildTrustRegistryStep(
+  dtrTopology: DtrTopology,
   donor: ReplicaSpec,
   client: HostName,
   needs: readonly StepId[],
 ): Step {
-  const folder = `/etc/docker/certs.d/${registryName(wanted.dtr.externalUrl)}`
-  const { certificates } = wanted.dtr
+  const folder = `/etc/docker/certs.d/${registryName(dtrTopology.dtr.externalUrl)}`
+  const { certificates } = dtrTopology.dtr
   return {
     ...stepDefaults,
     id: `acceptance.trust@${client}`,
@@ -173,15 +186,15 @@ function markAsProvidedByUcp(step: Step, { dtr }: DtrTopology, facts: Facts): St
 }
 
 /** Returns the step that pushes the test image and verifies it through the replicas. */
-function pushTestImageStep(
-  wanted: DtrTopology,
+function buildPushTestImageStep(
+  dtrTopology: DtrTopology,
   donor: ReplicaSpec,
   client: HostName,
   needs: readonly StepId[],
   pullOnly: readonly ReplicaSpec[],
 ): Step {
-  const { adminUsername, adminPassword } = wanted.ucp
-  const name = registryName(wanted.dtr.externalUrl)
+  const { adminUsername, adminPassword } = dtrTopology.ucp
+  const name = registryName(dtrTopology.dtr.externalUrl)
   const image = `${adminUsername}/${TEST_REPOSITORY}`
   const admin = curlLoginConfig(adminUsername, adminPassword)
   const script = (text: string, ...args: readonly Value[]) => ['sh', '-c', text, ...args]
@@ -193,8 +206,8 @@ function pushTestImageStep(
     TEST_REPOSITORY,
   )
   const pushed = script(pushScript, 'runbook-acceptance-push', name, image, TEST_TAG, adminUsername)
-  const replicas = wanted.dtr.replicas.filter(replica => !pullOnly.includes(replica))
-  const goal = replicas.map(replica => imageIntactCheck(wanted, replica))
+  const replicas = dtrTopology.dtr.replicas.filter(replica => !pullOnly.includes(replica))
+  const goal = replicas.map(replica => buildImageIntactCheck(dtrTopology, replica))
   return {
     ...stepDefaults,
     id: `acceptance.push@${client}`,
@@ -212,7 +225,7 @@ function pushTestImageStep(
           ...goal,
           ...replicas
             .filter(replica => replica !== donor)
-            .map(replica => sameDigestCheck(wanted, donor, replica)),
+            .map(replica => buildSameDigestCheck(dtrTopology, donor, replica)),
         ],
         withinSeconds: 90,
       },

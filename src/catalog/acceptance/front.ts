@@ -6,7 +6,7 @@ import { askSettings, chooseDonorReplica, asDtrTopology } from '../dtr/questions
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { noMasking, isProgramMissing, textArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { canPush, pickClientHost, testImageArgs } from './converge.ts'
+import { hasLicenseToPush, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
 import { clientPullScript } from './scripts.ts'
 
 /** Explanations of curl's exit codes. */
@@ -51,45 +51,48 @@ export const clientPullFact: Fact<PullResult> = {
 
 /** Queries a pull by DTR's public name from a reachable client host; undefined if clients do not use DTR. */
 export function queryClientPull(topology: Topology, facts: Facts) {
-  const wanted = asDtrTopology(topology)
-  if (!wanted || !canPush({ topology, facts }) || topology.loadBalancer?.dtr?.servedBy) return undefined
-  const donor = chooseDonorReplica(wanted, facts)
-  const client = [pickClientHost(topology, donor), donor.host].find(host =>
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || !hasLicenseToPush({ topology, facts }) || topology.loadBalancer?.dtr?.servedBy)
+    return undefined
+  const donor = chooseDonorReplica(dtrTopology, facts)
+  const clientHost = [pickClientHost(topology, donor), donor.host].find(host =>
     lookUpAnswer(askEngine(topology, host), facts),
   )
-  const port = Number(new URL(wanted.dtr.externalUrl).port || 443)
-  return client === undefined
+  const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
+  return clientHost === undefined
     ? undefined
-    : factQuery(clientPullFact, client, { ...testImageArgs(wanted, donor), port })
+    : factQuery(clientPullFact, clientHost, { ...buildTestImageQueryArgs(dtrTopology, donor), port })
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
 export function findPullFailure(topology: Topology, facts: Facts): string | undefined {
-  const question = queryClientPull(topology, facts)
-  return question && lookUpAnswer(question, facts)?.why
+  const query = queryClientPull(topology, facts)
+  return query && lookUpAnswer(query, facts)?.why
 }
 
 /** Returns why a client's push would fail, as far as read-only checks can show. */
 export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
-  const [wanted, question] = [asDtrTopology(topology), queryClientPull(topology, facts)]
-  const pull = question && lookUpAnswer(question, facts)
-  if (!wanted || !pull) return undefined
+  const [dtrTopology, query] = [asDtrTopology(topology), queryClientPull(topology, facts)]
+  const pull = query && lookUpAnswer(query, facts)
+  if (!dtrTopology || !pull) return undefined
   if (pull.pulled === 'failed') return pull.why
-  if (lookUpAnswer(askSettings(wanted, chooseDonorReplica(wanted, facts)), facts)?.readOnly)
+  if (lookUpAnswer(askSettings(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)?.readOnly)
     return 'the registry is read-only'
-  const cutOff = findReplicasWithoutStorage(topology, facts)
-  return cutOff.length === wanted.dtr.replicas.length ? 'no replica reaches the storage' : undefined
+  const replicasWithoutStorage = findReplicasWithoutStorage(topology, facts)
+  return replicasWithoutStorage.length === dtrTopology.dtr.replicas.length
+    ? 'no replica reaches the storage'
+    : undefined
 }
 
 /** Returns the status rows for a client's pull and push. */
-export function clientStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const question = queryClientPull(topology, facts)
-  const pull = question && lookUpAnswer(question, facts)
-  if (!question || pull === null) return []
-  const name = textArg(question.args, 'registry')
+export function buildClientStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const query = queryClientPull(topology, facts)
+  const pull = query && lookUpAnswer(query, facts)
+  if (!query || pull === null) return []
+  const name = textArg(query.args, 'registry')
   const row = (verb: string, state: StatusRow['state'], detail: string): StatusRow => ({
     item: `client: ${verb}`,
-    host: question.host,
+    host: query.host,
     state,
     detail: `${name}: ${detail}`,
   })

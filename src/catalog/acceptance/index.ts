@@ -4,10 +4,10 @@ import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import type { Product, StatusRow } from '../product.ts'
-import { licenseStoredCheck } from '../ucp/cluster.ts'
-import { queryTestImage, canPush, planAcceptanceTest } from './converge.ts'
+import { buildLicenseStoredCheck } from '../ucp/cluster.ts'
+import { queryTestImage, hasLicenseToPush, planAcceptanceTest } from './converge.ts'
 import { acceptanceFacts } from './facts.ts'
-import { queryClientPull, clientPullFact, clientStatusRows } from './front.ts'
+import { queryClientPull, clientPullFact, buildClientStatusRows } from './front.ts'
 import { acceptanceStepKinds } from './kinds.ts'
 import { acceptanceModel } from './model.ts'
 
@@ -16,21 +16,21 @@ export const acceptance: Product = {
   name: 'acceptance',
   wanted: topology => asDtrTopology(topology) !== undefined,
   facts: [...acceptanceFacts, clientPullFact],
-  asks: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(licenseStoredCheck) : []),
+  asks: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(buildLicenseStoredCheck) : []),
   plays: { converge: planAcceptanceTest },
   quorums: () => [],
-  healthy: healthChecks,
+  healthy: buildHealthChecks,
   status: (topology, hostFacts) =>
-    canPush({ topology, facts: hostFacts })
+    hasLicenseToPush({ topology, facts: hostFacts })
       ? [
-          ...testImageChecks(topology).map(check => testImageStatusRow(check, hostFacts)),
-          ...clientStatusRows(topology, hostFacts),
+          ...buildTestImageChecks(topology).map(check => buildTestImageStatusRow(check, hostFacts)),
+          ...buildClientStatusRows(topology, hostFacts),
         ]
       : [],
   reports: (topology, hostFacts) => [queryClientPull(topology, hostFacts) ?? []].flat(),
   rules: () => [],
   findings: (topology, hostFacts) =>
-    canPush({ topology, facts: hostFacts })
+    hasLicenseToPush({ topology, facts: hostFacts })
       ? []
       : [
           {
@@ -55,7 +55,7 @@ export const acceptance: Product = {
   model: acceptanceModel,
 }
 
-function testImageStatusRow(check: Check, hostFacts: Facts): StatusRow {
+function buildTestImageStatusRow(check: Check, hostFacts: Facts): StatusRow {
   const common = { item: 'push and pull', host: check.host }
   if (checkHolds(check, hostFacts))
     return { ...common, state: 'ok', detail: 'the proof image comes whole through this replica' }
@@ -66,14 +66,17 @@ function testImageStatusRow(check: Check, hostFacts: Facts): StatusRow {
 }
 
 /** Returns the checks that every replica serves the test image intact. */
-function testImageChecks(topology: Topology): readonly Check[] {
-  const wanted = asDtrTopology(topology)
+function buildTestImageChecks(topology: Topology): readonly Check[] {
+  const dtrTopology = asDtrTopology(topology)
   return (
-    wanted?.dtr.replicas.map(replica => ({ ...queryTestImage(wanted, replica), is: { whole: true } })) ?? []
+    dtrTopology?.dtr.replicas.map(replica => ({
+      ...queryTestImage(dtrTopology, replica),
+      is: { whole: true },
+    })) ?? []
   )
 }
 
 /** Returns no health checks if the playbook has no licence, because nothing can be pushed then. */
-function healthChecks(topology: Topology): readonly Check[] {
-  return topology.ucp?.license === undefined ? [] : testImageChecks(topology)
+function buildHealthChecks(topology: Topology): readonly Check[] {
+  return topology.ucp?.license === undefined ? [] : buildTestImageChecks(topology)
 }

@@ -19,7 +19,7 @@ export const acceptanceModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-acceptance-repository')
     return simulateCreateRepository(estate, host, args, stdin)
   if (scriptName === 'runbook-acceptance-push')
-    return { tookMs: 4_000, finish: now => simulatePush(now, host, args, stdin) }
+    return { tookMs: 4_000, finish: laterEstate => simulatePush(laterEstate, host, args, stdin) }
   if (scriptName === 'runbook-acceptance-pull') return simulatePull(estate, host, args, stdin)
   if (scriptName === 'runbook-acceptance-front') return simulatePullThroughBalancer(estate, args, stdin)
   if (scriptName === 'runbook-acceptance-tag') return simulateTagLookup(estate, host, args, stdin)
@@ -30,15 +30,15 @@ function simulateCreateRepository(
   estate: Estate,
   host: string,
   [port = '', namespace = '', name = '']: readonly string[],
-  config: string,
+  curlConfig: string,
 ): Exit {
   const dtr = twinDtr(estate)
   const ping = simulatePing(estate, host, Number(port))
   if (!dtr || !ping) return connectionRefusedExit(Number(port))
   if (ping.code !== 200) return exit(22, '', `internal server error\n${ping.code}\n`)
-  if (!isAdminLogin(estate, config)) return exit(22, '', '{"errors":[{"code":"UNAUTHORIZED"}]}\n401\n')
-  const full = `${namespace}/${name}`
-  if (!dtr.repositories.includes(full)) dtr.repositories.push(full)
+  if (!isAdminLogin(estate, curlConfig)) return exit(22, '', '{"errors":[{"code":"UNAUTHORIZED"}]}\n401\n')
+  const fullName = `${namespace}/${name}`
+  if (!dtr.repositories.includes(fullName)) dtr.repositories.push(fullName)
   return exit(0)
 }
 
@@ -51,10 +51,11 @@ function findServingReplica(estate: Estate, dtr: TwinDtr): string | undefined {
       return one !== undefined && simulatePing(estate, one.host, one.httpsPort)?.code === 200
     })
   }
-  for (const lb of balancers) {
-    if (!findRunningBalancer(estate, lb)) continue
-    const up = listUpServers(estate, lb, 'dtr_https') ?? Object.values(dtr.members).map(member => member.host)
-    const id = Object.keys(dtr.members).find(key => up.includes(dtr.members[key]?.host ?? ''))
+  for (const balancer of balancers) {
+    if (!findRunningBalancer(estate, balancer)) continue
+    const upHosts =
+      listUpServers(estate, balancer, 'dtr_https') ?? Object.values(dtr.members).map(member => member.host)
+    const id = Object.keys(dtr.members).find(key => upHosts.includes(dtr.members[key]?.host ?? ''))
     if (id !== undefined) return id
   }
   return undefined
@@ -117,7 +118,7 @@ function simulatePull(
   estate: Estate,
   host: string,
   [, port = '', name = '', ref = '']: readonly string[],
-  config: string,
+  curlConfig: string,
 ): Exit {
   const dtr = twinDtr(estate)
   const id = findReplicaOnPort(estate, host, Number(port))
@@ -127,7 +128,7 @@ function simulatePull(
     return down ? connectionRefusedExit(Number(port)) : exit(70, '', 'no replica is here\n')
   }
   if (ping.code !== 200 || !reachesUcp(estate)) return exit(22, '', 'status 500\n')
-  if (!isAdminLogin(estate, config)) return exit(22, '', '{"details":"incorrect username or password"}\n')
+  if (!isAdminLogin(estate, curlConfig)) return exit(22, '', '{"details":"incorrect username or password"}\n')
   const found = ref.startsWith('sha256:')
     ? Object.entries(dtr.tags).find(([tag, one]) => tag.startsWith(`${name}:`) && one.digest === ref)?.[1]
     : dtr.tags[`${name}:${ref}`]
@@ -140,17 +141,17 @@ function simulatePull(
 function simulatePullThroughBalancer(
   estate: Estate,
   [registry = '', , ...image]: readonly string[],
-  config: string,
+  curlConfig: string,
 ): Exit {
   const dtr = twinDtr(estate)
   const replica = dtr?.members[findServingReplica(estate, dtr) ?? '']
   if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  return simulatePull(estate, replica.host, [registry, String(replica.httpsPort), ...image], config)
+  return simulatePull(estate, replica.host, [registry, String(replica.httpsPort), ...image], curlConfig)
 }
 
 /** Simulates a tag lookup, which succeeds even on a replica that lacks the image's blobs. */
-function simulateTagLookup(estate: Estate, host: string, args: readonly string[], config: string): Exit {
-  const result = simulatePull(estate, host, args, config)
+function simulateTagLookup(estate: Estate, host: string, args: readonly string[], curlConfig: string): Exit {
+  const result = simulatePull(estate, host, args, curlConfig)
   const digest = /sha256:[0-9a-f]+/.exec(result.stdout)?.[0]
   if (digest === undefined) return result
   const comparison = args[4] === undefined ? '' : args[4] === digest ? 'same\n' : 'other\n'

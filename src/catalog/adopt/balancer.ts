@@ -15,7 +15,7 @@ const queryHaproxyConfig = (host: HostName) => factQuery(fileTextFact, host, { p
 const queryKeepalivedConfig = (host: HostName) =>
   factQuery(fileTextFact, host, { path: keepalivedPaths.config })
 
-export function balancerQuestions(hosts: readonly HostName[]): readonly FactRef[] {
+export function listBalancerConfigQueries(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [queryHaproxyConfig(host), queryKeepalivedConfig(host)])
 }
 
@@ -73,8 +73,8 @@ export function readPoolServers(
 }
 
 /** Reads the virtual IP address from a keepalived configuration written by runbook. */
-function parseVirtualAddress(texts: readonly string[]): ManagedBalancer['address'] {
-  const text = texts.find(config => config.startsWith('# Written by runbook for ')) ?? ''
+function parseVirtualAddress(keepalivedConfigs: readonly string[]): ManagedBalancer['address'] {
+  const text = keepalivedConfigs.find(config => config.startsWith('# Written by runbook for ')) ?? ''
   const ip = /virtual_ipaddress \{\s+(\S+)/.exec(text)?.[1]
   const routerId = Number(/virtual_router_id (\d+)/.exec(text)?.[1])
   if (ip === undefined) return undefined
@@ -82,12 +82,14 @@ function parseVirtualAddress(texts: readonly string[]): ManagedBalancer['address
 }
 
 /** Reads a pool's bind address, port and health-check host name from a configuration written by runbook. */
-function parseFrontend(text: string, pool: string): FrontendSpec | undefined {
+function parseFrontend(haproxyConfig: string, pool: string): FrontendSpec | undefined {
   // Earlier versions named the frontend like its backend and put the host name in `option httpchk`.
-  const listens = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm').exec(text)
-  const name = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm').exec(text)?.[1]
-  const [, bind, port] = listens ?? []
+  const bindMatch = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm').exec(haproxyConfig)
+  const name = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm').exec(
+    haproxyConfig,
+  )?.[1]
+  const [, bind, port] = bindMatch ?? []
   if (bind === undefined || port === undefined || name === undefined) return undefined
-  const isEverywhere = bind === '*' || bind === '[::]'
-  return { name, ...(port !== '443' && { port: Number(port) }), ...(!isEverywhere && { bind }) }
+  const bindsAllAddresses = bind === '*' || bind === '[::]'
+  return { name, ...(port !== '443' && { port: Number(port) }), ...(!bindsAllAddresses && { bind }) }
 }

@@ -12,7 +12,7 @@ function findManagerWithQuorum(hosts: readonly HostName[], facts: Facts): HostNa
 }
 
 /** Returns the queries for the settings and node labels of a swarm without UCP; none if any node runs UCP. */
-export function plainSwarmQueries(hosts: readonly HostName[], facts: Facts): readonly FactRef[] {
+export function listQueriesForSwarmWithoutUcp(hosts: readonly HostName[], facts: Facts): readonly FactRef[] {
   const manager = findManagerWithQuorum(hosts, facts)
   if (manager === undefined || hosts.some(host => lookUpAnswer(askUcpNode(host), facts))) return []
   return [

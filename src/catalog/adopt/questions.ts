@@ -14,7 +14,7 @@ export interface Admin {
 }
 
 /** Returns the queries for the manager whose address the user gave. */
-export function firstQuestions(host: HostName): readonly FactRef[] {
+export function listFirstQueries(host: HostName): readonly FactRef[] {
   return [askMachine(host), askSwarm(host), factQuery(swarmMembersFact, host)]
 }
 
@@ -24,7 +24,7 @@ export function listSwarmNodes(host: HostName, facts: Facts): readonly MemberNod
   return nodes && nodes.length > 0 ? nodes : undefined
 }
 
-export function nodeQuestions(hosts: readonly HostName[]): readonly FactRef[] {
+export function listNodeQueries(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
     ...[
       askMachine(host),
@@ -48,12 +48,18 @@ export interface FoundReplica {
 }
 
 export function listReplicas(hosts: readonly HostName[], facts: Facts): readonly FoundReplica[] {
-  const unknown = { httpPort: null, httpsPort: null, repository: '' }
+  const unknownPorts = { httpPort: null, httpsPort: null, repository: '' }
   return hosts.flatMap(host => {
-    const fronts = lookUpAnswer(factQuery(portsFact, host), facts)
+    const portsById = lookUpAnswer(factQuery(portsFact, host), facts)
     return Object.entries(lookUpAnswer(factQuery(replicaFact, host), facts) ?? {})
       .filter(([, { containers }]) => containers > 0)
-      .map(([id, { version, running }]) => ({ host, id, version, running, ...(fronts?.[id] ?? unknown) }))
+      .map(([id, { version, running }]) => ({
+        host,
+        id,
+        version,
+        running,
+        ...(portsById?.[id] ?? unknownPorts),
+      }))
   })
 }
 
@@ -66,7 +72,7 @@ export function findControllerPort(hosts: readonly HostName[], facts: Facts): nu
 }
 
 /** Returns the queries for UCP's certificate names and, with a login, the pod range and DTR's settings. */
-export function productQuestions(
+export function listProductQueries(
   hosts: readonly HostName[],
   facts: Facts,
   admin: Admin | undefined,

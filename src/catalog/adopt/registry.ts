@@ -13,7 +13,7 @@ import { draftStorageSection } from './storage.ts'
 type AddRemark = (path: Remark['path'], text: string) => void
 
 /** Returns the queries that detect an open registry on a host. */
-export function registryQuestions(host: HostName): readonly FactRef[] {
+export function listRegistryQueries(host: HostName): readonly FactRef[] {
   return [askMachine(host), askSettings(host)]
 }
 
@@ -24,7 +24,7 @@ export function hasOpenRegistry(host: HostName, facts: Facts): boolean | undefin
 }
 
 /** Returns the query for the file system that is mounted at the registry's image folder. */
-export function folderQuestions(host: HostName, facts: Facts): readonly FactRef[] {
+export function listFolderQueries(host: HostName, facts: Facts): readonly FactRef[] {
   const path = stringOrEmpty(lookUpAnswer(askSettings(host), facts)?.storage['rootdirectory'])
   return path.startsWith('/') ? [factQuery(mountFact, host, { path })] : []
 }
@@ -172,7 +172,7 @@ function passwordReferenceFor(user: string): string {
 
 /** Returns the fstab entry for the image folder, which has the mount options as originally written. */
 function findFstabEntry(host: HostName, facts: Facts): { readonly [name: string]: Json } {
-  const [question] = folderQuestions(host, facts)
+  const [question] = listFolderQueries(host, facts)
   return objectOrEmpty(getProperty(question && facts.get(factKey(question)), 'boot'))
 }
 

@@ -124,6 +124,6 @@ export const backupFacts: readonly Fact[] = [
   storedImagesFact,
 ]
 
-export function archiveUploadedCheck(host: HostName, folder: string, file: string): Check {
+export function buildArchiveUploadedCheck(host: HostName, folder: string, file: string): Check {
   return { ...factQuery(backupPartFact, host, { folder, file }), is: { kept: true, staged: false } }
 }

@@ -25,7 +25,7 @@ export type BackupFreshness =
 const DEFAULT_MAX_AGE_SECONDS = 24 * 3600
 
 /** Queries every manager or registry member for its backup records, since any host may have missed a backup. */
-export function backupRecordQueries(topology: Topology) {
+export function listBackupRecordQueries(topology: Topology) {
   return (getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? []).map(host =>
     factQuery(backupSetsFact, host),
   )
@@ -33,7 +33,7 @@ export function backupRecordQueries(topology: Topology) {
 
 /** Returns the backup records of all managers, newest first; undefined if no manager answered. */
 function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
-  const answers = backupRecordQueries(topology).flatMap(question => {
+  const answers = listBackupRecordQueries(topology).flatMap(question => {
     const answer = lookUpAnswer(question, facts)
     return answer ? [answer] : []
   })
@@ -44,12 +44,12 @@ const includesDtr = ({ parts }: BackupRecord): boolean => parts?.includes('dtr')
 
 /** Returns the name of the newest complete set that contains the DTR of the running swarm. */
 export function findDtrBackup(topology: Topology, facts: Facts): string | undefined {
-  const swarms = (getClusterSpec(topology)?.managers ?? []).map(host =>
+  const swarmIds = (getClusterSpec(topology)?.managers ?? []).map(host =>
     getSwarmField(facts, host, 'clusterId'),
   )
   return listBackupRecords(topology, facts)?.find(
     record =>
-      record.complete && includesDtr(record) && record.swarm !== undefined && swarms.includes(record.swarm),
+      record.complete && includesDtr(record) && record.swarm !== undefined && swarmIds.includes(record.swarm),
   )?.set
 }
 
@@ -60,11 +60,15 @@ function findOutdatedVersion(
   { versions }: BackupRecord,
 ): string | undefined {
   const managers = getClusterSpec(topology)?.managers ?? []
-  const wanted = asDtrTopology(topology)
+  const dtrTopology = asDtrTopology(topology)
   const running: readonly (readonly [name: string, key: string, now: readonly (string | undefined)[]])[] = [
     ['engine', 'engine', managers.map(host => lookUpAnswer(askEngine(topology, host), facts)?.version)],
     ['UCP', 'ucp', managers.map(host => getUcpVersion(host, facts))],
-    ['DTR', 'dtr', wanted ? observeMembership(wanted, facts).carried.map(replica => replica.version) : []],
+    [
+      'DTR',
+      'dtr',
+      dtrTopology ? observeMembership(dtrTopology, facts).installed.map(replica => replica.version) : [],
+    ],
   ]
   return running.flatMap(([name, key, now]) => {
     const backedUpVersion = versions?.[key]
@@ -77,18 +81,18 @@ function findOutdatedVersion(
 
 /** Rates the newest complete and verified backup set. If the playbook has DTR, the set must include DTR. */
 export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
-  const known = listBackupRecords(topology, facts)
-  if (known === undefined) return { is: 'unknown' }
-  const all = known.filter(record => !record.restored)
-  const [newest] = all
+  const records = listBackupRecords(topology, facts)
+  if (records === undefined) return { is: 'unknown' }
+  const createdBackups = records.filter(record => !record.restored)
+  const [newest] = createdBackups
   if (newest === undefined) return { is: 'none' }
-  const usable = all.find(
+  const usable = createdBackups.find(
     record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
   )
   if (usable === undefined) return { is: 'unverified', set: newest.set }
   const of = findOutdatedVersion(topology, facts, usable)
   if (of !== undefined) return { is: 'outdated', set: usable.set, of }
   const { ageSeconds, set } = usable
-  const limit = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
-  return { is: ageSeconds <= limit ? 'fresh' : 'stale', set, ageSeconds }
+  const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
+  return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }
 }

@@ -1,11 +1,11 @@
 import type { Product } from '../product.ts'
 import { backupFacts } from './facts.ts'
-import { backupRecordQueries } from './fresh.ts'
+import { listBackupRecordQueries } from './fresh.ts'
 import { backupStepKinds } from './kinds.ts'
 import { backupModel } from './model.ts'
 import { restorePages } from './pages.ts'
-import { pages, rules } from './rules.ts'
-import { backupStatusRows } from './status.ts'
+import { pages, checkBackupSpec } from './rules.ts'
+import { buildBackupStatusRows } from './status.ts'
 
 /** Provides the facts, help pages and simulation of backups. The steps are in `creating.ts` and `restoring.ts`. */
 export const backup: Product = {
@@ -16,9 +16,9 @@ export const backup: Product = {
   plays: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],
-  status: backupStatusRows,
-  reports: backupRecordQueries,
-  rules,
+  status: buildBackupStatusRows,
+  reports: listBackupRecordQueries,
+  rules: checkBackupSpec,
   findings: () => [],
   pages: [...pages, ...restorePages],
   kinds: backupStepKinds,

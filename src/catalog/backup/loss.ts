@@ -8,7 +8,7 @@ import { observeMembership } from '../dtr/members.ts'
 import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import type { RecipeName } from '../recover/recipe.ts'
-import { askMember, seesTestImageCheck } from '../registry/facts.ts'
+import { askMember, buildSeesTestImageCheck } from '../registry/facts.ts'
 import { askMarkers } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -22,10 +22,10 @@ export interface Loss {
   /** The code of the finding to report. RB1122 is only a warning, since the part is in use again. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
   /** Description of the hosts' state, used as the start of the message. */
-  readonly seen: string
+  readonly symptom: string
   /** The part's name in messages. */
   readonly part: 'cluster' | 'registry'
-  readonly isIn: (set: BackupSet) => boolean
+  readonly isRestorableFrom: (set: BackupSet) => boolean
 }
 
 interface PlanWithFacts {
@@ -36,24 +36,24 @@ interface PlanWithFacts {
 /** Returns the missing parts that the plan would install empty, in restore order. */
 export function findLosses(
   topology: Topology,
-  surveyed: PlanWithFacts,
-  leftOut: readonly HostName[],
+  planWithFacts: PlanWithFacts,
+  excludedHosts: readonly HostName[],
 ): readonly Loss[] {
   return [
-    findSwarmLoss(topology, surveyed, leftOut),
-    findUcpLoss(topology, surveyed),
-    findDtrLoss(topology, surveyed),
-    findImageLoss(topology, surveyed),
+    findSwarmLoss(topology, planWithFacts, excludedHosts),
+    findUcpLoss(topology, planWithFacts),
+    findDtrLoss(topology, planWithFacts),
+    findImageLoss(topology, planWithFacts),
   ].filter(loss => loss !== undefined)
 }
 
 /** Returns the extra facts that `findLosses` needs; none for a healthy cluster. */
-export function lossQuestions(topology: Topology, surveyed: PlanWithFacts): readonly FactRef[] {
-  const registry = findSuspectRegistry(topology, surveyed)
+export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
+  const registry = findRegistryMissingTestImages(topology, planWithFacts)
   return registry?.hosts.flatMap(host => queryStoredImages(topology, '', host) ?? []) ?? []
 }
 
-function wouldRun({ plan, facts }: PlanWithFacts, kind: RegExp): boolean {
+function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kind: RegExp): boolean {
   return forecastPlan(plan, facts).some(
     ({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''),
   )
@@ -61,85 +61,89 @@ function wouldRun({ plan, facts }: PlanWithFacts, kind: RegExp): boolean {
 
 function findSwarmLoss(
   topology: Topology,
-  surveyed: PlanWithFacts,
-  leftOut: readonly HostName[],
+  planWithFacts: PlanWithFacts,
+  excludedHosts: readonly HostName[],
 ): Loss | undefined {
-  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !leftOut.includes(host))
-  const isGone = managers.every(host => getSwarmField(surveyed.facts, host, 'state') === 'inactive')
-  if (managers.length === 0 || !isGone || !wouldRun(surveyed, /^(ucp\.install|swarm\.init)$/))
+  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !excludedHosts.includes(host))
+  const isGone = managers.every(host => getSwarmField(planWithFacts.facts, host, 'state') === 'inactive')
+  if (managers.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^(ucp\.install|swarm\.init)$/))
     return undefined
   return {
     recipe: `${getClusterSectionName(topology)}-total-loss`,
     code: 'RB1120',
-    seen: 'no manager belongs to a swarm',
+    symptom: 'no manager belongs to a swarm',
     part: 'cluster',
-    isIn: set => set.parts.includes('swarm'),
+    isRestorableFrom: set => set.parts.includes('swarm'),
   }
 }
 
-function swarmIdsOf(topology: Topology, facts: Facts): readonly string[] {
+function listSwarmIds(topology: Topology, facts: Facts): readonly string[] {
   return (getClusterSpec(topology)?.managers ?? []).flatMap(
     host => getSwarmField(facts, host, 'clusterId') ?? [],
   )
 }
 
 /** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
-function findUcpLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefined {
-  const { facts } = surveyed
-  const swarmIds = swarmIdsOf(topology, facts)
+function findUcpLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const { facts } = planWithFacts
+  const swarmIds = listSwarmIds(topology, facts)
   const isGone = topology.ucp?.managers.every(host => lookUpAnswer(askUcpNode(host), facts) === null) === true
-  if (swarmIds.length === 0 || !isGone || !wouldRun(surveyed, /^ucp\.install$/)) return undefined
+  if (swarmIds.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^ucp\.install$/))
+    return undefined
   return {
     recipe: 'ucp-total-loss',
     code: 'RB1120',
-    seen: 'no manager has UCP',
+    symptom: 'no manager has UCP',
     part: 'cluster',
-    isIn: set => set.parts.includes('ucp') && swarmIds.includes(set.swarm.clusterId),
+    isRestorableFrom: set => set.parts.includes('ucp') && swarmIds.includes(set.swarm.clusterId),
   }
 }
 
-function findDtrLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefined {
-  const { facts } = surveyed
-  const wanted = asDtrTopology(topology)
-  const swarmIds = swarmIdsOf(topology, facts)
-  if (!wanted || swarmIds.length === 0) return undefined
-  const { database, carried } = observeMembership(wanted, facts)
-  const allAnswered = wanted.dtr.replicas.every(
+function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const { facts } = planWithFacts
+  const dtrTopology = asDtrTopology(topology)
+  const swarmIds = listSwarmIds(topology, facts)
+  if (!dtrTopology || swarmIds.length === 0) return undefined
+  const { database, installed } = observeMembership(dtrTopology, facts)
+  const allAnswered = dtrTopology.dtr.replicas.every(
     replica => lookUpAnswer(askReplica(replica), facts) !== undefined,
   )
-  if (!allAnswered || database !== 'silent' || carried.length > 0) return undefined
-  if (!wouldRun(surveyed, /^dtr\.install$/)) return undefined
+  if (!allAnswered || database !== 'silent' || installed.length > 0) return undefined
+  if (!wouldRunStepOfKind(planWithFacts, /^dtr\.install$/)) return undefined
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0806',
-    seen: 'no host has a replica of DTR',
+    symptom: 'no host has a replica of DTR',
     part: 'registry',
     // A backup of a different swarm cannot be restored into the running swarm.
-    isIn: set => set.parts.includes('dtr') && swarmIds.includes(set.swarm.clusterId),
+    isRestorableFrom: set => set.parts.includes('dtr') && swarmIds.includes(set.swarm.clusterId),
   }
 }
 
 /** Returns the open registry if the plan would start members and no member finds its test image. */
-function findSuspectRegistry(topology: Topology, surveyed: PlanWithFacts): RegistrySpec | undefined {
+function findRegistryMissingTestImages(
+  topology: Topology,
+  planWithFacts: PlanWithFacts,
+): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
   if (
     registry.hosts.some(host =>
-      checkHolds(seesTestImageCheck(topology, registry, host, host), surveyed.facts),
+      checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts),
     )
   )
     return undefined
-  return wouldRun(surveyed, /^registry\./) ? registry : undefined
+  return wouldRunStepOfKind(planWithFacts, /^registry\./) ? registry : undefined
 }
 
-function findImageLoss(topology: Topology, surveyed: PlanWithFacts): Loss | undefined {
-  const registry = findSuspectRegistry(topology, surveyed)
-  const storage = registry && classifyStorage(topology, registry, surveyed)
+function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const registry = findRegistryMissingTestImages(topology, planWithFacts)
+  const storage = registry && classifyStorage(topology, registry, planWithFacts)
   if (storage === undefined) return undefined
   return {
     recipe: 'registry-total-loss',
     code: storage === 'refilled' ? 'RB1122' : 'RB1120',
-    seen: {
+    symptom: {
       empty: "the registry's storage has no images",
       partial: "the restore of the registry's images broke off",
       refilled: "the registry's storage has images, but has lost the test images of all members",
@@ -147,7 +151,7 @@ function findImageLoss(topology: Topology, surveyed: PlanWithFacts): Loss | unde
     }[storage],
     part: 'registry',
     // A snapshot would roll back surviving storage, so it only counts if the storage is empty.
-    isIn: ({ registry: kept, images }) =>
+    isRestorableFrom: ({ registry: kept, images }) =>
       kept !== undefined && (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
   }
 }
@@ -169,7 +173,7 @@ function classifyStorage(
   if (folders.some(({ has }) => has === 'begun')) return 'partial'
   if (folders.some(({ has }) => has)) {
     const lacksTestImage = (host: HostName): boolean =>
-      checkHolds({ ...seesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
+      checkHolds({ ...buildSeesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
     return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
   }
 

@@ -29,39 +29,44 @@ export const lossPages: readonly RulePage[] = [
 ]
 
 /** Returns the warning about a storage that clients have pushed into after its loss. */
-export function warnOfRefill({ code, seen }: Loss, set: string): Finding {
+export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Finding {
   return {
     code,
     severity: 'warning',
     path: ['storage'],
-    message: `${seen}: the storage may have been wiped, and clients may be pushing new images into it`,
+    message: `${symptom}: the storage may have been wiped, and clients may be pushing new images into it`,
     help: `if older images are missing too, \`runbook explain RB0536\` shows how to restore backup set ${set} without losing the newly pushed images`,
   }
 }
 
 /** Returns the error that blocks a fresh install because a backup set contains the missing part. */
-export function refuseBesideSet(
-  { code, seen, part }: Loss,
+export function reportRestorableBackup(
+  { code, symptom, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },
   restoreCommand: string,
 ): Finding {
-  const made = set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
+  const createdNote =
+    set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
   return {
     code,
     severity: 'error',
     path: ['backup'],
-    message: `${seen}, but backup set ${set.name}${made} contains the ${part}: apply would install an empty one instead of restoring it`,
+    message: `${symptom}, but backup set ${set.name}${createdNote} contains the ${part}: apply would install an empty one instead of restoring it`,
     help: `to restore the backup, run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
   }
 }
 
 /** Returns the error that blocks a fresh install because the backup store cannot be read. */
-export function refuseUnreadStore({ seen, part }: Loss, reason: string, listCommand: string): Finding {
+export function reportUnreadableBackupStore(
+  { symptom, part }: Loss,
+  reason: string,
+  listCommand: string,
+): Finding {
   return {
     code: 'RB1121',
     severity: 'error',
     path: ['backup', 'to'],
-    message: `${seen}, and runbook could not check whether a backup of the ${part} exists: ${reason}`,
+    message: `${symptom}, and runbook could not check whether a backup of the ${part} exists: ${reason}`,
     help: `make the backup store readable, and test it with \`${listCommand}\`. If this is a first installation, accept RB1121 in the playbook`,
   }
 }

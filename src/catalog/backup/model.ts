@@ -14,7 +14,7 @@ import { exit } from '../os/model.ts'
 import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../ucp/estate.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
 import { buildDtrArchive, buildSwarmArchive, buildUcpArchive } from './modelArchives.ts'
-import { simulateClearLeftovers, simulateSwarmRestore, simulateUcpRestore } from './modelRestore.ts'
+import { simulateRemovingStaleUcpState, simulateSwarmRestore, simulateUcpRestore } from './modelRestore.ts'
 import { simulateRegistryBackupScript } from './modelOpen.ts'
 import { packTextTar, unpackTextTar } from './pretendTar.ts'
 
@@ -41,7 +41,7 @@ export const backupModel: CommandModel = (line, host, estate) => {
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-sets':
-      return simulateListSets(files, folder, estate, host)
+      return simulateListBackupSets(files, folder, estate, host)
     case 'runbook-backup-names': {
       const begun = Object.keys(files).filter(
         path => path.startsWith(`${folder}/`) && path.endsWith('.begun'),
@@ -90,7 +90,7 @@ export const backupModel: CommandModel = (line, host, estate) => {
       return simulateSwarmRestore(folder, file, host, estate)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
-      return simulateClearLeftovers(host, estate)
+      return simulateRemovingStaleUcpState(host, estate)
     case 'runbook-restore-ucp':
       return simulateUcpRestore(folder, args.slice(1), host, estate)
     case 'runbook-restore-images': {
@@ -127,7 +127,12 @@ function writePrivateFile(files: EstateHost['files'], path: string, content: str
   return exit(0)
 }
 
-function simulateListSets(files: EstateHost['files'], folder: string, estate: Estate, host: string): Exit {
+function simulateListBackupSets(
+  files: EstateHost['files'],
+  folder: string,
+  estate: Estate,
+  host: string,
+): Exit {
   const now = hostUnixTime(estate, host)
   const lines = Object.entries(files)
     .filter(([path]) => path.startsWith(`${folder}/`) && path.endsWith('.json'))
@@ -174,10 +179,10 @@ function simulateSwarmBackup(folder: string, host: string, estate: Estate): Exit
   if (unit) unit.active = false
   return {
     tookMs: ENGINE_DOWNTIME_MS,
-    finish(now) {
-      const started = getOsState(now, host).services['docker']
-      if (started) started.active = true
-      return writePrivateFile(now.hosts[host]?.files ?? {}, `${folder}/swarm.tar`, archive)
+    finish(laterEstate) {
+      const dockerService = getOsState(laterEstate, host).services['docker']
+      if (dockerService) dockerService.active = true
+      return writePrivateFile(laterEstate.hosts[host]?.files ?? {}, `${folder}/swarm.tar`, archive)
     },
   }
 }
@@ -204,10 +209,14 @@ function simulateUcpApiBackup(
     return exit(1, '', 'not modelled: an archive that UCP encrypts; `backup.encrypt` is\n')
   return {
     tookMs: 60_000,
-    finish: now => {
-      const after = getSimulatedUcp(now)
-      if (after) after.backedUpMs = now.clockMs
-      return writePrivateFile(now.hosts[host]?.files ?? {}, `${folder}/ucp.tar`, buildUcpArchive(now))
+    finish: laterEstate => {
+      const after = getSimulatedUcp(laterEstate)
+      if (after) after.backedUpMs = laterEstate.clockMs
+      return writePrivateFile(
+        laterEstate.hosts[host]?.files ?? {},
+        `${folder}/ucp.tar`,
+        buildUcpArchive(laterEstate),
+      )
     },
   }
 }
@@ -241,6 +250,7 @@ function simulateStreamedBackup(
     )
   return {
     tookMs: 60_000,
-    finish: now => writePrivateFile(now.hosts[host]?.files ?? {}, `${folder}/${file}`, archive),
+    finish: laterEstate =>
+      writePrivateFile(laterEstate.hosts[host]?.files ?? {}, `${folder}/${file}`, archive),
   }
 }

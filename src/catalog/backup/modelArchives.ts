@@ -33,7 +33,7 @@ export function buildSwarmArchive(estate: Estate, host: string): string | undefi
     'swarm/docker-state.json': '{"LocalAddr":""}',
     'swarm/state.json': JSON.stringify([{ addr: `${state.address}:2377` }]),
     'swarm/certificates/swarm-node.crt': 'certificate\n',
-    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJson(state),
+    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJsonWithoutTimes(state),
     'swarm/raft/wal-v3-encrypted/0.wal': 'wal\n',
   })
 }
@@ -57,7 +57,7 @@ export function buildUcpArchive(estate: Estate): string {
   const own = ['ca', 'cert', 'client_ca', 'key'].map(name => `ucp-controller-server-certs/${name}.pem`)
   return packTextTar({
     ...Object.fromEntries([...containers, ...more].map(name => [`./ucp-${name}.json`, '{}'])),
-    './ucp-backup/1/etcd.backup.db': toAsciiJson(ucp ?? {}),
+    './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutTimes(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...names, ...own].map(name => [`./${name}`, 'pem\n'])),
     // The manuals of UCP 3.1 and earlier verify a backup by these files.
@@ -91,13 +91,13 @@ export function buildDtrArchive(
   const state: DtrState = { version, externalHost, repositories, tags, storage, ca }
   const root = `dtr-backup-v${version}-online/rethink`
   return packTextTar({
-    [`${root}/properties/0`]: toAsciiJson(state),
+    [`${root}/properties/0`]: toAsciiJsonWithoutTimes(state),
     ...Object.fromEntries(repositories.map((name, i) => [`${root}/repositories/${String(i)}`, name])),
   })
 }
 
 /** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
-function toAsciiJson(value: unknown): string {
+function toAsciiJsonWithoutTimes(value: unknown): string {
   return JSON.stringify(value, (key, member: unknown) => (/Ms$/.test(key) ? undefined : member)).replaceAll(
     /[^ -~]/g,
     char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,

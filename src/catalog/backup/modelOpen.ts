@@ -41,9 +41,9 @@ export function simulateRegistryBackupScript(
     const images = filterImageFiles(getStore(estate, resolveFolderStore(estate, host, at)).files)
     return {
       tookMs: 1000 * (30 + Number(args[2])),
-      finish: now => {
+      finish: laterEstate => {
         const path = `${folder}/images.tar`
-        const there = now.hosts[host]?.files ?? {}
+        const there = laterEstate.hosts[host]?.files ?? {}
         there[path] = { content: packTextTar({ state: JSON.stringify(images) }), mode: '0600' }
         return exit(0)
       },

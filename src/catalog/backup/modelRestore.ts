@@ -10,9 +10,9 @@ import type { SwarmState } from './modelArchives.ts'
 import { unpackTextTar } from './pretendTar.ts'
 
 /** Reads the simulated state from the matching entry of an archive on a host. */
-function readArchivedState(estate: Estate, host: string, path: string, entry: RegExp): unknown {
+function readJsonFromTar(estate: Estate, host: string, path: string, entryPattern: RegExp): unknown {
   const files = unpackTextTar(estate.hosts[host]?.files[path]?.content ?? '')
-  const name = Object.keys(files ?? {}).find(entryName => entry.test(entryName))
+  const name = Object.keys(files ?? {}).find(entryName => entryPattern.test(entryName))
   return name === undefined ? undefined : (JSON.parse(files?.[name] ?? 'null') as unknown)
 }
 
@@ -27,7 +27,7 @@ export function simulateSwarmRestore(
   const mark = `${folder}/.restoring`
   if (findSwarmOfHost(estate, host) && !files[mark])
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
-  const state = readArchivedState(estate, host, `${folder}/swarm.tar`, /raft\/snap/) as SwarmState | undefined
+  const state = readJsonFromTar(estate, host, `${folder}/swarm.tar`, /raft\/snap/) as SwarmState | undefined
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
   if (state.address !== address || getOsState(estate, host).address !== address)
     return exit(
@@ -38,22 +38,22 @@ export function simulateSwarmRestore(
   files[mark] = { content: '', mode: '0600' }
   return {
     tookMs: 20_000,
-    finish(now) {
-      const engine = ensureEngineState(now, host)
+    finish(laterEstate) {
+      const engine = ensureEngineState(laterEstate, host)
       const swarm = structuredClone(state.swarm)
       const ownNode = swarm.nodes[state.node]
       if (!ownNode) return exit(1, '', 'Error response from daemon: the node is not in the raft log\n')
       // After --force-new-cluster, the swarm has one manager; all other nodes become workers.
       for (const [id, node] of Object.entries(swarm.nodes)) {
         if (id !== state.node) node.role = 'worker'
-        node.joinedMs = now.clockMs
-        node.readyMs = now.clockMs
+        node.joinedMs = laterEstate.clockMs
+        node.readyMs = laterEstate.clockMs
       }
-      const swarms = (now.shared['swarms'] ??= {}) as unknown as { [id: string]: TwinSwarm }
+      const swarms = (laterEstate.shared['swarms'] ??= {}) as unknown as { [id: string]: TwinSwarm }
       swarms[state.id] = swarm
       engine.swarm = state.id
       engine.node = state.node
-      const hostFiles = now.hosts[host]?.files ?? {}
+      const hostFiles = laterEstate.hosts[host]?.files ?? {}
       for (const name of [`${folder}/swarm.tar`, mark]) Reflect.deleteProperty(hostFiles, name)
       return exit(0)
     },
@@ -61,10 +61,10 @@ export function simulateSwarmRestore(
 }
 
 /** Simulates `runbook-restore-clear`: removes dead nodes and UCP's leftovers from the restored swarm. */
-export function simulateClearLeftovers(host: string, estate: Estate): Exit {
-  const found = findSwarmOfHost(estate, host)
-  if (!found) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  const { swarm } = found
+export function simulateRemovingStaleUcpState(host: string, estate: Estate): Exit {
+  const membership = findSwarmOfHost(estate, host)
+  if (!membership) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
+  const { swarm } = membership
   swarm.agents = []
   for (const [id, node] of Object.entries(swarm.nodes))
     if (!isNodeUp(estate, node)) Reflect.deleteProperty(swarm.nodes, id)
@@ -99,24 +99,24 @@ export function simulateUcpRestore(
   if (!found) return fatal('not modelled: a restore that makes a swarm')
   if (found.swarm.agents.length > 0 || estate.shared['ucp'] !== undefined)
     return fatal('UCP is already installed on this cluster: uninstall it first')
-  const state = readArchivedState(estate, host, file, /etcd\.backup\.db$/) as TwinUcp | undefined
+  const state = readJsonFromTar(estate, host, file, /etcd\.backup\.db$/) as TwinUcp | undefined
   if (state === undefined) return fatal('unable to parse the backup file')
   if (majorMinorOf(state.version) !== majorMinorOf(version))
     return fatal(`the backup is of ${state.version}, this is ${version}`)
   engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
   return {
     tookMs: 120_000,
-    finish(now) {
-      Reflect.deleteProperty(ensureEngineState(now, host).containers, 'ucp')
-      const swarm = findSwarmOfHost(now, host)
+    finish(laterEstate) {
+      Reflect.deleteProperty(ensureEngineState(laterEstate, host).containers, 'ucp')
+      const swarm = findSwarmOfHost(laterEstate, host)
       if (!swarm) return fatal('the swarm is gone')
       const restored: TwinUcp = { ...structuredClone(state), swarm: swarm.id, version, repository }
-      now.shared['ucp'] = restored as unknown as MutableJson
+      laterEstate.shared['ucp'] = restored as unknown as MutableJson
       swarm.swarm.agents.push(
-        ...listUcpAgents(repository.replace(/\/ucp$/, ''), version, now.clockMs - 60_000),
+        ...listUcpAgents(repository.replace(/\/ucp$/, ''), version, laterEstate.clockMs - 60_000),
       )
       swarm.swarm.configs['com.docker.ucp.config-1'] = restored.toml
-      Reflect.deleteProperty(now.hosts[host]?.files ?? {}, file)
+      Reflect.deleteProperty(laterEstate.hosts[host]?.files ?? {}, file)
       return exit(
         0,
         '',

@@ -3,13 +3,13 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { storageFolder } from '../registry/config.ts'
+import { getStorageFolder } from '../registry/config.ts'
 import { askMember } from '../registry/facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { pages, restorePages } from './pages.ts'
+import { backupPages, restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
 
-const createFinding = createFindingFactory([...pages, ...restorePages])
+const createFinding = createFindingFactory([...backupPages, ...restorePages])
 
 /** The open registry's share of a backup, and the member from which it is read. */
 export interface RegistryBackup {
@@ -22,7 +22,7 @@ export interface RegistryBackup {
 
 /** Returns how images are backed up. Storage in a folder is copied by default. */
 function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] {
-  return backup?.images ?? (storageFolder(storage) === undefined ? undefined : { kind: 'copy' })
+  return backup?.images ?? (getStorageFolder(storage) === undefined ? undefined : { kind: 'copy' })
 }
 
 /** Returns undefined without a registry, for a mirror, or beside a swarm if `backup.images` is not set. */
@@ -70,7 +70,7 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
         'run `runbook apply` to install the registry, or `runbook restore` to recover a lost registry',
       ),
     ]
-  if (storageFolder(storage) !== undefined) return []
+  if (getStorageFolder(storage) !== undefined) return []
   const kind = backup?.images?.kind
   const help = "write 'snapshot' or 'elsewhere' under 'backup.images'"
   if (kind === 'copy')

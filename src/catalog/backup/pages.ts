@@ -1,6 +1,6 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-export const pages: readonly RulePage[] = [
+export const backupPages: readonly RulePage[] = [
   {
     code: 'RB0520',
     title: 'A backup without images',

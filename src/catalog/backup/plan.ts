@@ -62,8 +62,8 @@ export function createBackupContext(
       }
     )
   const manager = pickPrimaryManager(nodes, facts)
-  const swarmHost = spec.swarmHost ?? pickNonLeader(nodes, manager, facts)
-  const registry = pickDtrReplica(topology, facts)
+  const swarmHost = spec.swarmHost ?? pickNonLeaderManager(nodes, manager, facts)
+  const registry = pickDtrReplicaForBackup(topology, facts)
   const running = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(askEngine(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
@@ -113,25 +113,25 @@ export function createBackupContext(
 }
 
 /** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
-function pickNonLeader({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
+function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
   const nodes = lookUpAnswer(askNodes(manager), facts) ?? []
   const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
   return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
 }
 
 /** Picks the configured or first healthy replica, and its version, which may differ after an interrupted upgrade. */
-function pickDtrReplica(topology: Topology, facts: Facts): BackupContext['registry'] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return undefined
+function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContext['registry'] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return undefined
   const { replicaHost } = topology.backup ?? {}
-  const { replicas } = wanted.dtr
-  const { members, version } = observeMembership(wanted, facts)
-  const state = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
+  const { replicas } = dtrTopology.dtr
+  const { members, version } = observeMembership(dtrTopology, facts)
+  const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
   const replica =
     replicas.find(spec => spec.host === replicaHost) ??
-    replicas.find(spec => state(spec)?.state === 'healthy') ??
+    replicas.find(spec => findMember(spec)?.state === 'healthy') ??
     replicas[0]
   if (!replica) return undefined
-  const replicaVersion = state(replica)?.version ?? ''
-  return { ...wanted, replica, version: replicaVersion === '' ? (version ?? '') : replicaVersion }
+  const replicaVersion = findMember(replica)?.version ?? ''
+  return { ...dtrTopology, replica, version: replicaVersion === '' ? (version ?? '') : replicaVersion }
 }

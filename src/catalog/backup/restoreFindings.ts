@@ -13,7 +13,7 @@ import type { BackupSet } from './set.ts'
 
 const createFinding = createFindingFactory(restorePages)
 
-function restoreQueries(topology: Topology): readonly FactRef[] {
+function listRestoreQueries(topology: Topology): readonly FactRef[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
   return [...new Set([...spec.managers, ...spec.workers])].flatMap(host => [
@@ -163,4 +163,4 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
   })
 }
 
-export const restoreFindings = { asks: restoreQueries, findings: checkSwarmRestore, find: createFinding }
+export const restoreFindings = { asks: listRestoreQueries, findings: checkSwarmRestore, find: createFinding }

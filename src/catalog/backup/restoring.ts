@@ -10,16 +10,16 @@ import { diagnoseRegistry } from '../dtr/verdict.ts'
 import { products } from '../index.ts'
 import type { Context, Play, Product } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { imageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
+import { listImageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
 import { restoreFindings } from './restoreFindings.ts'
 import {
   type RestoreSource,
-  attachNfsExportSteps,
-  restoreDtrStep,
-  restoreImageSteps,
-  restoreSwarmStep,
-  restoreUcpStep,
-  snapshotPendingCheck,
+  buildAttachNfsExportSteps,
+  buildRestoreDtrStep,
+  buildRestoreImageSteps,
+  buildRestoreSwarmStep,
+  buildRestoreUcpStep,
+  buildSnapshotPendingCheck,
 } from './plays/restore.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 
@@ -68,7 +68,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'acceptance')
       return {
         ...product,
-        plays: { ...product.plays, converge: markGoalsAsRestorable(source, product.plays.converge) },
+        plays: { ...product.plays, converge: allowRestoreToSatisfyGoals(source, product.plays.converge) },
       }
     if (product.name !== 'backup') return product
     return {
@@ -76,9 +76,9 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
       wanted: () => true,
       asks: topology => [
         ...restoreFindings.asks(topology),
-        ...imageRestoreQueries(topology, source),
+        ...listImageRestoreQueries(topology, source),
         ...(source.set.dtr && topology.hosts[source.set.dtr.host]
-          ? [snapshotPendingCheck(source.set.dtr.host, source)]
+          ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
           : []),
       ],
       findings: (topology, facts) => [
@@ -96,17 +96,17 @@ function includesSwarm({ set }: RestoreSource): boolean {
 
 /** True if restoring the snapshot would delete newer images: DTR runs, and this is not a resumed restore. */
 function mustKeepCurrentImages(topology: Topology, facts: Facts, source: RestoreSource): boolean {
-  const wanted = asDtrTopology(topology)
+  const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set
   if (
-    !wanted ||
+    !dtrTopology ||
     !dtr ||
     images?.kind !== 'snapshot' ||
-    checkHolds(snapshotPendingCheck(dtr.host, source), facts)
+    checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
   )
     return false
   return ['healthy', 'degraded', 'unwell', 'ghost'].includes(
-    diagnoseRegistry(observeMembership(wanted, facts)).verdict,
+    diagnoseRegistry(observeMembership(dtrTopology, facts)).verdict,
   )
 }
 
@@ -137,7 +137,7 @@ const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
 /** Marks the play's goals as possibly met by the restore, since the backup may contain the test image. */
-function markGoalsAsRestorable(source: RestoreSource, play: Play): Play {
+function allowRestoreToSatisfyGoals(source: RestoreSource, play: Play): Play {
   return context =>
     play(context).map(step => ({
       ...step,
@@ -179,19 +179,19 @@ const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) 
   const outlived = (getClusterSpec(topology)?.workers ?? []).filter(host =>
     isWaitingForOldManager(host, source, facts),
   )
-  const swarm = restoreSwarmStep(topology, source, step.needs, outlived)
-  return [swarm, ...(ucp ? [restoreUcpStep(topology, ucp, source, [swarm.id], outlived)] : [])]
+  const swarm = buildRestoreSwarmStep(topology, source, step.needs, outlived)
+  return [swarm, ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], outlived)] : [])]
 }
 
 const replaceDtrInstall: StepReplacer = (context, source, step) => {
   if (step.kind !== 'dtr.install' || source.set.dtr === undefined) return undefined
-  const restored = restoreDtrStep(context, source, step)
+  const restored = buildRestoreDtrStep(context, source, step)
   const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
-  const mounted = attachNfsExportSteps(context, restored)
+  const mounted = buildAttachNfsExportSteps(context, restored)
   const needs = [(mounted.at(-1) ?? restored).id]
   const images =
     replica && !mustKeepCurrentImages(context.topology, context.facts, source)
-      ? restoreImageSteps(context.topology, source, replica, needs)
+      ? buildRestoreImageSteps(context.topology, source, replica, needs)
       : []
   return [restored, ...mounted, ...images]
 }

@@ -3,13 +3,13 @@ import type { Finding } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
-import { pages } from './pages.ts'
+import { backupPages } from './pages.ts'
 
-export { pages } from './pages.ts'
+export { backupPages as pages } from './pages.ts'
 
-const createFinding = createFindingFactory(pages)
+const createFinding = createFindingFactory(backupPages)
 
-export function rules(topology: Topology): readonly Finding[] {
+export function checkBackupSpec(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology
   if (!backup) return []
   const managers = getClusterSpec(topology)?.managers

@@ -7,7 +7,7 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { describeNewestBackup } from './wanted.ts'
 
 /** Returns a status row for the newest backup set; none if the cluster is not installed yet. */
-export function backupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function buildBackupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   const managers = getClusterSpec(topology)?.managers
   const isInstalled = managers

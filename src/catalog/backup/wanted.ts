@@ -6,7 +6,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { planInterleavedUpgrade } from '../upgrades/climb.ts'
-import { backupRecordQueries, rateNewestBackup, type BackupFreshness } from './fresh.ts'
+import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from './fresh.ts'
 import { lossPages } from './lossFindings.ts'
 
 /** Help pages for the findings that require a backup before a change. */
@@ -29,8 +29,8 @@ const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
 /** Returns the queries for backup records; none if the playbook has no `backup` section. */
-export function backupQueries(topology: Topology): readonly FactRef[] {
-  return topology.backup === undefined ? [] : backupRecordQueries(topology)
+export function listBackupQueries(topology: Topology): readonly FactRef[] {
+  return topology.backup === undefined ? [] : listBackupRecordQueries(topology)
 }
 
 /** Describes the newest backup set. `isFresh` means complete, verified and recent enough. */

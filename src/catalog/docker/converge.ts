@@ -3,7 +3,7 @@ import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { DockerSpec, Topology } from '../../playbook/topology.ts'
 import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../os/steps.ts'
 import type { Play } from '../product.ts'
-import { findOutdatedEngineHosts, upgradeEngineStep } from './upgrade.ts'
+import { findOutdatedEngineHosts, buildUpgradeEngineStep } from './upgrade.ts'
 import { askStoppedEngine } from './stoppedEngine.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
@@ -39,7 +39,7 @@ export const convergeEngines: Play = initial => {
   // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
   const halted = outdatedHosts.filter(host => getSwarmOutage(facts, host))
   for (const host of outdatedHosts.filter(candidate => !halted.includes(candidate))) {
-    const step = upgradeEngineStep(topology, facts, host, last)
+    const step = buildUpgradeEngineStep(topology, facts, host, last)
     if (!step) continue
     upgrades.set(host, step)
     last = [step.id]
@@ -58,8 +58,8 @@ export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
     // An offline plan has no facts and assumes that no engine is installed.
     const isMissing = engineState === null || facts.size === 0
     return docker.install && isMissing
-      ? installEngineStep(host, topology, docker.install, after)
-      : startEngineStep(
+      ? buildInstallEngineStep(host, topology, docker.install, after)
+      : buildStartEngineStep(
           host,
           docker,
           after,
@@ -75,7 +75,7 @@ export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
  */
 const START_TIMEOUT_SECONDS = 600
 
-function startEngineStep(
+function buildStartEngineStep(
   host: HostName,
   docker: DockerSpec,
   needs: readonly StepId[],
@@ -95,7 +95,7 @@ function startEngineStep(
   return { ...step, id: `docker.engine@${host}`, kind: 'docker.start', run }
 }
 
-function installEngineStep(
+function buildInstallEngineStep(
   host: HostName,
   topology: Topology,
   install: NonNullable<DockerSpec['install']>,

@@ -153,9 +153,10 @@ const SWARM_LOCKED_MESSAGE =
  */
 export function simulateEngineStop(estate: Estate, host: string): void {
   const ownNode = findNodeOfHost(estate, host)?.node
-  const locks = findSwarmOfHost(estate, host)?.swarm.unlockKey !== undefined
+  const hasAutolock = findSwarmOfHost(estate, host)?.swarm.unlockKey !== undefined
   const engine = ensureEngineState(estate, host)
-  if (locks && ownNode?.role === 'manager') engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
+  if (hasAutolock && ownNode?.role === 'manager')
+    engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
   if (ownNode?.availability !== 'drain') return
   for (const container of Object.values(engine.containers))
     if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= 128
@@ -180,8 +181,8 @@ export function findHostByHostname(estate: Estate, hostname: string): string | u
 export function isNodeUp(estate: Estate, node: TwinNode): boolean {
   const host = findHostByHostname(estate, node.hostname)
   if (host === undefined || estate.hosts[host]?.state['cutOff'] === true) return false
-  const takesPart = isEngineUp(estate, host) && peekEngine(estate, host).halted === undefined
-  return takesPart && findNodeOfHost(estate, host)?.node === node
+  const isEngineInSwarm = isEngineUp(estate, host) && peekEngine(estate, host).halted === undefined
+  return isEngineInSwarm && findNodeOfHost(estate, host)?.node === node
 }
 
 /** True if more than half of the swarm's managers are up. */
@@ -203,8 +204,8 @@ export function startSwarm(estate: Estate, host: string, addr: string): string {
   const swarms = (estate.shared['swarms'] ??= {}) as unknown as { [id: string]: TwinSwarm }
   swarms[id] = swarm
   addNode(estate, host, id, 'manager', addr)
-  const first = swarm.nodes[deriveNodeId(id, hostname)]
-  if (first) first.readyMs = estate.clockMs
+  const firstNode = swarm.nodes[deriveNodeId(id, hostname)]
+  if (firstNode) firstNode.readyMs = estate.clockMs
   return id
 }
 

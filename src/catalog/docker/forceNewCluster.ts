@@ -100,20 +100,20 @@ export const nodeCountFact: Fact<{ readonly count: number }> = {
 }
 
 /** Checks with a single query that the manager lists none of the given hostnames. */
-export function nodesRemovedCheck(manager: HostName, names: readonly HostName[]): Check {
+export function buildNodesRemovedCheck(manager: HostName, names: readonly HostName[]): Check {
   const pattern = `^(${names.map(name => name.replaceAll('.', String.raw`\.`)).join('|')})$`
   return { fact: nodeCountFact.name, host: manager, args: { pattern }, is: { count: 0 } }
 }
 
-export function forceNewClusterCommand(address: string): Command {
+export function buildForceNewClusterCommand(address: string): Command {
   return { argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address] }
 }
 
-export function leaveStaleSwarmCommand(): Command {
+export function buildLeaveStaleSwarmCommand(): Command {
   return { argv: ['sh', '-c', LEAVE_STALE_SWARM_SCRIPT, 'runbook-docker-leave-old'] }
 }
 
-export function stopEngineOp(host: HostName): Op {
+export function buildStopEngineOp(host: HostName): Op {
   return {
     exec: { argv: ['sh', '-c', STOP_ENGINE_SCRIPT, 'runbook-docker-halt'] },
     on: host,
@@ -122,7 +122,7 @@ export function stopEngineOp(host: HostName): Op {
 }
 
 /** Removes the nodes with this hostname that are not ready from the swarm's node list. */
-export function removeDeadNodesOp(manager: HostName, name: HostName): Op {
+export function buildRemoveDeadNodesOp(manager: HostName, name: HostName): Op {
   return {
     exec: { argv: ['sh', '-c', REMOVE_DEAD_NODES_SCRIPT, 'runbook-docker-forget', name] },
     on: manager,

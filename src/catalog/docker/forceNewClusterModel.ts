@@ -45,10 +45,11 @@ function simulateForceNewCluster(host: string, estate: Estate): Exit | PendingCo
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   return {
     tookMs: TAKES_MS,
-    finish: now => {
-      const membership = findSwarmOfHost(now, host)
+    finish: laterEstate => {
+      const membership = findSwarmOfHost(laterEstate, host)
       if (!membership) return exit(1, '', 'the swarm is gone\n')
-      if (!hasQuorum(now, membership.swarm)) splitOffOldManagers(now, host, membership.id, membership.swarm)
+      if (!hasQuorum(laterEstate, membership.swarm))
+        splitOffOldManagers(laterEstate, host, membership.id, membership.swarm)
       return exit(0)
     },
   }
@@ -105,7 +106,7 @@ function simulateSetAutolock(enabled: boolean, host: string, estate: Estate): Ex
   return exit(0)
 }
 
-function simulateRemoveDeadNodes(name: string, host: string, estate: Estate): Exit {
+function simulateRemoveDeadNodes(hostname: string, host: string, estate: Estate): Exit {
   const membership = findSwarmOfHost(estate, host)
   if (
     findNodeOfHost(estate, host)?.node.role !== 'manager' ||
@@ -114,7 +115,10 @@ function simulateRemoveDeadNodes(name: string, host: string, estate: Estate): Ex
   )
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   for (const [id, node] of Object.entries(membership.swarm.nodes)) {
-    if (node.hostname !== name || (isNodeUp(estate, node) && findHostByHostname(estate, name) !== undefined))
+    if (
+      node.hostname !== hostname ||
+      (isNodeUp(estate, node) && findHostByHostname(estate, hostname) !== undefined)
+    )
       continue
     Reflect.deleteProperty(membership.swarm.nodes, id)
     membership.swarm.struck = [...(membership.swarm.struck ?? []), id]

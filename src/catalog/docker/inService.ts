@@ -3,9 +3,9 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askPing } from '../dtr/questions.ts'
-import { enableHostOps, inServiceChecks, putBackIntoBalancers } from '../loadBalancer/drain.ts'
+import { enableHostOps, buildInServiceChecks, putBackIntoBalancers } from '../loadBalancer/drain.ts'
 import { listPools } from '../loadBalancer/pools.ts'
-import { ucpHealthyCheck } from '../ucp/cluster.ts'
+import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 
 type BalancedProduct = 'ucp' | 'dtr'
 
@@ -22,7 +22,7 @@ export function findServedProducts(
       pool => pool.product === front && pool.servers.some(server => server.host === host),
     )
   const fronts: readonly BalancedProduct[] = [
-    ...(ucp?.managers.includes(host) && checkHolds(ucpHealthyCheck(ucp, host), facts)
+    ...(ucp?.managers.includes(host) && checkHolds(buildUcpHealthyCheck(ucp, host), facts)
       ? (['ucp'] as const)
       : []),
     ...(replica && lookUpAnswer(askPing(replica), facts)?.code === 200 ? (['dtr'] as const) : []),
@@ -31,14 +31,16 @@ export function findServedProducts(
 }
 
 /** Returns checks that the load balancer sends traffic to the host again after a drain. */
-export function backInServiceChecks(
+export function buildBackInBalancerChecks(
   topology: Topology,
   facts: Facts,
   host: HostName,
-  fronts: readonly BalancedProduct[],
+  products: readonly BalancedProduct[],
 ): readonly Check[] {
-  const takenOut = fronts.filter(front => putBackIntoBalancers(topology, facts, host, [front]).length > 0)
-  return inServiceChecks(topology, facts, host, takenOut)
+  const drainedProducts = products.filter(
+    product => putBackIntoBalancers(topology, facts, host, [product]).length > 0,
+  )
+  return buildInServiceChecks(topology, facts, host, drainedProducts)
 }
 
 /**
@@ -57,7 +59,7 @@ export function waitForPeers(
       peer,
       of: findServedProducts(topology, facts, peer).filter(candidate => fronts.includes(candidate)),
     }))
-  const peerChecks = ({ peer, of }: (typeof peers)[number]) => inServiceChecks(topology, facts, peer, of)
+  const peerChecks = ({ peer, of }: (typeof peers)[number]) => buildInServiceChecks(topology, facts, peer, of)
   const enableOps = peers
     .filter(candidate => !peerChecks(candidate).every(check => checkHolds(check, facts)))
     .flatMap(({ peer, of }) =>

@@ -10,8 +10,8 @@ import { assessDockerHealth } from './health.ts'
 import { dockerModel } from './model.ts'
 import { getSwarmQuorums } from './quorums.ts'
 import { nodeCountFact, raftSnapshotFact } from './forceNewCluster.ts'
-import { askEngine, dockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
-import { pages as rulePages, rules } from './rules.ts'
+import { askEngine, listDockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
+import { dockerRulePages as rulePages, checkDockerSpec } from './rules.ts'
 import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from './upgradeQuorum.ts'
 import { unlockKeyFact } from './unlock.ts'
 
@@ -19,7 +19,7 @@ export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
   facts: [...dockerFacts, raftSnapshotFact, nodeCountFact, unlockKeyFact, stoppedEngineFact],
-  asks: dockerPreflightQueries,
+  asks: listDockerPreflightQueries,
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
@@ -35,7 +35,7 @@ export const docker: Product = {
       return { item: 'Docker Engine', host, state: 'degraded', detail: `${version}, ${not}` }
     }),
   health: assessDockerHealth,
-  rules,
+  rules: checkDockerSpec,
   findings: (topology, seen) => [
     ...checkEngines(topology, seen),
     ...checkUpgradeKeepsQuorum(topology, seen),

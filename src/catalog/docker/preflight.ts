@@ -10,7 +10,7 @@ import type { Node } from './nodeState.ts'
 import { engineFact } from './facts.ts'
 
 /** Returns the facts to collect before planning: engine and swarm state of every host. */
-export function dockerPreflightQueries(topology: Topology): readonly FactRef[] {
+export function listDockerPreflightQueries(topology: Topology): readonly FactRef[] {
   return topology.docker.hosts.flatMap(host => [askEngine(topology, host), askSwarm(host)])
 }
 
@@ -24,7 +24,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
   const versions = new Map<string, HostName>()
   for (const host of topology.docker.hosts) {
     const installed = lookUpAnswer(askEngine(topology, host), facts)
-    if (installed === null && !topology.docker.install) collected.push(missingEngineFinding(host))
+    if (installed === null && !topology.docker.install) collected.push(reportMissingEngine(host))
     if (!installed) continue
     const { version } = installed
     // Engines that differ from the playbook's version are left out of the mixed-version check.
@@ -34,7 +34,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     }
     const [other] = [...versions].find(([installed]) => installed !== version) ?? []
     if (other !== undefined)
-      collected.push(mixedVersionsFinding(host, version, other, versions.get(other) ?? ''))
+      collected.push(reportMixedEngineVersions(host, version, other, versions.get(other) ?? ''))
     if (!versions.has(version)) versions.set(version, host)
   }
   return applyAcceptances(topology, dockerPreflightPages, [
@@ -176,7 +176,7 @@ export function findManagersWithQuorum(managers: readonly HostName[], facts: Fac
   )
 }
 
-function missingEngineFinding(host: HostName): Finding {
+function reportMissingEngine(host: HostName): Finding {
   return {
     code: 'RB0821',
     severity: 'error',
@@ -188,17 +188,22 @@ function missingEngineFinding(host: HostName): Finding {
 }
 
 function checkEngineVersionChange({ docker }: Topology, host: HostName, version: string): readonly Finding[] {
-  const move = classifyVersionChange(version, docker.version)
-  if (move === 'upgrade' && docker.install) return []
+  const change = classifyVersionChange(version, docker.version)
+  if (change === 'upgrade' && docker.install) return []
   const help =
-    move === 'upgrade'
+    change === 'upgrade'
       ? 'add a package source for the newer version under docker.install, or set docker.version to the installed version'
       : 'set docker.version to the installed version: Docker Engine cannot be downgraded'
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
   return [{ code: 'RB0822', severity: 'error', message, path: ['docker', 'version'], host, help }]
 }
 
-function mixedVersionsFinding(host: HostName, version: string, other: string, otherHost: HostName): Finding {
+function reportMixedEngineVersions(
+  host: HostName,
+  version: string,
+  other: string,
+  otherHost: HostName,
+): Finding {
   return {
     code: 'RB0823',
     severity: 'warning',

@@ -5,7 +5,7 @@ import { applyAcceptances } from '../accept.ts'
 import { parseIpv4 } from '../cidr.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
-export const pages: readonly RulePage[] = [
+export const dockerRulePages: readonly RulePage[] = [
   {
     code: 'RB0331',
     severity: 'error',
@@ -64,11 +64,11 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-const createFinding = createFindingFactory(pages)
+const createFinding = createFindingFactory(dockerRulePages)
 
 /** Validates host names, addresses and engine packages without contacting any host. */
-export function rules(topology: Topology): readonly Finding[] {
-  return applyAcceptances(topology, pages, [
+export function checkDockerSpec(topology: Topology): readonly Finding[] {
+  return applyAcceptances(topology, dockerRulePages, [
     ...checkHostAddresses(topology),
     ...(getClusterSpec(topology) === undefined ? [] : checkHostNames(topology)),
     ...checkPackageVersions(topology),

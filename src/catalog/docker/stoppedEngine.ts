@@ -64,7 +64,7 @@ export function askStoppedEngine(host: HostName) {
 export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
 
 /** Returns the hosts without a role in a DTR playbook. Such a host may still hold a replaced replica. */
-export function findFormerHosts(topology: Topology): readonly HostName[] {
+export function findPossibleFormerDtrHosts(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>
     docker.hosts.includes(host) || roles['loadBalancer']?.includes(host) === true
@@ -73,7 +73,7 @@ export function findFormerHosts(topology: Topology): readonly HostName[] {
 
 /** Returns the hosts with a stopped engine whose data folder shows swarm membership or is unreadable. */
 export function findStoppedSwarmHosts(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
-  return [...topology.docker.hosts, ...findFormerHosts(topology)].flatMap(host => {
+  return [...topology.docker.hosts, ...findPossibleFormerDtrHosts(topology)].flatMap(host => {
     if (lookUpAnswer(askEngine(topology, host), facts)?.running !== false) return []
     const disk = lookUpAnswer(askStoppedEngine(host), facts)
     return disk && (disk.member || !disk.readable) ? [{ ...disk, host }] : []

@@ -171,8 +171,8 @@ export function simulateMemberListing(host: string, estate: Estate): Exit {
   if (refused) return refused
   const lines = Object.entries(findSwarmOfHost(estate, host)?.swarm.nodes ?? {}).map(([id, node]) => {
     const isManager = node.role === 'manager'
-    const ownNode = isManager && node.hostname === host ? '0.0.0.0' : node.addr
-    return `${id}|${node.hostname}|${node.role}|${ownNode}|${isManager ? `${node.addr}:2377` : ''}|linux\n`
+    const statusAddress = isManager && node.hostname === host ? '0.0.0.0' : node.addr
+    return `${id}|${node.hostname}|${node.role}|${statusAddress}|${isManager ? `${node.addr}:2377` : ''}|linux\n`
   })
   return exit(0, `${lines.join('')}end\n`)
 }
@@ -281,14 +281,14 @@ function simulateSwarmJoinApi(body: string, host: string, estate: Estate): Exit 
   }
   return {
     tookMs: JOIN_TAKES_MS,
-    finish(now) {
-      const swarms = (now.shared['swarms'] ?? {}) as unknown as { [id: string]: TwinSwarm }
+    finish(laterEstate) {
+      const swarms = (laterEstate.shared['swarms'] ?? {}) as unknown as { [id: string]: TwinSwarm }
       const target = Object.entries(swarms).find(([, swarm]) =>
         Object.values(swarm.nodes).some(
           node =>
             RemoteAddrs.includes(`${node.addr.includes(':') ? `[${node.addr}]` : node.addr}:2377`) &&
             node.role === 'manager' &&
-            isNodeUp(now, node),
+            isNodeUp(laterEstate, node),
         ),
       )
       if (!target) {
@@ -307,9 +307,9 @@ function simulateSwarmJoinApi(body: string, host: string, estate: Estate): Exit 
         return apiErrorResponse(
           'rpc error: code = InvalidArgument desc = A valid join token is necessary to join this cluster',
         )
-      if (!hasQuorum(now, swarm)) return apiErrorResponse(NO_LEADER)
-      addNode(now, host, id, role, resolveAdvertiseAddress(AdvertiseAddr, host, now))
-      setNodeAvailability(Availability, host, now)
+      if (!hasQuorum(laterEstate, swarm)) return apiErrorResponse(NO_LEADER)
+      addNode(laterEstate, host, id, role, resolveAdvertiseAddress(AdvertiseAddr, host, laterEstate))
+      setNodeAvailability(Availability, host, laterEstate)
       return exit(0)
     },
   }

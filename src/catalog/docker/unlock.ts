@@ -51,7 +51,7 @@ exit "$code"`
 export const SET_AUTOLOCK_SCRIPT = `exec docker swarm update --autolock="$1" >/dev/null`
 
 /** Returns a reference to the unlock key, which is read from `manager` at run time and never stored. */
-export function unlockKeyRef(manager: HostName): Value {
+export function buildUnlockKeyRef(manager: HostName): Value {
   return { join: [{ fact: { fact: unlockKeyFact.name, host: manager }, pick: 'key' }, '\n'] }
 }
 
@@ -72,9 +72,9 @@ export function findUnlockKey(topology: Topology, facts: Facts, host: HostName):
   const spec = getClusterSpec(topology)
   if (!spec?.managers.includes(host)) return undefined
   const withQuorum = findManagersWithQuorum(spec.managers, facts)
-  const holders = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
-  const source = holders.find(manager => manager !== host) ?? holders[0]
-  if (source !== undefined) return unlockKeyRef(source)
+  const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
+  const source = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
+  if (source !== undefined) return buildUnlockKeyRef(source)
   return withQuorum.length === 0 && facts.size > 0 && spec.unlockKey
     ? { join: [spec.unlockKey, '\n'] }
     : undefined

@@ -6,29 +6,30 @@ import { stepDefaults, serviceRunningCheck } from '../os/steps.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
 import { engineMinVersionFact } from './facts.ts'
-import { findServedProducts, backInServiceChecks, waitForPeers } from './inService.ts'
+import { findServedProducts, buildBackInBalancerChecks, waitForPeers } from './inService.ts'
 import { askEngine, getSwarmField } from './preflight.ts'
 import { createUnlockWrapper } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
-import { startStoppedReplicaOps, peerHealthChecks, hostHealthChecks } from './voters.ts'
+import { buildRestartReplicaOps, buildPeerHealthChecks, listPassingHealthChecks } from './voters.ts'
 import { askSwarm } from './swarmFacts.ts'
 import { askPing } from '../dtr/questions.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { databasesDownCheck } from '../ucp/cluster.ts'
+import { buildDatabasesDownCheck } from '../ucp/cluster.ts'
 
 /** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
 export function findOutdatedEngineHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { docker, dtr } = topology
-  const registry = new Set((dtr?.replicas ?? []).map(({ host }) => host))
+  const replicaHosts = new Set((dtr?.replicas ?? []).map(({ host }) => host))
   const managers = getClusterSpec(topology)?.managers ?? []
-  const rank = (host: HostName): number => (managers.includes(host) ? 0 : registry.has(host) ? 2 : 1)
+  const upgradeOrder = (host: HostName): number =>
+    managers.includes(host) ? 0 : replicaHosts.has(host) ? 2 : 1
   return docker.hosts
     .filter(host => {
       const version = lookUpAnswer(askEngine(topology, host), facts)?.version
       return version !== undefined && classifyVersionChange(version, docker.version) === 'upgrade'
     })
     .map((host, i) => ({ host, i }))
-    .sort((a, b) => rank(a.host) - rank(b.host) || a.i - b.i)
+    .sort((a, b) => upgradeOrder(a.host) - upgradeOrder(b.host) || a.i - b.i)
     .map(({ host }) => host)
 }
 
@@ -37,7 +38,7 @@ export function findOutdatedEngineHosts(topology: Topology, facts: Facts): reado
  * is reactivated before the restart, because containers on a drained node cannot attach to overlay networks and would
  * stay down. `stop` selects an intermediate version instead of the playbook's version.
  */
-export function upgradeEngineStep(
+export function buildUpgradeEngineStep(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -69,8 +70,8 @@ export function upgradeEngineStep(
     versionCheck,
     ...(inSwarm ? [node({ state: 'ready', ...(isManager ? { reachability: 'reachable' } : {}) })] : []),
   ]
-  const restartOps = startStoppedReplicaOps(topology, facts, host)
-  const recoveredChecks = [...upChecks, ...hostHealthChecks(topology, facts, host)]
+  const restartOps = buildRestartReplicaOps(topology, facts, host)
+  const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
   const update = (availability: string): Op => ({
     exec: { argv: ['docker', 'node', 'update', '--availability', availability, inSwarm ? id : host] },
     timeoutSeconds: 60,
@@ -107,7 +108,7 @@ export function upgradeEngineStep(
             .filter(peer => getSwarmField(facts, peer, 'manager') === true)
             .map(peer => ({ ...node({ role: 'manager', reachability: 'reachable' }), args: { name: peer } }))
         : []),
-      ...peerHealthChecks(topology, facts, host, isManager),
+      ...buildPeerHealthChecks(topology, facts, host, isManager),
     ],
     during: engineRestartOutageChecks(topology, host, isManager),
     goal: [
@@ -115,7 +116,7 @@ export function upgradeEngineStep(
       serviceRunningCheck(host, 'docker'),
       ...recoveredChecks.slice(1),
       ...(inSwarm ? [node({ availability })] : []),
-      ...backInServiceChecks(topology, facts, host, served),
+      ...buildBackInBalancerChecks(topology, facts, host, served),
     ],
     run: [
       ...packages.send,
@@ -152,7 +153,7 @@ export function engineRestartOutageChecks(
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
   return [
     ...(isManager ? [{ ...askSwarm(host), is: { quorum: false } }] : []),
-    ...(isManager && ucp ? [databasesDownCheck(host)] : []),
+    ...(isManager && ucp ? [buildDatabasesDownCheck(host)] : []),
     ...(replica ? [{ ...askPing(replica), is: { code: 503, healthy: false, database: false } }] : []),
   ]
 }

@@ -73,12 +73,14 @@ function findGroupWithUnknownMembers(
     host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host),
   )
   const hasLeader = managerHosts.some(host => getSwarmField(facts, host, 'quorum') === true)
-  const wanted = asDtrTopology(topology)
-  const census = wanted && observeMembership(wanted, facts)
+  const dtrTopology = asDtrTopology(topology)
+  const census = dtrTopology && observeMembership(dtrTopology, facts)
   const replicaHosts =
-    census?.database === 'told'
+    census?.database === 'listed'
       ? []
-      : (census?.carried ?? []).filter(candidate => candidate.containers > 0).map(candidate => candidate.host)
+      : (census?.installed ?? [])
+          .filter(candidate => candidate.containers > 0)
+          .map(candidate => candidate.host)
   for (const [group, hosts] of [
     ['swarm', hasLeader ? [] : managerHosts] as const,
     ['registry', replicaHosts] as const,
@@ -90,9 +92,9 @@ function findGroupWithUnknownMembers(
 }
 
 function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
-  return observeMembership(wanted, facts).members.map(({ host, state, id }) => ({
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  return observeMembership(dtrTopology, facts).members.map(({ host, state, id }) => ({
     host: host ?? id,
     isUp: state === 'healthy',
   }))

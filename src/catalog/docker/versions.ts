@@ -2,9 +2,9 @@ import { compareVersions, parseVersionNumbers } from '../../plan/version.ts'
 
 export function classifyVersionChange(from: string, to: string): 'stay' | 'upgrade' | 'downgrade' {
   // Compare only the components that the playbook specifies: '19.03' matches every 19.03.x.
-  const seen = parseVersionNumbers(from.replace(/[+~-].*$/, ''))
+  const comparableFrom = parseVersionNumbers(from.replace(/[+~-].*$/, ''))
     .slice(0, parseVersionNumbers(to).length)
     .join('.')
-  const difference = compareVersions(seen, to)
+  const difference = compareVersions(comparableFrom, to)
   return difference === 0 ? 'stay' : difference < 0 ? 'upgrade' : 'downgrade'
 }

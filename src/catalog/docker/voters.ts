@@ -4,13 +4,13 @@ import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askCluster, askPing as askReplicaPing, asDtrTopology } from '../dtr/questions.ts'
 import { startScript } from '../dtr/scripts.ts'
-import { databasesRunningCheck, ucpHealthyCheck } from '../ucp/cluster.ts'
+import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../ucp/cluster.ts'
 
 /**
  * Returns checks that the host's quorum peers are still healthy. The checks run just before the host goes down, so that
  * a cluster that lost a member since planning does not lose a second member.
  */
-export function peerHealthChecks(
+export function buildPeerHealthChecks(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -23,19 +23,19 @@ export function peerHealthChecks(
     : []
   return [
     ...managers.flatMap(manager =>
-      ucp ? [ucpHealthyCheck(ucp, manager), databasesRunningCheck(manager)] : [],
+      ucp ? [buildUcpHealthyCheck(ucp, manager), buildDatabasesRunningCheck(manager)] : [],
     ),
-    ...peerReplicas.flatMap(replica => replicaHealthChecks(topology, facts, replica)),
+    ...peerReplicas.flatMap(replica => buildReplicaHealthChecks(topology, facts, replica)),
   ].filter(check => checkHolds(check, facts))
 }
 
 /** Returns the host's health checks that passed at planning time and must pass again after the restart. */
-export function hostHealthChecks(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
+export function listPassingHealthChecks(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
   const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
   const { ucp } = topology
   return [
-    ...(ucp?.managers.includes(host) === true ? [ucpHealthyCheck(ucp, host)] : []),
-    ...(localReplica === undefined ? [] : replicaHealthChecks(topology, facts, localReplica)),
+    ...(ucp?.managers.includes(host) === true ? [buildUcpHealthyCheck(ucp, host)] : []),
+    ...(localReplica === undefined ? [] : buildReplicaHealthChecks(topology, facts, localReplica)),
   ].filter(check => checkHolds(check, facts))
 }
 
@@ -43,11 +43,11 @@ export function hostHealthChecks(topology: Topology, facts: Facts, host: HostNam
  * Starts the DTR containers that stayed down after an engine restart. Docker gives each container 20 s to attach to its
  * overlay network and does not retry [moby/moby#32607].
  */
-export function startStoppedReplicaOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
+export function buildRestartReplicaOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
   if (
     !localReplica ||
-    !replicaHealthChecks(topology, facts, localReplica).some(check => checkHolds(check, facts))
+    !buildReplicaHealthChecks(topology, facts, localReplica).some(check => checkHolds(check, facts))
   )
     return []
   return [
@@ -56,21 +56,21 @@ export function startStoppedReplicaOps(topology: Topology, facts: Facts, host: H
 }
 
 /** Checks that a DTR replica responds and that a second replica, if available, reports it as healthy. */
-function replicaHealthChecks(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
+function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
   const pingCheck = (candidate: ReplicaSpec): Check => ({
     ...askReplicaPing(candidate),
     is: { code: 200, healthy: true },
   })
-  const others = wanted.dtr.replicas.filter(
+  const others = dtrTopology.dtr.replicas.filter(
     candidate => candidate !== replica && checkHolds(pingCheck(candidate), facts),
   )
   const witness = others[0] ?? replica
   return [
     pingCheck(replica),
     {
-      ...askCluster(wanted, witness),
+      ...askCluster(dtrTopology, witness),
       is: { members: { [replica.id]: { ok: true, fresh: true, present: true } } },
     },
   ]

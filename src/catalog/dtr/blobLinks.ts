@@ -28,6 +28,9 @@ export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   },
 }
 
-export function blobLinksDoneCheck(wanted: DtrTopology, replica: ReplicaSpec): Check {
-  return { ...factQuery(blobLinksFact, replica.host, adminQueryArgs(wanted, replica)), is: { done: true } }
+export function buildBlobLinksDoneCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
+  return {
+    ...factQuery(blobLinksFact, replica.host, adminQueryArgs(dtrTopology, replica)),
+    is: { done: true },
+  }
 }

@@ -29,20 +29,21 @@ export interface CaRotationRefusal {
 
 /** Plans the order of a UCP CA change; undefined if the CA stays the same. */
 export function planCaRotation(
-  wanted: DtrTopology,
-  through: ReplicaSpec,
+  dtrTopology: DtrTopology,
+  viaReplica: ReplicaSpec,
   facts: Facts,
 ): CaRotationOrder | CaRotationRefusal | undefined {
-  const { ucp } = wanted
+  const { ucp } = dtrTopology
   const outdatedManagers = findManagersWithOtherCa(ucp, facts)
   if (outdatedManagers.length === 0) return undefined
-  const answer = lookUpAnswer(askLoginManager(wanted, through), facts)
+  const answer = lookUpAnswer(askLoginManager(dtrTopology, viaReplica), facts)
   if (answer === undefined)
     return { why: 'the registry does not report which UCP manager it uses for logins' }
   // If DTR is not installed yet, it will use the manager passed to its installer.
   const asks =
-    (answer === null ? chooseHealthyManager(wanted, facts) : (answer.manager ?? outdatedManagers.at(-1))) ??
-    ''
+    (answer === null
+      ? chooseHealthyManager(dtrTopology, facts)
+      : (answer.manager ?? outdatedManagers.at(-1))) ?? ''
   if (!outdatedManagers.includes(asks)) return { asks, detour: false, first: outdatedManagers }
   const running = ucp.managers.filter(host => isUcpOnHost(facts, host))
   const other = running.find(host => host !== asks)
@@ -57,9 +58,13 @@ export function planCaRotation(
 }
 
 /** True if the UCP manager that authenticates DTR's users is about to be removed. */
-export function isLoginManagerLeaving(wanted: DtrTopology, through: ReplicaSpec, facts: Facts): boolean {
-  const { topology, ucp } = wanted
-  const loginAddress = lookUpAnswer(askLoginManager(wanted, through), facts)?.at
+export function isLoginManagerBeingRemoved(
+  dtrTopology: DtrTopology,
+  viaReplica: ReplicaSpec,
+  facts: Facts,
+): boolean {
+  const { topology, ucp } = dtrTopology
+  const loginAddress = lookUpAnswer(askLoginManager(dtrTopology, viaReplica), facts)?.at
   if (loginAddress === undefined) return false
   const address = new URL(`https://${loginAddress}`).hostname.replace(/^\[|\]$/g, '')
   const nodes = lookUpAnswer(factQuery(swarmMembersFact, pickPrimaryManager(ucp, facts)), facts) ?? []

@@ -6,13 +6,13 @@ import type { UpgradePath } from '../hops.ts'
 import { dtrUpgradePath } from './upgradePath.ts'
 import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
 import {
-  isLoginManagerLeaving,
+  isLoginManagerBeingRemoved,
   type CaRotationRefusal,
   type CaRotationOrder,
   planCaRotation,
 } from './caRotation.ts'
 import { mountOptionsCheck } from './mount.ts'
-import { storageLocationSettings } from './plays/objectStorage.ts'
+import { buildStorageLocationSettings } from './plays/objectStorage.ts'
 import { normalizeHostName, type DtrSettings, type StorageSettings } from './settings.ts'
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
 import { formatJsonValue } from '../os/text.ts'
@@ -22,22 +22,22 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 
 /** Changes that an existing registry needs, other than starts, installs and joins. */
 export interface DtrChanges {
-  readonly census: DtrMembership
+  readonly membership: DtrMembership
   readonly diagnosis: Diagnosis
   /** True if the registry exists but its settings cannot be read, for example after a loss of quorum. */
   readonly areSettingsUnreadable: boolean
   /** Unhealthy members to remove before any replica joins, in order of removal. */
-  readonly broken: readonly ObservedMember[]
+  readonly unhealthyToRemove: readonly ObservedMember[]
   /** Healthy members to remove before the joins, because a new replica needs their host. */
   readonly blockingMembers: readonly ObservedMember[]
   /** Healthy members to remove after all new replicas have joined. */
-  readonly leavers: readonly ObservedMember[]
+  readonly healthyToRemove: readonly ObservedMember[]
   /** Leftover replicas that are not database members and may be destroyed. */
   readonly strays: readonly StrayReplica[]
   /** Replicas that the playbook neither lists nor marks for removal. */
   readonly unlistedReplicas: readonly (ObservedMember | StrayReplica)[]
   /** Upgrade path to the playbook's version; undefined if no replica is installed. */
-  readonly way: UpgradePath | undefined
+  readonly upgradePath: UpgradePath | undefined
   /** True if the external host name differs from the playbook or cannot be read. */
   readonly changesHostName: boolean
   /** True if the web certificate differs from the playbook or cannot be read. */
@@ -51,7 +51,7 @@ export interface DtrChanges {
   /** True if a replica's NFS mount options differ from the playbook. */
   readonly changesMountOptions: boolean
   /** Order in which UCP managers get certificates from a new CA, or the reason why that is impossible. */
-  readonly renewal: CaRotationOrder | CaRotationRefusal | undefined
+  readonly caRotation: CaRotationOrder | CaRotationRefusal | undefined
   /** True if the UCP manager that authenticates DTR's users is about to be removed. */
   readonly losesItsManager: boolean
 }
@@ -59,9 +59,9 @@ export interface DtrChanges {
 /** Finding code that the operator accepts to confirm that the images were copied to the new storage. */
 export const STORAGE_DIFFERS = 'RB0858'
 
-export function computeDtrChanges(wanted: DtrTopology, facts: Facts): DtrChanges {
-  const { topology, dtr } = wanted
-  const membership = observeMembership(wanted, facts)
+export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrChanges {
+  const { topology, dtr } = dtrTopology
+  const membership = observeMembership(dtrTopology, facts)
   const isPlanned = (id: string): boolean => dtr.replicas.some(replica => replica.id === id)
   const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
   const isToBeRemoved = (id: string): boolean =>
@@ -77,25 +77,26 @@ export function computeDtrChanges(wanted: DtrTopology, facts: Facts): DtrChanges
   )
   const needsHost = (candidate: ObservedMember): boolean =>
     dtr.replicas.some(replica => replica.host === candidate.host && replica.id !== candidate.id)
-  const settings = membership.witness && lookUpAnswer(askSettings(wanted, membership.witness), facts)
+  const settings =
+    membership.reportingReplica && lookUpAnswer(askSettings(dtrTopology, membership.reportingReplica), facts)
   const areSettingsUnreadable =
-    settings === undefined && membership.carried.some(({ containers }) => containers > 0)
-  const through = membership.witness ?? chooseDonorReplica(wanted, facts)
+    settings === undefined && membership.installed.some(({ containers }) => containers > 0)
+  const viaReplica = membership.reportingReplica ?? chooseDonorReplica(dtrTopology, facts)
   const accepted = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
   const isElsewhere = needsStorageSwitch(topology.storage, settings)
   return {
-    census: membership,
+    membership,
     areSettingsUnreadable,
     diagnosis: diagnoseRegistry(membership),
-    broken,
+    unhealthyToRemove: broken,
     blockingMembers: leaving.filter(needsHost),
-    leavers: leaving.filter(member => !needsHost(member)),
+    healthyToRemove: leaving.filter(member => !needsHost(member)),
     strays: strays.filter(stray => isListedAbsent(stray.id) || topology.prune === true),
     unlistedReplicas: [
       ...members.filter(member => !isPlanned(member.id) && !isToBeRemoved(member.id)),
       ...strays.filter(stray => !isPlanned(stray.id) && !isToBeRemoved(stray.id)),
     ],
-    way:
+    upgradePath:
       membership.version === undefined
         ? undefined
         : dtrUpgradePath(membership.version, dtr.version, membership.newest),
@@ -129,8 +130,8 @@ export function computeDtrChanges(wanted: DtrTopology, facts: Facts): DtrChanges
         const observed = mounted && lookUpAnswer(mounted, facts)
         return mounted !== undefined && observed !== null && contradicts(mounted.is, observed)
       }),
-    renewal: planCaRotation(wanted, through, facts),
-    losesItsManager: isLoginManagerLeaving(wanted, through, facts),
+    caRotation: planCaRotation(dtrTopology, viaReplica, facts),
+    losesItsManager: isLoginManagerBeingRemoved(dtrTopology, viaReplica, facts),
   }
 }
 
@@ -149,7 +150,7 @@ export function needsStorageSwitch(
 }
 
 export function isSameStorageLocation(target: StorageSpec, current: StorageSettings): boolean {
-  return matchesSubset(normalizeStorage(storageLocationSettings(target)), normalizeStorage(current))
+  return matchesSubset(normalizeStorage(buildStorageLocationSettings(target)), normalizeStorage(current))
 }
 
 /** Normalizes storage settings for comparison: removes outer slashes, URL schemes and default ports. */

@@ -3,19 +3,19 @@ import type { Finding } from '../../plan/finding.ts'
 import { findSkewedClocks, formatClockSkew } from '../os/preflight.ts'
 import type { DtrMembership } from './members.ts'
 import { FRESH_SECONDS } from './clusterStatus.ts'
-import { dtrFinding } from './find.ts'
+import { createDtrFinding } from './find.ts'
 import type { DtrTopology } from './questions.ts'
 
 /** Reports hosts with clock skew. Skew makes health reports look stale, so healthy members would look lost. */
 export function checkClockSkew(
   { dtr }: DtrTopology,
-  { carried }: DtrMembership,
+  { installed }: DtrMembership,
   facts: Facts,
 ): readonly Finding[] {
-  if (carried.length === 0) return []
+  if (installed.length === 0) return []
   const hosts = dtr.replicas.map(({ host }) => host)
   return findSkewedClocks(hosts, facts, FRESH_SECONDS / 2).map(({ host, seconds }) =>
-    dtrFinding(
+    createDtrFinding(
       'RB0897',
       ['hosts', host],
       `the clock of ${host} is about ${formatClockSkew(seconds)}, so the health of the DTR replicas cannot be determined`,

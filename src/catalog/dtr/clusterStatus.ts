@@ -57,13 +57,13 @@ export function parseHealthReports(stdout: string): HealthReports | undefined {
   const document = match?.[2] === undefined ? undefined : parseJson(match[2])
   const health = getProperty(document, 'replica_health')
   if (!isObject(health)) return undefined
-  const stamps = getProperty(document, 'replica_timestamp')
+  const timestamps = getProperty(document, 'replica_timestamp')
   return Object.fromEntries(
     Object.keys(health)
       .sort()
       .map(id => {
-        const stamp = getProperty(stamps, id)
-        const atMs = typeof stamp === 'string' ? Date.parse(stamp) : Number.NaN
+        const timestamp = getProperty(timestamps, id)
+        const atMs = typeof timestamp === 'string' ? Date.parse(timestamp) : Number.NaN
         const ageSeconds = Number.isNaN(atMs) ? null : Math.round(Number(match?.[1]) - atMs / 1000)
         return [id, { ageSeconds, says: health[id] ?? '' }]
       }),
@@ -137,15 +137,15 @@ function summarizeCluster(
 
 /** Returns the servers that hold each table, from `table_config` or else from `table_status`. */
 function listServersPerTable(tables: Json | undefined): readonly ReadonlySet<Json | undefined>[] {
-  const servers = (shard: Json): readonly (Json | undefined)[] =>
+  const listShardServers = (shard: Json): readonly (Json | undefined)[] =>
     asArray(getProperty(shard, 'replicas')).map(entry => (isObject(entry) ? entry['server'] : entry))
-  const serversFrom = (name: string): readonly ReadonlySet<Json | undefined>[] =>
+  const readServersFromSystemTable = (name: string): readonly ReadonlySet<Json | undefined>[] =>
     asArray(getProperty(tables, name))
       .map(table => asArray(getProperty(table, 'shards')))
       .filter(shards => shards.length > 0)
-      .map(shards => new Set(shards.flatMap(servers)))
-  const configured = serversFrom('table_config')
-  return configured.length > 0 ? configured : serversFrom('table_status')
+      .map(shards => new Set(shards.flatMap(listShardServers)))
+  const configured = readServersFromSystemTable('table_config')
+  return configured.length > 0 ? configured : readServersFromSystemTable('table_status')
 }
 
 function isFresh(stamp: Json | undefined, nowSeconds: number): boolean {

@@ -127,7 +127,7 @@ export const dtrVendorCommands = [
 export const BOOTSTRAPPER_TIMEOUT_SECONDS = 1800
 
 /** Returns a manager's direct URL. Bootstrapper runs through a load balancer have failed with HTTP 504. */
-export function managerUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
+export function buildManagerUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
   const address = topology.hosts[manager]?.address ?? manager
   const host = address.includes(':') ? `[${address}]` : address
   return `https://${host}${ucp.controllerPort === 443 ? '' : `:${ucp.controllerPort}`}`
@@ -141,14 +141,14 @@ export interface BootstrapperContext {
   readonly manager: HostName
 }
 
-export function installCommand(run: BootstrapperContext, replica: ReplicaSpec): Command {
-  const { dtr, topology } = run
-  return newReplicaCommand(run, replica, 'install', [
+export function buildInstallCommand(installer: BootstrapperContext, replica: ReplicaSpec): Command {
+  const { dtr, topology } = installer
+  return buildNewReplicaCommand(installer, replica, 'install', [
     '--dtr-external-url',
     dtr.externalUrl,
-    ...portFlags(replica),
-    ...storageFlags(topology),
-    ...certificateFlags(dtr),
+    ...buildPortFlags(replica),
+    ...buildStorageFlags(topology),
+    ...buildCertificateFlags(dtr),
     ...dtr.extraFlags.filter(flag => ![...JOIN_ONLY_FLAGS, MAX_WAIT].includes(flag.split('=')[0] ?? '')),
   ])
 }
@@ -159,39 +159,56 @@ const JOIN_ONLY_FLAGS = ['--skip-network-test', '--unsafe-join']
 const MAX_WAIT = '--max-wait'
 
 /** Builds the command that adds a replica. The new replica inherits storage and settings from `donor`. */
-export function joinCommand(run: BootstrapperContext, replica: ReplicaSpec, donor: ReplicaSpec): Command {
-  const joinFlags = pickExtraFlags(run.dtr, [...JOIN_ONLY_FLAGS, '--replica-rethinkdb-cache-mb', '--debug'])
-  return newReplicaCommand(run, replica, 'join', [
+export function buildJoinCommand(
+  installer: BootstrapperContext,
+  replica: ReplicaSpec,
+  existingReplica: ReplicaSpec,
+): Command {
+  const joinFlags = pickExtraFlags(installer.dtr, [
+    ...JOIN_ONLY_FLAGS,
+    '--replica-rethinkdb-cache-mb',
+    '--debug',
+  ])
+  return buildNewReplicaCommand(installer, replica, 'join', [
     '--existing-replica-id',
-    donor.id,
-    ...portFlags(replica),
+    existingReplica.id,
+    ...buildPortFlags(replica),
     ...joinFlags,
   ])
 }
 
 /** Builds the command that removes replica `id` from the database and its node. `donor` must be another replica. */
-export function removeCommand(run: BootstrapperContext, donor: ReplicaSpec, id: string): Command {
-  return bootstrapperCommand(run, 'remove', ['--existing-replica-id', donor.id, '--replica-ids', id])
+export function buildRemoveCommand(installer: BootstrapperContext, donor: ReplicaSpec, id: string): Command {
+  return buildBootstrapperCommand(installer, 'remove', [
+    '--existing-replica-id',
+    donor.id,
+    '--replica-ids',
+    id,
+  ])
 }
 
 /** Builds the command that deletes a replica's containers and volumes without updating the database. */
-export function destroyCommand(run: BootstrapperContext, id: string): Command {
-  return bootstrapperCommand(run, 'destroy', ['--replica-id', id])
+export function buildDestroyCommand(installer: BootstrapperContext, id: string): Command {
+  return buildBootstrapperCommand(installer, 'destroy', ['--replica-id', id])
 }
 
-export function upgradeCommand(run: BootstrapperContext, donor: ReplicaSpec): Command {
-  return bootstrapperCommand(run, 'upgrade', ['--existing-replica-id', donor.id, ...maxWaitFlags(run.dtr)])
+export function buildUpgradeCommand(installer: BootstrapperContext, donor: ReplicaSpec): Command {
+  return buildBootstrapperCommand(installer, 'upgrade', [
+    '--existing-replica-id',
+    donor.id,
+    ...buildMaxWaitFlags(installer.dtr),
+  ])
 }
 
-function maxWaitFlags(dtr: DtrSpec): readonly string[] {
+function buildMaxWaitFlags(dtr: DtrSpec): readonly string[] {
   return isVersionAtLeast(dtr.version, '2.8.0') ? pickExtraFlags(dtr, [MAX_WAIT]) : []
 }
 
 /** Converts the playbook's `--max-wait` flag, a Go duration such as '1h30m', to seconds. */
-export function maxWaitSeconds(dtr: DtrSpec): number {
+export function parseMaxWaitSeconds(dtr: DtrSpec): number {
   const units: { readonly [unit: string]: number } = { h: 3600, m: 60, s: 1 }
   const parts = [
-    ...maxWaitFlags(dtr)
+    ...buildMaxWaitFlags(dtr)
       .join()
       .matchAll(/([\d.]+)(h|m(?!s)|s)/g),
   ]
@@ -199,20 +216,25 @@ export function maxWaitSeconds(dtr: DtrSpec): number {
 }
 
 /** Builds the command that changes DTR's settings. `key` is the private key of the web certificate. */
-export function reconfigureCommand(
-  run: BootstrapperContext,
+export function buildReconfigureCommand(
+  installer: BootstrapperContext,
   replica: ReplicaSpec,
   flags: readonly Value[],
-  key?: { readonly secret: string },
+  tlsKey?: { readonly secret: string },
 ): Command {
-  return bootstrapperCommand(run, 'reconfigure', ['--existing-replica-id', replica.id, ...flags], key)
+  return buildBootstrapperCommand(
+    installer,
+    'reconfigure',
+    ['--existing-replica-id', replica.id, ...flags],
+    tlsKey,
+  )
 }
 
 /** Builds the command that drops all replicas except `survivor`. Without `--prune`, their volumes are kept. */
-export function repairCommand(run: BootstrapperContext, survivor: ReplicaSpec): Command {
+export function buildEmergencyRepairCommand(installer: BootstrapperContext, survivor: ReplicaSpec): Command {
   // A repair may recreate the overlay network, so it needs the configured subnet.
-  const subnet = pickExtraFlags(run.dtr, ['--overlay-subnet'])
-  return bootstrapperCommand(run, 'emergency-repair', [
+  const subnet = pickExtraFlags(installer.dtr, ['--overlay-subnet'])
+  return buildBootstrapperCommand(installer, 'emergency-repair', [
     '--existing-replica-id',
     survivor.id,
     '--yes',
@@ -221,21 +243,21 @@ export function repairCommand(run: BootstrapperContext, survivor: ReplicaSpec): 
 }
 
 /** Wraps `install` or `join` in a script that first cleans up after an interrupted run. */
-function newReplicaCommand(
-  run: BootstrapperContext,
+function buildNewReplicaCommand(
+  installer: BootstrapperContext,
   replica: ReplicaSpec,
   verb: 'install' | 'join',
   flags: readonly Value[],
 ): Command {
-  const key = verb === 'install' ? run.dtr.certificates?.key : undefined
-  const target = ['--ucp-node', hostnameFactRef(replica.host), '--replica-id', replica.id]
-  const command = bootstrapperCommand(run, verb, [...target, ...flags], key)
+  const tlsKey = verb === 'install' ? installer.dtr.certificates?.key : undefined
+  const target = ['--ucp-node', buildHostnameFactRef(replica.host), '--replica-id', replica.id]
+  const command = buildBootstrapperCommand(installer, verb, [...target, ...flags], tlsKey)
   const script = ['sh', '-c', guardedRunScript, `runbook-dtr-${verb}`, replica.id]
   return { ...command, argv: [...script, ...command.argv] }
 }
 
 /** Builds a bootstrapper command, with secrets in the environment. Sets DTR_KEY and MSR_KEY: the vendor renamed it. */
-export function bootstrapperCommand(
+export function buildBootstrapperCommand(
   { topology, ucp, dtr, manager }: BootstrapperContext,
   verb: string,
   flags: readonly Value[],
@@ -258,7 +280,7 @@ export function bootstrapperCommand(
       dtr.image,
       verb,
       '--ucp-url',
-      managerUrl(topology, ucp, manager),
+      buildManagerUrl(topology, ucp, manager),
       '--ucp-ca',
       ucpCaRef(ucp, manager),
       ...flags,
@@ -268,21 +290,21 @@ export function bootstrapperCommand(
 }
 
 /** The bootstrapper only accepts the node name from `docker node ls`, which is the machine's hostname. */
-function hostnameFactRef(host: HostName): Value {
+function buildHostnameFactRef(host: HostName): Value {
   return { fact: { fact: 'os.machine', host }, pick: 'hostname' }
 }
 
-function portFlags({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
+function buildPortFlags({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
   return ['--replica-http-port', String(httpPort), '--replica-https-port', String(httpsPort)]
 }
 
 /** Returns the flags for a custom web certificate. Without them, DTR generates a certificate. */
-export function certificateFlags({ certificates }: DtrSpec): readonly Value[] {
+export function buildCertificateFlags({ certificates }: DtrSpec): readonly Value[] {
   return certificates ? ['--dtr-ca', certificates.ca, '--dtr-cert', certificates.cert] : []
 }
 
 /** Returns the flags that move a running registry to an NFS export and keep its tags. */
-export function nfsMigrationFlags({
+export function buildNfsMigrationFlags({
   url,
   options,
 }: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
@@ -295,7 +317,7 @@ export function nfsMigrationFlags({
 }
 
 /** Object stores have no flags: they are configured through the API while the registry is empty. */
-function storageFlags({ storage }: Topology): readonly string[] {
+function buildStorageFlags({ storage }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
   if (storage.kind !== 'nfs') return []
   return [

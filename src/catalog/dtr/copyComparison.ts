@@ -79,11 +79,11 @@ function compareStorageCommand(limit: number | 'all', id: string, target: readon
 }
 
 /** Returns the query that compares both storages; undefined unless `to` is a path or NFS export. */
-export function askCopyComparison(
+export function queryStorageCopyComparison(
   storage: StorageSpec,
   { host, id }: ReplicaSpec,
 ): Question<CopyComparison> | undefined {
-  const target = storageTargetArgs(storage)
+  const target = buildStorageTargetArgs(storage)
   return target && factQuery(copyComparisonFact, host, { id, target })
 }
 
@@ -97,11 +97,11 @@ export function canVerifyCopy(
 
 /** Builds the command that compares every file instead of a sample. */
 export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {
-  const target = storageTargetArgs(storage)
+  const target = buildStorageTargetArgs(storage)
   return target && compareStorageCommand('all', replica.id, target)
 }
 
-function storageTargetArgs(storage: StorageSpec): readonly string[] | undefined {
+function buildStorageTargetArgs(storage: StorageSpec): readonly string[] | undefined {
   const target = findDirectStorage(storage)
   if (target?.kind === 'path') return ['path', target.path]
   return target?.kind === 'nfs' ? ['nfs', target.server, target.export, target.options] : undefined

@@ -4,7 +4,7 @@ import { dtrFindingPages } from './pages.ts'
 const severities = new Map(dtrFindingPages.map(page => [page.code, page.severity]))
 
 /** Creates a DTR finding with the severity from its explain page. Throws if the code has no page. */
-export function dtrFinding(
+export function createDtrFinding(
   code: string,
   path: Finding['path'],
   message: string,

@@ -2,7 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { assumeChecks } from '../../plan/project.ts'
 import type { Step } from '../../plan/step.ts'
-import { ALLOWED_OPERATIONS, type Operation, type Verdict, verdictFromCounts } from './verdict.ts'
+import { ALLOWED_OPERATIONS, type Operation, type Verdict, classifyHealthByCounts } from './verdict.ts'
 import type { DtrChanges } from './changes.ts'
 import { isObject } from '../os/text.ts'
 
@@ -19,14 +19,14 @@ export function findForbiddenSteps(
   changes: DtrChanges,
   facts: Facts,
 ): readonly ForbiddenStep[] {
-  const { census, diagnosis } = changes
-  const state = new Map(census.members.map(member => [member.id, member.state]))
+  const { membership, diagnosis } = changes
+  const state = new Map(membership.members.map(member => [member.id, member.state]))
   const currentVerdict = (): Verdict =>
-    verdictFromCounts(
+    classifyHealthByCounts(
       state.size,
       [...state.values()].filter(entry => entry === 'healthy').length,
       [...state.values()].filter(entry => entry === 'ghost').length,
-      census.writes,
+      membership.acceptsWrites,
     )
   const forbiddenSteps: ForbiddenStep[] = []
   let expected = facts

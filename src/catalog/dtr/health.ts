@@ -30,9 +30,9 @@ const VERDICT_LABELS: { readonly [verdict in Verdict]: string } = {
 
 /** Summarizes the registry's health, the allowed operations and the advice for the operator. */
 export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) throw new Error('the playbook wants no registry')
-  const membership = observeMembership(wanted, facts)
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) throw new Error('the playbook wants no registry')
+  const membership = observeMembership(dtrTopology, facts)
   const diagnosis = diagnoseRegistry(membership)
   const { verdict, even, strays } = diagnosis
   const versions = [
@@ -40,16 +40,20 @@ export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
   ]
   const knownVersions =
     versions.length > 0 ? versions : membership.version === undefined ? [] : [membership.version]
-  const common = { product: 'DTR', versions: knownVersions.sort(compareVersions), wanted: wanted.dtr.version }
-  const [clockSkew] = checkClockSkew(wanted, membership, facts)
+  const common = {
+    product: 'DTR',
+    versions: knownVersions.sort(compareVersions),
+    wanted: dtrTopology.dtr.version,
+  }
+  const [clockSkew] = checkClockSkew(dtrTopology, membership, facts)
   if (clockSkew)
     return { ...common, state: 'unknown', verdict: [VERDICT_LABELS.unknown], recipe: clockSkew.message }
-  if (verdict === 'none' && membership.untold.length > 0)
+  if (verdict === 'none' && membership.unreadableHosts.length > 0)
     return {
       ...common,
       state: 'unknown',
       verdict: [VERDICT_LABELS.unknown],
-      recipe: `${membership.untold.join(', ')} could not be checked for DTR replicas: make sure that ${membership.untold.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
+      recipe: `${membership.unreadableHosts.join(', ')} could not be checked for DTR replicas: make sure that ${membership.unreadableHosts.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
     }
   const pullFailure = findPullFailure(topology, facts)
   const failure = pullFailure ?? findPushFailure(topology, facts)
@@ -59,7 +63,7 @@ export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
       state: 'degraded',
       verdict: [VERDICT_LABELS.degraded],
       allows: ALLOWED_OPERATIONS[verdict],
-      recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${wanted.dtr.externalUrl} fails: ${failure}`,
+      recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${dtrTopology.dtr.externalUrl} fails: ${failure}`,
     }
   const cutOff = findReplicasWithoutStorage(topology, facts).map(({ host }) => host)
   const suspects = verdict === 'no-login' ? membership.failingManagers : []
@@ -107,11 +111,11 @@ function adviseOnDiagnosis({
 }
 
 /** Lists the extra queries for `runbook status`: health report ages and certificate expiry dates. */
-export function dtrStatusQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
+export function listDtrStatusQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
   return [
-    askHealthReports(wanted, chooseDonorReplica(wanted, facts)),
-    ...wanted.dtr.replicas.map(askWebCertificate),
+    askHealthReports(dtrTopology, chooseDonorReplica(dtrTopology, facts)),
+    ...dtrTopology.dtr.replicas.map(askWebCertificate),
   ]
 }

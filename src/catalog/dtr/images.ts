@@ -68,7 +68,7 @@ export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string
   },
 }
 
-export function askImageIntegrity(wanted: DtrTopology, replica: ReplicaSpec) {
-  const registry = new URL(wanted.dtr.externalUrl).host
-  return factQuery(imageIntegrityFact, replica.host, { ...adminQueryArgs(wanted, replica), registry })
+export function askImageIntegrity(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  const registry = new URL(dtrTopology.dtr.externalUrl).host
+  return factQuery(imageIntegrityFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), registry })
 }

@@ -8,9 +8,9 @@ import { copyComparisonFact } from './copyComparison.ts'
 import { imageIntegrityFact } from './images.ts'
 import { lastWriteFact, majorityFact, databaseWorksFact } from './lossFacts.ts'
 import { mountFact } from './mount.ts'
-import { dtrQueries, dtrFindings } from './findings.ts'
+import { listDtrQueries, listDtrFindings } from './findings.ts'
 import { dtrStepKinds } from './kinds.ts'
-import { dtrHealth, dtrStatusQueries } from './health.ts'
+import { dtrHealth, listDtrStatusQueries } from './health.ts'
 import { dtrModel } from './model.ts'
 import { dtrFindingPages } from './pages.ts'
 import { convergeDtr } from './plays/converge.ts'
@@ -19,12 +19,12 @@ import {
   askMember,
   askPing,
   askReplica,
-  clusterHealthyCheck,
+  buildClusterHealthyCheck,
   chooseDonorReplica,
-  replicaUpChecks,
+  buildReplicaUpChecks,
   asDtrTopology,
 } from './questions.ts'
-import { pages as rulePages, rules } from './rules.ts'
+import { dtrRulePages as rulePages, checkDtrSpec } from './rules.ts'
 import { dtrStatus } from './status.ts'
 import { storeKeyFact } from './storeKey.ts'
 import { serviceImagesFact } from './serviceImages.ts'
@@ -46,18 +46,18 @@ export const dtr: Product = {
     storeKeyFact,
     serviceImagesFact,
   ],
-  asks: dtrQueries,
+  asks: listDtrQueries,
   plays: { converge: convergeDtr },
   quorums: dtrQuorums,
   healthy: topology => {
-    const wanted = asDtrTopology(topology)
-    const [first] = wanted?.dtr.replicas ?? []
-    if (!wanted || !first) return []
-    const { replicas } = wanted.dtr
+    const dtrTopology = asDtrTopology(topology)
+    const [first] = dtrTopology?.dtr.replicas ?? []
+    if (!dtrTopology || !first) return []
+    const { replicas } = dtrTopology.dtr
     return [
-      ...replicas.flatMap(replica => replicaUpChecks(wanted, replica)),
-      clusterHealthyCheck(
-        wanted,
+      ...replicas.flatMap(replica => buildReplicaUpChecks(dtrTopology, replica)),
+      buildClusterHealthyCheck(
+        dtrTopology,
         first,
         replicas.map(replica => replica.id),
       ),
@@ -65,9 +65,9 @@ export const dtr: Product = {
   },
   status: dtrStatus,
   health: dtrHealth,
-  reports: dtrStatusQueries,
-  rules,
-  findings: dtrFindings,
+  reports: listDtrStatusQueries,
+  rules: checkDtrSpec,
+  findings: listDtrFindings,
   pages: [...rulePages, ...dtrFindingPages],
   kinds: dtrStepKinds,
   model: dtrModel,
@@ -75,39 +75,39 @@ export const dtr: Product = {
 
 /** Lists the voters of DTR's RethinkDB cluster, including members that the playbook does not name. */
 function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
-  const { members, witness, writes } = observeMembership(wanted, facts)
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const { members, reportingReplica, acceptsWrites } = observeMembership(dtrTopology, facts)
   const ghosts = members.filter(member => member.state === 'ghost').map(member => member.id)
-  const others = members.filter(member => !wanted.dtr.replicas.some(replica => replica.id === member.id))
-  const through = witness ?? chooseDonorReplica(wanted, facts)
+  const others = members.filter(member => !dtrTopology.dtr.replicas.some(replica => replica.id === member.id))
+  const viaReplica = reportingReplica ?? chooseDonorReplica(dtrTopology, facts)
   // A replica whose port will change does not listen on the new port yet, so another replica is queried.
   const changesPort = (replica: ReplicaSpec): boolean =>
     members.some(
       member => member.id === replica.id && (member.httpsPort ?? replica.httpsPort) !== replica.httpsPort,
     )
   // A replica without storage fails its health check, but its database still votes.
-  const cutOff = writes ? findReplicasWithoutStorage(topology, facts) : []
+  const cutOff = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
   // A member without table copies responds to requests but does not help the quorum.
   const incompleteIds = members.filter(member => member.state === 'half').map(member => member.id)
   const hasAllTables = (id: string): Check => ({
-    ...askMember(wanted, through, id),
+    ...askMember(dtrTopology, viaReplica, id),
     is: { ok: true, fresh: true, present: true, copies: true },
   })
-  const votes = (id: string): Check => ({ ...askMember(wanted, through, id), is: { present: true } })
+  const votes = (id: string): Check => ({ ...askMember(dtrTopology, viaReplica, id), is: { present: true } })
   const isUp = (id: string): Check => ({
-    ...askMember(wanted, through, id),
+    ...askMember(dtrTopology, viaReplica, id),
     is: { ok: true, fresh: true, present: true },
   })
   return [
     {
       name: 'DTR database',
       voters: [
-        ...wanted.dtr.replicas.map(replica => ({
+        ...dtrTopology.dtr.replicas.map(replica => ({
           name: replica.host,
           // A ghost member has no containers on its host but still counts as a voter.
           member: ghosts.includes(replica.id)
-            ? { ...askMember(wanted, through, replica.id), is: {} }
+            ? { ...askMember(dtrTopology, viaReplica, replica.id), is: {} }
             : { ...askReplica(replica), is: { [replica.id]: {} } },
           up: incompleteIds.includes(replica.id)
             ? hasAllTables(replica.id)
@@ -119,7 +119,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
         })),
         ...others.map(({ id, host }) => ({
           name: host ?? id,
-          member: { ...askMember(wanted, through, id), is: {} },
+          member: { ...askMember(dtrTopology, viaReplica, id), is: {} },
           up: isUp(id),
         })),
       ],

@@ -57,8 +57,8 @@ export const lastWriteFact: Fact<{ readonly writtenSeconds: number }> = {
   },
 }
 
-export function askDatabaseWorks(wanted: DtrTopology, replica: ReplicaSpec) {
-  return factQuery(databaseWorksFact, replica.host, adminQueryArgs(wanted, replica))
+export function askDatabaseWorks(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  return factQuery(databaseWorksFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
 export function askLastWrite({ host, id }: ReplicaSpec) {

@@ -5,7 +5,7 @@ import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { ucpHealthyCheck } from '../ucp/cluster.ts'
+import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { isMemberHealthy } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
 import {
@@ -49,39 +49,39 @@ export interface StrayReplica {
 export interface DtrMembership {
   /**
    * Result of the request for the member list.
-   * - told: the database listed its members
+   * - listed: the database listed its members
    * - no-login: `/_ping` shows a working database, but the login fails with a server error
    * - broken: every response is a server error, as after a loss of quorum
    * - refused: a replica rejects the credentials, so the database's state is unknown
    * - silent: no replica responds
    */
-  readonly database: 'told' | 'no-login' | 'broken' | 'refused' | 'silent'
+  readonly database: 'listed' | 'no-login' | 'broken' | 'refused' | 'silent'
   /** Managers that did not pass UCP's health check. */
   readonly failingManagers: readonly HostName[]
   /** The replica that returned the member list. */
-  readonly witness: ReplicaSpec | undefined
+  readonly reportingReplica: ReplicaSpec | undefined
   /** Database members, sorted by id. */
   readonly members: readonly ObservedMember[]
   /** Replicas that are not database members. Empty if the member list is unavailable. */
   readonly strays: readonly StrayReplica[]
   /** Every replica that has containers or volumes on a host, even if DTR is down. */
-  readonly carried: readonly (StrayReplica & ReplicaContainers)[]
+  readonly installed: readonly (StrayReplica & ReplicaContainers)[]
   /** Playbook replicas that have data volumes but no containers. Only filled while no replica responds. */
-  readonly kept: readonly StrayReplica[]
+  readonly withVolumesOnly: readonly StrayReplica[]
   /** Replica hosts whose containers could not be listed. */
-  readonly untold: readonly HostName[]
+  readonly unreadableHosts: readonly HostName[]
   /** True if the database accepts writes, which proves that a majority of its members is running. */
-  readonly writes: boolean
+  readonly acceptsWrites: boolean
   /** Oldest DTR version among the members' containers; undefined if there are none. */
   readonly version: string | undefined
   /** Newest DTR version among the members' containers. */
   readonly newest: string | undefined
   /** True if members run different versions, as after an interrupted upgrade. */
-  readonly mixed: boolean
+  readonly hasMixedVersions: boolean
 }
 
-export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembership {
-  const { topology, dtr } = wanted
+export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMembership {
+  const { topology, dtr } = dtrTopology
   const carried = usedHosts(topology)
     .sort()
     .flatMap(host =>
@@ -90,7 +90,7 @@ export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembers
         .map(([id, part]) => ({ ...part, id, host })),
     )
   const responses = dtr.replicas.flatMap(replica => {
-    const status = lookUpAnswer(askCluster(wanted, replica), facts)
+    const status = lookUpAnswer(askCluster(dtrTopology, replica), facts)
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
@@ -101,7 +101,7 @@ export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembers
   )
   const { replica: witness, status } =
     witnesses.find(({ replica }) => lookUpAnswer(askPing(replica), facts)?.code === 200) ?? witnesses[0] ?? {}
-  const places = witness && lookUpAnswer(askSettings(wanted, witness), facts)?.replicas
+  const places = witness && lookUpAnswer(askSettings(dtrTopology, witness), facts)?.replicas
   const members = Object.entries(status?.members ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([id, reported]): ObservedMember => {
@@ -142,11 +142,11 @@ export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembers
       lookUpAnswer(askInterruptedRun(planned), facts)?.ours !== true
     )
   }
-  const failingManagers = wanted.ucp.managers.filter(
-    host => !checkHolds(ucpHealthyCheck(wanted.ucp, host), facts),
+  const failingManagers = dtrTopology.ucp.managers.filter(
+    host => !checkHolds(buildUcpHealthyCheck(dtrTopology.ucp, host), facts),
   )
   const databaseState = (): DtrMembership['database'] => {
-    if (witness) return 'told'
+    if (witness) return 'listed'
     if (codes.some(code => code < 500)) return 'refused'
     const works = dtr.replicas.some(replica => lookUpAnswer(askPing(replica), facts)?.database === true)
     // A login through a powered-off manager may time out without a status code.
@@ -156,20 +156,21 @@ export function observeMembership(wanted: DtrTopology, facts: Facts): DtrMembers
   return {
     database: databaseState(),
     failingManagers,
-    witness,
+    reportingReplica: witness,
     members,
     strays: witness
       ? carried.filter(replica => !ids.has(replica.id)).map(({ id, host }) => ({ id, host }))
       : [],
-    carried,
-    kept: witness || codes.length > 0 ? [] : carried.filter(isKept).map(({ id, host }) => ({ id, host })),
-    untold: dtr.replicas
+    installed: carried,
+    withVolumesOnly:
+      witness || codes.length > 0 ? [] : carried.filter(isKept).map(({ id, host }) => ({ id, host })),
+    unreadableHosts: dtr.replicas
       .filter(replica => lookUpAnswer(askReplica(replica), facts) === undefined)
       .map(({ host }) => host),
-    writes: status?.writable === true,
+    acceptsWrites: status?.writable === true,
     version: versions[0],
     newest: versions.at(-1),
-    mixed: new Set(versions).size > 1,
+    hasMixedVersions: new Set(versions).size > 1,
   }
 }
 

@@ -7,46 +7,53 @@ import { compareVersions } from '../../plan/version.ts'
 import { isEngineStopped } from './members.ts'
 import { type DtrChanges } from './changes.ts'
 import { findForbiddenSteps } from './forbiddenSteps.ts'
-import { dtrFinding } from './find.ts'
+import { createDtrFinding } from './find.ts'
 import { convergeDtr } from './plays/converge.ts'
 import { hostsWithStoppedEngine } from './selfRecovery.ts'
 import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
-import { askInterruptedRun, askReplica, replicaRunState, type DtrTopology } from './questions.ts'
+import { askInterruptedRun, askReplica, getReplicaRunState, type DtrTopology } from './questions.ts'
 
-export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
-  const { census, diagnosis } = changes
-  const { replicas } = wanted.dtr
+export function checkMembership(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { membership, diagnosis } = changes
+  const { replicas } = dtrTopology.dtr
   const path = ['dtr', 'replicas']
   const results: Finding[] = []
   const stopped = replicas.filter(
     replica =>
-      replicaRunState(replica, facts) === 'stopped' || isEngineStopped(wanted.topology, facts, replica.host),
+      getReplicaRunState(replica, facts) === 'stopped' ||
+      isEngineStopped(dtrTopology.topology, facts, replica.host),
   )
   if (diagnosis.verdict === 'lost') {
     const canStart = stopped.length > 0
     results.push(
-      dtrFinding(
+      createDtrFinding(
         canStart ? 'RB0884' : 'RB0891',
         path,
         canStart
           ? `the registry has lost its majority; ${stopped.map(replica => replica.host).join(', ')} can be started, which apply tries first`
-          : census.kept.length > 0
-            ? `the containers of the registry are gone, and its data is still in volumes on ${census.kept.map(({ host }) => host).join(', ')}`
+          : membership.withVolumesOnly.length > 0
+            ? `the containers of the registry are gone, and its data is still in volumes on ${membership.withVolumesOnly.map(({ host }) => host).join(', ')}`
             : 'the registry has lost its majority, and no reachable host has a stopped replica to start',
-        census.kept.length > 0
+        membership.withVolumesOnly.length > 0
           ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
           : ADVICE_BY_VERDICT.lost,
       ),
     )
   }
-  const known = census.members.some(member => replicas.some(replica => replica.id === member.id))
-  const elsewhere = census.carried.filter(
+  const known = membership.members.some(member => replicas.some(replica => replica.id === member.id))
+  const elsewhere = membership.installed.filter(
     candidate => candidate.containers > 0 && !replicas.some(replica => replica.id === candidate.id),
   )
-  const anyHere = census.carried.some(candidate => replicas.some(replica => replica.id === candidate.id))
+  const anyHere = membership.installed.some(candidate =>
+    replicas.some(replica => replica.id === candidate.id),
+  )
   if (!known && !anyHere && elsewhere.length > 0) {
     results.push(
-      dtrFinding(
+      createDtrFinding(
         'RB0888',
         path,
         `a registry is there already (${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')}) and none of the playbook's replicas belongs to it`,
@@ -54,19 +61,19 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
       ),
     )
   }
-  if (census.database !== 'told' && (known || anyHere) && elsewhere.length > 0)
+  if (membership.database !== 'listed' && (known || anyHere) && elsewhere.length > 0)
     results.push(
-      dtrFinding(
+      createDtrFinding(
         'RB0893',
         path,
         `the registry does not say who its members are, and ${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')} may be among them`,
         '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer',
       ),
     )
-  const untold = census.database === 'told' ? [] : hostsWithStoppedEngine(wanted, facts)
-  if (removesMembers(wanted.topology) && untold.length > 0)
+  const untold = membership.database === 'listed' ? [] : hostsWithStoppedEngine(dtrTopology, facts)
+  if (removesMembers(dtrTopology.topology) && untold.length > 0)
     results.push(
-      dtrFinding(
+      createDtrFinding(
         'RB0893',
         path,
         `the registry does not say who its members are, and any of them may be on ${untold.join(', ')}, where the engine is off`,
@@ -74,9 +81,9 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
       ),
     )
   // Port changes run first and need all replicas on the same version.
-  if (census.mixed && changes.moved.length > 0)
+  if (membership.hasMixedVersions && changes.moved.length > 0)
     results.push(
-      dtrFinding(
+      createDtrFinding(
         'RB0894',
         path,
         'an upgrade stopped halfway, and replicas are to listen on other ports',
@@ -84,11 +91,11 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
       ),
     )
   for (const candidate of changes.unlistedReplicas) {
-    const isMember = census.members.some(member => member.id === candidate.id)
+    const isMember = membership.members.some(member => member.id === candidate.id)
     const where = candidate.host === undefined ? '' : ` on ${candidate.host}`
     if (isMember)
       results.push(
-        dtrFinding(
+        createDtrFinding(
           'RB0855',
           path,
           `the registry has a member ${candidate.id}${where} that is not in the playbook`,
@@ -97,7 +104,7 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
       )
     else if (!replicas.some(replica => replica.host === candidate.host))
       results.push(
-        dtrFinding(
+        createDtrFinding(
           'RB0883',
           path,
           `found leftovers of replica ${candidate.id}${where}, which is not a member of the registry`,
@@ -108,7 +115,7 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
   replicas.forEach((replica, index) => {
     if (diagnosis.ghosts.includes(replica.id))
       results.push(
-        dtrFinding(
+        createDtrFinding(
           'RB0856',
           [...path, index],
           `the registry lists replica ${replica.id} as a member, but ${replica.host} has no part of it (a ghost)`,
@@ -120,11 +127,11 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
     if (
       diagnosis.strays.includes(replica.id) &&
       !willBeDestroyed &&
-      replicaRunState(replica, facts) !== 'absent' &&
+      getReplicaRunState(replica, facts) !== 'absent' &&
       !lookUpAnswer(askInterruptedRun(replica), facts)?.ours
     )
       results.push(
-        dtrFinding(
+        createDtrFinding(
           'RB0857',
           [...path, index],
           `replica ${replica.id} exists on ${replica.host}, but the registry does not list it as a member (a stray)`,
@@ -133,14 +140,14 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
         ),
       )
   })
-  const leaving = [...changes.blockingMembers, ...changes.leavers]
-  if (leaving.length > 0 && replicas.length === 1 && census.version !== undefined) {
-    if (compareVersions(census.version, '2.6.1') < 0)
+  const leaving = [...changes.blockingMembers, ...changes.healthyToRemove]
+  if (leaving.length > 0 && replicas.length === 1 && membership.version !== undefined) {
+    if (compareVersions(membership.version, '2.6.1') < 0)
       results.push(
-        dtrFinding(
+        createDtrFinding(
           'RB0890',
           path,
-          `DTR ${census.version} cannot shrink from two replicas to one`,
+          `DTR ${membership.version} cannot shrink from two replicas to one`,
           'upgrade to 2.6.1 or later first, or keep three',
         ),
       )
@@ -150,14 +157,14 @@ export function checkMembership(wanted: DtrTopology, changes: DtrChanges, facts:
 
 /** Reports the first planned step that is unsafe in the registry's state at that point. */
 export function checkForbiddenSteps(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   // Skip steps on unreachable hosts, because those steps never run.
   const isAnswered = (question: FactRef): boolean => lookUpAnswer(question, facts) !== undefined
-  const steps = convergeDtr({ topology: wanted.topology, facts, after: [] }).filter(
-    ({ host }) => isAnswered(askEngine(wanted.topology, host)) || isAnswered(askReplica({ host })),
+  const steps = convergeDtr({ topology: dtrTopology.topology, facts, after: [] }).filter(
+    ({ host }) => isAnswered(askEngine(dtrTopology.topology, host)) || isAnswered(askReplica({ host })),
   )
   // Report only the first forbidden step, since the later steps would not run.
   return findForbiddenSteps(steps, changes, facts)
@@ -166,27 +173,27 @@ export function checkForbiddenSteps(
       // Prefer the observed state to the state predicted after the starts.
       const { verdict: current } = changes.diagnosis
       const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
-      return dtrFinding(
+      return createDtrFinding(
         'RB0885',
         ['dtr'],
         `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
-        adviseOnVerdict(verdict, changes),
+        suggestFixForRegistryState(verdict, changes),
       )
     })
 }
 
 /** Returns advice for a state that blocks the plan. Stopped replicas are the usual cause, so they come first. */
-function adviseOnVerdict(verdict: Verdict, { census, unlistedReplicas }: DtrChanges): string {
-  const stopped = census.carried.filter(
+function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedReplicas }: DtrChanges): string {
+  const stopped = membership.installed.filter(
     replica => replica.containers > 0 && !replica.running && !replica.half,
   )
   if (stopped.length > 0 && ['lost', 'unknown', 'unwell'].includes(verdict))
     return `containers are stopped on ${stopped.map(({ host }) => host).join(', ')}: \`runbook apply FILE\` first starts them, then plans again`
-  const unwell = census.members.find(
+  const unhealthyMember = membership.members.find(
     member => member.state !== 'healthy' && unlistedReplicas.some(({ id }) => id === member.id),
   )
-  return unwell
-    ? `member ${unwell.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unwell.id}"]}' or use --prune`
+  return unhealthyMember
+    ? `member ${unhealthyMember.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unhealthyMember.id}"]}' or use --prune`
     : ADVICE_BY_VERDICT[verdict]
 }
 

@@ -97,7 +97,7 @@ export function joinMessages(
 }
 
 /** Returns the error of a refused join, as quoted in Docker's knowledge base. */
-export function unhealthyReplicasError(ids: readonly string[]): string {
+export function formatUnhealthyReplicasError(ids: readonly string[]): string {
   return (
     'This DTR has replicas that are not working correctly. Make sure existing DTR replicas are healthy before joining new ones. ' +
     `To ignore this warning, use --unsafe-join. Error: Unhealthy replicas: ${ids.join(', ')}; reasons: Rethink replica is currently in state: disconnected`

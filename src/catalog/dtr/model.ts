@@ -15,7 +15,7 @@ import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { connectionRefusedExit, simulateApiRequest, unixTimeLine } from './modelApi.ts'
 import { simulateBootstrapper, simulateRunScript } from './modelBootstrapper.ts'
-import { simulateLastWriteScript, simulateWipe } from './modelRepair.ts'
+import { simulateLastWriteScript, simulateReplicaWipe } from './modelRepair.ts'
 import { simulateStorageComparison, simulateImageCheck, simulateStorageSwitch } from './modelStorage.ts'
 import { simulatePing, findReplicaOnPort, formatSimulatedTime, twinDtr } from './state.ts'
 
@@ -74,7 +74,7 @@ function simulateScript(
     case 'runbook-dtr-used':
       return exit(0, 'end\n')
     case 'runbook-dtr-sweep':
-      return simulateSweep(host, estate)
+      return simulateRemovingAllDtrParts(host, estate)
     case 'runbook-dtr-mount': {
       const options = peekEngine(estate, host).volumes[`dtr-registry-nfs-${args[0] ?? ''}`]?.options['o']
       return exit(0, `${options === undefined ? 'none=1' : `options=${options}`}\nend=1\n`)
@@ -84,7 +84,7 @@ function simulateScript(
     case 'runbook-dtr-ports':
       return simulatePortListing(host, estate)
     case 'runbook-dtr-image':
-      removeExitedHelper(estate, host)
+      removeExitedInstallerContainer(estate, host)
       return {
         tookMs: 20_000,
         finish: () => exit(0, `Status: Downloaded newer image for ${args[0] ?? ''}\n`),
@@ -103,7 +103,7 @@ function simulateScript(
     case 'runbook-dtr-data':
       return simulateLastWriteScript(estate, host, args[0] ?? '')
     case 'runbook-dtr-wipe':
-      return simulateWipe(estate, host, args[0] ?? '')
+      return simulateReplicaWipe(estate, host, args[0] ?? '')
     case 'runbook-dtr-anew': {
       const known = simulateApiScript('runbook-dtr-unknown', args.slice(1), stdin, host, estate)
       return known.code === 3 && args[0] === 'ours'
@@ -131,14 +131,14 @@ function simulateScript(
 }
 
 /** Removes the dtr-phase2 container if it has exited. */
-function removeExitedHelper(estate: Estate, host: string): void {
+function removeExitedInstallerContainer(estate: Estate, host: string): void {
   const { containers } = ensureEngineState(estate, host)
   const helper = containers['dtr-phase2']
   if (helper && helper.exitCode !== null) Reflect.deleteProperty(containers, 'dtr-phase2')
 }
 
 function simulateReplicaListing(host: string, estate: Estate): Exit {
-  const names = Object.entries(listContainersOnHost(estate, host))
+  const containerLines = Object.entries(listContainersOnHost(estate, host))
     .filter(([name]) => name.includes('dtr-'))
     .map(
       ([name, container]) =>
@@ -147,23 +147,23 @@ function simulateReplicaListing(host: string, estate: Estate): Exit {
   const volumes = Object.keys(peekEngine(estate, host).volumes)
     .filter(name => name.includes('dtr-'))
     .map(name => `${name}\n`)
-  return exit(0, `${names.join('')}volumes\n${volumes.join('')}end\n`)
+  return exit(0, `${containerLines.join('')}volumes\n${volumes.join('')}end\n`)
 }
 
-function simulateSweep(host: string, estate: Estate): Exit {
+function simulateRemovingAllDtrParts(host: string, estate: Estate): Exit {
   const { containers, volumes } = ensureEngineState(estate, host)
   if (containers['dtr-phase2']?.exitCode === null)
     return exit(3, '', 'runbook: dtr-phase2 runs: a bootstrapper is at work\n')
-  for (const kind of [containers, volumes])
-    for (const name of Object.keys(kind))
-      if (/^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)) Reflect.deleteProperty(kind, name)
-  const left = Object.keys(estate.hosts).some(name =>
+  for (const objectsByName of [containers, volumes])
+    for (const name of Object.keys(objectsByName))
+      if (/^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)) Reflect.deleteProperty(objectsByName, name)
+  const hasReplicaElsewhere = Object.keys(estate.hosts).some(name =>
     Object.keys(peekEngine(estate, name).containers).some(container =>
       container.startsWith('dtr-rethinkdb-'),
     ),
   )
   // Removing the last member also deletes the database.
-  if (!left) Reflect.deleteProperty(estate.shared, 'dtr')
+  if (!hasReplicaElsewhere) Reflect.deleteProperty(estate.shared, 'dtr')
   return exit(0)
 }
 
@@ -178,9 +178,9 @@ function simulatePortListing(host: string, estate: Estate): Exit {
 
 /** Formats the Ports column of `docker ps`. Only a replica's nginx container publishes ports. */
 function formatPublishedPorts(name: string, { exitCode }: TwinContainer, estate: Estate): string {
-  const known = twinDtr(estate)?.members[name.replace('dtr-nginx-', '')]
-  return exitCode === null && known
-    ? `0.0.0.0:${known.httpPort}->80/tcp, 0.0.0.0:${known.httpsPort}->443/tcp`
+  const replica = twinDtr(estate)?.members[name.replace('dtr-nginx-', '')]
+  return exitCode === null && replica
+    ? `0.0.0.0:${replica.httpPort}->80/tcp, 0.0.0.0:${replica.httpsPort}->443/tcp`
     : ''
 }
 

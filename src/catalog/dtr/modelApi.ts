@@ -29,9 +29,9 @@ export function connectionRefusedExit(port: number): Exit {
 }
 
 /** True if the curl config has the administrator's credentials and DTR can verify them with UCP. */
-export function isAdminLogin(estate: Estate, config: string): boolean {
+export function isAdminLogin(estate: Estate, curlConfig: string): boolean {
   const ucp = getSimulatedUcp(estate)
-  const login = /^user = (".*")$/m.exec(config)?.[1]
+  const login = /^user = (".*")$/m.exec(curlConfig)?.[1]
   if (!ucp || login === undefined || !trustsUcp(estate)) return false
   const [name, ...rest] = (JSON.parse(login) as string).split(':')
   const passwordHash = createHash('sha256').update(rest.join(':')).digest('hex')
@@ -77,9 +77,9 @@ export function simulateApiRequest(
     return { code: 200, body: JSON.stringify({ repositories: dtr.repositories.map(name => ({ name })) }) }
   }
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry/simple')
-    return setStorage(dtr, parseCurlData(config))
+    return simulateSetStorageRequest(dtr, parseCurlData(config))
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry')
-    return setStorage(dtr, parseCurlData(config), true)
+    return simulateSetStorageRequest(dtr, parseCurlData(config), true)
   if (method === 'POST' && path === '/api/v0/meta/settings') {
     dtr.readOnly =
       (JSON.parse(parseCurlData(config)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
@@ -209,20 +209,20 @@ function renderStorageSettings(dtr: TwinDtr): object {
     : { ...common, [kind]: rest }
 }
 
-function setStorage(
+function simulateSetStorageRequest(
   dtr: TwinDtr,
   body: string,
   keepMetadata = false,
 ): { readonly code: number; readonly body: string } {
   // Simulated secrets are not valid JSON, so replace the GCS credentials before parsing.
-  const sent = JSON.parse(body.replace(/("credentials":)[^{][^}]*/, '$1{}')) as {
+  const request = JSON.parse(body.replace(/("credentials":)[^{][^}]*/, '$1{}')) as {
     storage?: { [name: string]: { [key: string]: MutableJson } }
   }
-  const kind = ['s3', 'azure', 'gcs', 'swift'].find(name => sent.storage?.[name] !== undefined)
+  const kind = ['s3', 'azure', 'gcs', 'swift'].find(name => request.storage?.[name] !== undefined)
   if (kind === undefined) return { code: 400, body: '{"errors":[{"code":"INVALID_SETTINGS"}]}' }
   // Since DTR 2.6, changing the storage without keep_metadata erases all tags.
   if (!keepMetadata) dtr.tags = {}
-  dtr.storage = { ...sent.storage?.[kind], kind }
+  dtr.storage = { ...request.storage?.[kind], kind }
   return { code: 202, body: '' }
 }
 

@@ -18,7 +18,7 @@ import {
   joinMessages,
   NO_NODES_ERROR,
   phaseTwoError,
-  unhealthyReplicasError,
+  formatUnhealthyReplicasError,
   VOLUMES,
 } from './messages.ts'
 import { parseFlags, findUnknownFlag } from './modelFlags.ts'
@@ -163,7 +163,7 @@ function simulateNewReplica(
       ([entry, { host }]) => !isReplicaRunning(estate, entry, host),
     )
     if (unhealthy.length > 0)
-      return fatalExit(unhealthyReplicasError(unhealthy.map(([entry]) => entry)), phaseTwoError(image))
+      return fatalExit(formatUnhealthyReplicasError(unhealthy.map(([entry]) => entry)), phaseTwoError(image))
   }
   const engine = ensureEngineState(estate, target)
   const version = image.slice(image.lastIndexOf(':') + 1)

@@ -5,7 +5,7 @@ import { ensureEngineState } from '../docker/estate.ts'
 import { exit } from '../os/model.ts'
 import { readTomlSetting, getSimulatedUcp } from '../ucp/estate.ts'
 import { dtrUpgradePath } from './upgradePath.ts'
-import { unhealthyReplicasError } from './messages.ts'
+import { formatUnhealthyReplicasError } from './messages.ts'
 import { ucpEndpointFromFlags } from './modelTrust.ts'
 import {
   readMountOptions,
@@ -39,7 +39,7 @@ export function simulateRemoval(
       ([memberId, { host }]) => memberId !== id && !isReplicaRunning(estate, memberId, host),
     )
     if (isReplicaRunning(estate, id, known.host) && unhealthy.length > 0)
-      return fatalExit(unhealthyReplicasError(unhealthy.map(([memberId]) => memberId)))
+      return fatalExit(formatUnhealthyReplicasError(unhealthy.map(([memberId]) => memberId)))
   }
   return {
     tookMs: COMMAND_DURATION_MS[verb],
@@ -85,7 +85,7 @@ export function simulateUpgrade(
   const unhealthy = Object.entries(dtr.members).filter(
     ([id, { host }]) => !isReplicaRunning(estate, id, host),
   )
-  if (unhealthy.length > 0) return fatalExit(unhealthyReplicasError(unhealthy.map(([id]) => id)))
+  if (unhealthy.length > 0) return fatalExit(formatUnhealthyReplicasError(unhealthy.map(([id]) => id)))
   const ucp = getSimulatedUcp(estate)
   if (ucp && readTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
     return fatalExit('image or trust data does not exist for the upgrade images: content trust is enforced')

@@ -34,7 +34,7 @@ export function simulateEmergencyRepair(
       const after = twinDtr(current)
       const kept = after?.members[id]
       if (!after || !kept) return fatalExit(`Replica ${id} was not found`)
-      const unwrittenFromMs = lastWriteMs(current, id)
+      const unwrittenFromMs = getLastDatabaseWriteMs(current, id)
       for (const host of Object.keys(current.hosts).filter(other => isEngineUp(current, other))) {
         const { containers, volumes } = ensureEngineState(current, host)
         const others = (name: string): boolean =>
@@ -56,34 +56,34 @@ export function simulateEmergencyRepair(
 }
 
 /** Returns the simulated time of a member's last write: when it stopped or quorum was lost, whichever came first. */
-export function lastWriteMs(estate: Estate, id: string): number {
+export function getLastDatabaseWriteMs(estate: Estate, id: string): number {
   const dtr = twinDtr(estate)
   const member = dtr?.members[id]
   if (!dtr || !member) return 0
   if (member.unwrittenFromMs !== undefined) return member.unwrittenFromMs
-  const stops = Object.entries(dtr.members)
+  const stopTimesMs = Object.entries(dtr.members)
     .flatMap(([other, { host, downFromMs }]) =>
       isReplicaRunning(estate, other, host) ? [] : [downFromMs ?? 0],
     )
     .sort((a, b) => a - b)
-  const count = Object.keys(dtr.members).length
+  const memberCount = Object.keys(dtr.members).length
   // Writes ended when the member that broke the quorum stopped.
-  const lostMs = stops[Math.ceil(count / 2) - 1] ?? estate.clockMs
-  return Math.min(member.downFromMs ?? lostMs, lostMs)
+  const quorumLostMs = stopTimesMs[Math.ceil(memberCount / 2) - 1] ?? estate.clockMs
+  return Math.min(member.downFromMs ?? quorumLostMs, quorumLostMs)
 }
 
 /** Simulates `lastWriteScript`, which prints the time of a replica's last database write. */
 export function simulateLastWriteScript(estate: Estate, host: string, id: string): Exit {
   if (peekEngine(estate, host).volumes[`dtr-rethink-${id}`] === undefined) return exit(0, 'none=1\nend=1\n')
-  const secondsAgo = Math.round((estate.clockMs - lastWriteMs(estate, id)) / 1000)
+  const secondsAgo = Math.round((estate.clockMs - getLastDatabaseWriteMs(estate, id)) / 1000)
   return exit(0, `written=${hostUnixTime(estate, host) - secondsAgo}\nend=1\n`)
 }
 
 /** Simulates `wipeScript`, which deletes a replica's containers and volumes. */
-export function simulateWipe(estate: Estate, host: string, id: string): Exit {
+export function simulateReplicaWipe(estate: Estate, host: string, id: string): Exit {
   const { containers, volumes } = ensureEngineState(estate, host)
-  for (const kind of [containers, volumes])
-    for (const name of Object.keys(kind))
-      if (new RegExp(`^dtr-[a-z-]+-${id}$`).test(name)) Reflect.deleteProperty(kind, name)
+  for (const objectsByName of [containers, volumes])
+    for (const name of Object.keys(objectsByName))
+      if (new RegExp(`^dtr-[a-z-]+-${id}$`).test(name)) Reflect.deleteProperty(objectsByName, name)
   return exit(0)
 }

@@ -47,13 +47,15 @@ export function validateExistingReplica(
   id: string,
   image: string,
 ): string | undefined {
-  const entry = dtr.members[id]
-  if (!entry || !isReplicaRunning(estate, id, entry.host)) return `Replica ${id} was not found`
+  const member = dtr.members[id]
+  if (!member || !isReplicaRunning(estate, id, member.host)) return `Replica ${id} was not found`
   if (!hasMajority(estate, dtr))
     return 'Failed to connect to the database: no majority of replicas is available'
-  const version = replicaVersionLabel(estate, id, entry.host)
-  const wanted = image.slice(image.lastIndexOf(':') + 1)
-  return version === wanted ? undefined : `The bootstrapper is ${wanted}, the replica ${id} is ${version}`
+  const version = replicaVersionLabel(estate, id, member.host)
+  const installerVersion = image.slice(image.lastIndexOf(':') + 1)
+  return version === installerVersion
+    ? undefined
+    : `The bootstrapper is ${installerVersion}, the replica ${id} is ${version}`
 }
 
 /** Returns the version label of the replica's database container; '' if the container is missing. */

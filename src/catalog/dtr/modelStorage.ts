@@ -17,12 +17,20 @@ export function simulateStorageComparison(
   if (!dtr?.members[id]) return exit(1, '', `Error: No such object: dtr-registry-${id}\n`)
   if (!canReachStorage(estate, dtr, host)) return exit(137, '', 'Killed\n')
   if (kind === 'nfs' && !getStorageHost(estate, host).nfs) return exit(32, '', 'mount: /mnt: bad option\n')
-  const other =
+  const targetStorage =
     kind === 'nfs' ? { kind, url: `nfs://${serverOrPath}${folder}` } : { kind, path: serverOrPath }
-  const [from, to] = [blobStoreId(estate, dtr, id), blobStoreId(estate, dtr, id, other)]
-  const old = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(from))
-  const missing = old.filter(([, { stores }]) => !stores.includes(to)).map(([tag]) => tag)
-  const lines = [`looked=${old.length}`, `missing=${missing.length}`, `first=${missing[0] ?? ''}`, 'end=1\n']
+  const [sourceStore, targetStore] = [
+    blobStoreId(estate, dtr, id),
+    blobStoreId(estate, dtr, id, targetStorage),
+  ]
+  const sourceTags = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(sourceStore))
+  const missing = sourceTags.filter(([, { stores }]) => !stores.includes(targetStore)).map(([tag]) => tag)
+  const lines = [
+    `looked=${sourceTags.length}`,
+    `missing=${missing.length}`,
+    `first=${missing[0] ?? ''}`,
+    'end=1\n',
+  ]
   return exit(0, lines.join('\n'))
 }
 
@@ -33,14 +41,14 @@ export function simulateImageCheck(
   host: string,
   estate: Estate,
 ): Exit {
-  const answer = simulateApiRequest(estate, host, Number(port), config, 'GET', '/api/v0/repositories?')
+  const response = simulateApiRequest(estate, host, Number(port), config, 'GET', '/api/v0/repositories?')
   const dtr = twinDtr(estate)
-  if (!answer || !dtr) return connectionRefusedExit(Number(port))
-  if (answer.code !== 200) return exit(22, '', `${answer.body}\n`)
+  if (!response || !dtr) return connectionRefusedExit(Number(port))
+  if (response.code !== 200) return exit(22, '', `${response.body}\n`)
   const store = blobStoreId(estate, dtr, findReplicaOnPort(estate, host, Number(port)) ?? '')
   const lines = dtr.repositories.slice(0, Number(limit)).flatMap(name => {
-    const found = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`))
-    return found ? [`"${found[0]}":${String(found[1].stores.includes(store))}`] : []
+    const firstTag = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`))
+    return firstTag ? [`"${firstTag[0]}":${String(firstTag[1].stores.includes(store))}`] : []
   })
   return exit(0, [...lines, 'end\n'].join('\n'))
 }
@@ -50,7 +58,7 @@ export function simulateStorageSwitch(port: number, stdin: string, host: string,
   const [login = '', section = ''] = stdin.split('\n')
   const body = JSON.stringify({ keep_metadata: true, storage: JSON.parse(section) as object })
   const config = `${login}\ndata = ${JSON.stringify(body)}\n`
-  const answer = simulateApiRequest(estate, host, port, config, 'PUT', '/api/v0/admin/settings/registry')
-  if (!answer) return connectionRefusedExit(port)
-  return answer.code < 300 ? exit(0) : exit(22, '', `${answer.body}\n${answer.code}\n`)
+  const response = simulateApiRequest(estate, host, port, config, 'PUT', '/api/v0/admin/settings/registry')
+  if (!response) return connectionRefusedExit(port)
+  return response.code < 300 ? exit(0) : exit(22, '', `${response.body}\n${response.code}\n`)
 }

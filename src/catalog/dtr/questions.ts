@@ -2,7 +2,7 @@ import { matchesSubset } from '../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, Json } from '../../plan/step.ts'
 import type { DtrSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
-import { managerUrl } from './commands.ts'
+import { buildManagerUrl } from './commands.ts'
 import {
   loginManagerFact,
   clusterFact,
@@ -32,8 +32,8 @@ export function asDtrTopology(topology: Topology): DtrTopology | undefined {
 }
 
 /** Returns the query for member `id`, sent to the replica `through`. */
-export function askMember(wanted: DtrTopology, through: ReplicaSpec, id: string) {
-  return factQuery(memberFact, through.host, { ...adminQueryArgs(wanted, through), id })
+export function askMember(dtrTopology: DtrTopology, viaReplica: ReplicaSpec, id: string) {
+  return factQuery(memberFact, viaReplica.host, { ...adminQueryArgs(dtrTopology, viaReplica), id })
 }
 
 export function askInterruptedRun({ host, id }: ReplicaSpec) {
@@ -41,9 +41,13 @@ export function askInterruptedRun({ host, id }: ReplicaSpec) {
 }
 
 /** Returns a check that replica `id` is either a healthy member or not a member at all. */
-export function healthyOrAbsentCheck(wanted: DtrTopology, through: ReplicaSpec, id: string): Check {
+export function buildHealthyOrAbsentCheck(
+  dtrTopology: DtrTopology,
+  viaReplica: ReplicaSpec,
+  id: string,
+): Check {
   return {
-    ...factQuery(unhealthyMemberFact, through.host, { ...adminQueryArgs(wanted, through), id }),
+    ...factQuery(unhealthyMemberFact, viaReplica.host, { ...adminQueryArgs(dtrTopology, viaReplica), id }),
     is: { unwell: false },
   }
 }
@@ -61,25 +65,25 @@ export function askPing({ host, httpsPort }: ReplicaSpec) {
   return factQuery(pingFact, host, { port: httpsPort })
 }
 
-export function askCluster(wanted: DtrTopology, replica: ReplicaSpec) {
-  return factQuery(clusterFact, replica.host, adminQueryArgs(wanted, replica))
+export function askCluster(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  return factQuery(clusterFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
-export function askSettings(wanted: DtrTopology, replica: ReplicaSpec) {
-  return factQuery(settingsFact, replica.host, adminQueryArgs(wanted, replica))
+export function askSettings(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  return factQuery(settingsFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
 /** Returns the query for the UCP manager that authenticates DTR's users. */
-export function askLoginManager(wanted: DtrTopology, replica: ReplicaSpec) {
-  const { topology, ucp } = wanted
+export function askLoginManager(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  const { topology, ucp } = dtrTopology
   const managers = Object.fromEntries(
-    ucp.managers.map(host => [host, new URL(managerUrl(topology, ucp, host)).host]),
+    ucp.managers.map(host => [host, new URL(buildManagerUrl(topology, ucp, host)).host]),
   )
-  return factQuery(loginManagerFact, replica.host, { ...adminQueryArgs(wanted, replica), managers })
+  return factQuery(loginManagerFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), managers })
 }
 
-export function askHealthReports(wanted: DtrTopology, replica: ReplicaSpec) {
-  return factQuery(healthReportsFact, replica.host, adminQueryArgs(wanted, replica))
+export function askHealthReports(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  return factQuery(healthReportsFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
 export function askWebCertificate({ host, httpsPort }: ReplicaSpec) {
@@ -92,18 +96,18 @@ export function adminQueryArgs({ ucp }: DtrTopology, { httpsPort }: ReplicaSpec)
 }
 
 /** Returns the checks that a replica runs the expected version, responds and is a healthy member. */
-export function replicaUpChecks(wanted: DtrTopology, replica: ReplicaSpec): readonly Check[] {
+export function buildReplicaUpChecks(dtrTopology: DtrTopology, replica: ReplicaSpec): readonly Check[] {
   const { id } = replica
   return [
-    { ...askReplica(replica), is: { [id]: { running: true, version: wanted.dtr.version } } },
+    { ...askReplica(replica), is: { [id]: { running: true, version: dtrTopology.dtr.version } } },
     { ...askPing(replica), is: { code: 200, healthy: true, database: true } },
-    { ...askCluster(wanted, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
+    { ...askCluster(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
   ]
 }
 
 /** Returns the checks that a replica is healthy and runs `version` or later, so they still pass after an upgrade. */
-export function replicaMinVersionChecks(
-  wanted: DtrTopology,
+export function buildReplicaMinVersionChecks(
+  dtrTopology: DtrTopology,
   replica: ReplicaSpec,
   version: string,
 ): readonly Check[] {
@@ -112,21 +116,21 @@ export function replicaMinVersionChecks(
     { ...askReplica(replica), is: { [id]: { running: true } } },
     { ...factQuery(versionReachedFact, host, { id, atLeast: version }), is: { reached: true } },
     { ...askPing(replica), is: { code: 200, healthy: true, database: true } },
-    { ...askCluster(wanted, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
+    { ...askCluster(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
   ]
 }
 
 /** Returns a check that `replica` sees a healthy cluster, optionally with exactly the members `ids`. */
-export function clusterHealthyCheck(
-  wanted: DtrTopology,
+export function buildClusterHealthyCheck(
+  dtrTopology: DtrTopology,
   replica: ReplicaSpec,
   ids?: readonly string[],
 ): Check {
   const is: Json = ids === undefined ? { whole: true } : { whole: true, ids: [...ids].sort() }
-  return { ...askCluster(wanted, replica), is }
+  return { ...askCluster(dtrTopology, replica), is }
 }
 
-export function replicaRunState(
+export function getReplicaRunState(
   replica: ReplicaSpec,
   facts: Facts,
 ): 'absent' | 'stopped' | 'running' | 'unknown' {
@@ -140,19 +144,19 @@ export function replicaRunState(
 
 /** Chooses the replica that others join through: the first healthy one, or else the first in the playbook. */
 export function chooseDonorReplica(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   facts: Facts,
   leavingIds: ReadonlySet<string> = new Set(),
 ): ReplicaSpec {
-  const staying = wanted.dtr.replicas.filter(replica => !leavingIds.has(replica.id))
-  const replicas = staying.length > 0 ? staying : wanted.dtr.replicas
-  const answering = replicas.filter(replica => lookUpAnswer(askPing(replica), facts)?.code === 200)
+  const staying = dtrTopology.dtr.replicas.filter(replica => !leavingIds.has(replica.id))
+  const replicas = staying.length > 0 ? staying : dtrTopology.dtr.replicas
+  const responding = replicas.filter(replica => lookUpAnswer(askPing(replica), facts)?.code === 200)
   // A replica outside the database also responds to pings, so prefer a confirmed member.
   const isMember = ({ id }: ReplicaSpec): boolean =>
-    answering.some(other => lookUpAnswer(askCluster(wanted, other), facts)?.members?.[id]?.ok)
-  const donor = answering.find(isMember) ?? answering[0] ?? replicas[0]
-  if (!donor) throw new Error('a registry without replicas')
-  return donor
+    responding.some(other => lookUpAnswer(askCluster(dtrTopology, other), facts)?.members?.[id]?.ok)
+  const chosen = responding.find(isMember) ?? responding[0] ?? replicas[0]
+  if (!chosen) throw new Error('a registry without replicas')
+  return chosen
 }
 
 /** Chooses the UCP manager for the installer: the first healthy one, or else the first in the playbook. */

@@ -5,7 +5,7 @@ import { applyAcceptances } from '../accept.ts'
 import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../cidr.ts'
 import { extraFlagPages, checkExtraFlags, findFlagValue } from '../extraFlags.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
-import { findCriticalSite } from '../spread.ts'
+import { findSiteWhoseLossBreaksQuorum } from '../spread.ts'
 import { networkPages } from '../ucp/networkRules.ts'
 import { checkDtrVersion, versionPages } from '../versions.ts'
 
@@ -115,17 +115,24 @@ const ownPages: readonly RulePage[] = [
   },
 ]
 
-export const pages: readonly RulePage[] = [...ownPages, ...versionPages, ...extraFlagPages]
+export const dtrRulePages: readonly RulePage[] = [...ownPages, ...versionPages, ...extraFlagPages]
 
-const ruleFinding = createFindingFactory([...ownPages, ...networkPages])
+const createFinding = createFindingFactory([...ownPages, ...networkPages])
 
 /** Validates the playbook's DTR settings without contacting any host. */
-export function rules(topology: Topology): readonly Finding[] {
+export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
-  return applyAcceptances(topology, pages, [
+  return applyAcceptances(topology, dtrRulePages, [
     ...(topology.ucp === undefined
-      ? [ruleFinding('RB0310', ['dtr'], "a registry needs UCP, and there is no 'ucp'", "add a 'ucp' section")]
+      ? [
+          createFinding(
+            'RB0310',
+            ['dtr'],
+            "a registry needs UCP, and there is no 'ucp'",
+            "add a 'ucp' section",
+          ),
+        ]
       : []),
     ...checkReplicaCount(topology, dtr),
     ...checkReplicaHosts(topology, dtr),
@@ -143,7 +150,7 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
   const findings: Finding[] = []
   if (count === 1)
     findings.push(
-      ruleFinding(
+      createFinding(
         'RB0316',
         path,
         'one replica: the registry does not survive its loss',
@@ -152,7 +159,7 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
     )
   else if (count === 2)
     findings.push(
-      ruleFinding(
+      createFinding(
         'RB0311',
         path,
         '2 replicas tolerate 0 lost: each needs the other to write',
@@ -161,7 +168,7 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
     )
   else if (count > 7)
     findings.push(
-      ruleFinding(
+      createFinding(
         'RB0313',
         path,
         `${count} replicas are too many: DTR recommends at most 7`,
@@ -170,7 +177,7 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
     )
   else if (count % 2 === 0 && count > 0) {
     findings.push(
-      ruleFinding(
+      createFinding(
         'RB0312',
         path,
         `${count} replicas tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
@@ -178,13 +185,13 @@ function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly 
       ),
     )
   }
-  const majoritySite = findCriticalSite(
+  const majoritySite = findSiteWhoseLossBreaksQuorum(
     topology,
     replicas.map(({ host }) => host),
   )
   if (majoritySite !== undefined)
     findings.push(
-      ruleFinding(
+      createFinding(
         'RB0319',
         path,
         `${majoritySite.count} of ${count} replicas are in site '${majoritySite.site}': losing that site would lose the majority`,
@@ -201,7 +208,7 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
     const first = replicas.findIndex(other => other.host === host)
     if (first < i)
       return [
-        ruleFinding(
+        createFinding(
           'RB0314',
           path,
           `'${host}' already carries replica ${first + 1}`,
@@ -212,7 +219,7 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
       ]
     if (ucp?.managers.includes(host))
       return [
-        ruleFinding(
+        createFinding(
           'RB0315',
           path,
           `'${host}' is a manager; replicas belong on workers`,
@@ -236,7 +243,7 @@ function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): 
     const findings: Finding[] = []
     if (httpPort === httpsPort)
       findings.push(
-        ruleFinding(
+        createFinding(
           'RB0708',
           ['dtr', 'replicas', i, 'httpsPort'],
           `the replica on '${host}' has HTTP and HTTPS on port ${httpPort}`,
@@ -250,7 +257,7 @@ function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): 
       const use = taken[port]
       if (use !== undefined)
         findings.push(
-          ruleFinding(
+          createFinding(
             'RB0709',
             ['dtr', 'replicas', i, key],
             `port ${port} of '${host}' is reserved by UCP (${use})`,
@@ -259,7 +266,7 @@ function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): 
         )
       if (interlockPorts.includes(port))
         findings.push(
-          ruleFinding(
+          createFinding(
             'RB0710',
             ['dtr', 'replicas', i, key],
             `port ${port} of '${host}' is used by Interlock when layer 7 routing is enabled`,
@@ -278,7 +285,7 @@ function checkOverlaySubnet(topology: Topology, { replicas, extraFlags }: DtrSpe
   const subnet = parseCidr(flag.value)
   if (subnet === undefined || formatCidr(subnet) !== flag.value) {
     return [
-      ruleFinding(
+      createFinding(
         'RB0705',
         path,
         `${flag.value} is not a valid CIDR address range`,
@@ -295,7 +302,7 @@ function checkOverlaySubnet(topology: Topology, { replicas, extraFlags }: DtrSpe
     ...(used === undefined
       ? []
       : [
-          ruleFinding(
+          createFinding(
             'RB0706',
             path,
             `${flag.value} is in use on '${used.host}' (${topology.hosts[used.host]?.address ?? ''})`,
@@ -304,7 +311,7 @@ function checkOverlaySubnet(topology: Topology, { replicas, extraFlags }: DtrSpe
         ]),
     ...(pods !== undefined && rangesOverlap(subnet, pods)
       ? [
-          ruleFinding(
+          createFinding(
             'RB0706',
             path,
             `${flag.value} overlaps the pods (${topology.ucp?.podCidr ?? ''})`,

@@ -10,12 +10,12 @@ export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts):
 }
 
 /** Marks an install, join or start as possibly unnecessary, if the replica may recover once Docker is running. */
-export function allowSelfRecovery(step: Step, wanted: DtrTopology, facts: Facts): Step {
+export function allowReplicaToRecoverByItself(step: Step, dtrTopology: DtrTopology, facts: Facts): Step {
   if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
   const goalHolds = step.goal.every(check => checkHolds(check, facts))
-  if (!goalHolds && !hostsWithStoppedEngine(wanted, facts).includes(step.host)) return step
+  if (!goalHolds && !hostsWithStoppedEngine(dtrTopology, facts).includes(step.host)) return step
   const hosts = [
-    ...new Set([...wanted.dtr.replicas.map(replica => replica.host), ...wanted.ucp.managers]),
+    ...new Set([...dtrTopology.dtr.replicas.map(replica => replica.host), ...dtrTopology.ucp.managers]),
   ].sort()
   return { ...step, mayFollow: { checks: step.goal, hosts } }
 }

@@ -100,15 +100,16 @@ export function simulatePing(
 /** Returns the health error of a running member; undefined if the member is healthy. */
 export function replicaHealthError(estate: Estate, dtr: TwinDtr, id: string): string | undefined {
   const member = dtr.members[id]
-  const isCutOff = member?.staleMount === true || !canReachStorage(estate, dtr, member?.host ?? '')
-  return isCutOff ? 'storage: registry is not reachable' : undefined
+  const isStorageUnreachable =
+    member?.staleMount === true || !canReachStorage(estate, dtr, member?.host ?? '')
+  return isStorageUnreachable ? 'storage: registry is not reachable' : undefined
 }
 
 /** Returns the id of the replica that listens on this host and port. */
 export function findReplicaOnPort(estate: Estate, host: string, port: number): string | undefined {
   const dtr = twinDtr(estate)
   const entry = Object.entries(dtr?.members ?? {}).find(
-    ([, item]) => item.host === host && item.httpsPort === port,
+    ([, member]) => member.host === host && member.httpsPort === port,
   )
   return entry && isReplicaRunning(estate, entry[0], host) ? entry[0] : undefined
 }
@@ -148,11 +149,11 @@ export function lastReportMs(estate: Estate, dtr: TwinDtr, id: string): number |
   const member = dtr.members[id]
   if (!member) return undefined
   const readyMs = readyAtMs(estate, id, member.host)
-  const last =
+  const lastTickMs =
     Math.floor((readyMs === undefined ? (member.downFromMs ?? 0) : estate.clockMs) / REPORT_EVERY_MS) *
     REPORT_EVERY_MS
-  if (readyMs === undefined) return member.downFromMs === undefined ? undefined : last
-  return last >= readyMs ? last : readyMs <= estate.clockMs ? readyMs : undefined
+  if (readyMs === undefined) return member.downFromMs === undefined ? undefined : lastTickMs
+  return lastTickMs >= readyMs ? lastTickMs : readyMs <= estate.clockMs ? readyMs : undefined
 }
 
 /** Formats a simulated time as an ISO timestamp. */
@@ -170,8 +171,8 @@ export function stopReplica(estate: Estate, id: string): void {
   const member = twinDtr(estate)?.members[id]
   if (!member) throw new Error(`no replica ${id}`)
   member.downFromMs = estate.clockMs
-  for (const [name, item] of Object.entries(ensureEngineState(estate, member.host).containers))
-    if (name.endsWith(`-${id}`)) item.exitCode = 137
+  for (const [name, container] of Object.entries(ensureEngineState(estate, member.host).containers))
+    if (name.endsWith(`-${id}`)) container.exitCode = 137
 }
 
 export function hostOfNode(estate: Estate, nodeName: string): string | undefined {

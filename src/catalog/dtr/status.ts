@@ -18,9 +18,9 @@ import {
 
 /** Builds the status rows for each replica, the certificate and the database. */
 export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
-  const rows: StatusRow[] = wanted.dtr.replicas.map((replica): StatusRow => {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const rows: StatusRow[] = dtrTopology.dtr.replicas.map((replica): StatusRow => {
     const row = { item: `DTR replica ${replica.id}`, host: replica.host }
     const onHost = lookUpAnswer(askReplica(replica), facts)
     if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
@@ -34,15 +34,19 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
     if (ping === undefined)
       return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
     if (ping?.code === 200)
-      return { ...row, state: 'ok', detail: `${version}${describeReportAge(wanted, replica.id, facts)}` }
+      return {
+        ...row,
+        state: 'ok',
+        detail: `${version}${describeHealthReportAge(dtrTopology, replica.id, facts)}`,
+      }
     const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
     return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
   })
-  const donor = chooseDonorReplica(wanted, facts)
-  rows.push(...certificateRows(wanted, facts))
-  const cluster = lookUpAnswer(askCluster(wanted, donor), facts)
+  const donor = chooseDonorReplica(dtrTopology, facts)
+  rows.push(...buildCertificateStatusRows(dtrTopology, facts))
+  const cluster = lookUpAnswer(askCluster(dtrTopology, donor), facts)
   const row = { item: 'DTR database' }
-  if (observeMembership(wanted, facts).database === 'no-login')
+  if (observeMembership(dtrTopology, facts).database === 'no-login')
     return [
       ...rows,
       { ...row, state: 'degraded', detail: 'has its majority; logins fail, so members cannot be listed' },
@@ -68,17 +72,17 @@ function describeRunningContainers({ version, containers, up, half }: ReplicaCon
 }
 
 /** Formats the age of a replica's health report, such as ', reported itself 12 s ago'. */
-function describeReportAge(wanted: DtrTopology, id: string, facts: Facts): string {
-  const age = lookUpAnswer(askHealthReports(wanted, chooseDonorReplica(wanted, facts)), facts)?.[id]
+function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string {
+  const age = lookUpAnswer(askHealthReports(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)?.[id]
     ?.ageSeconds
   if (age === undefined || age === null) return ''
   return `, reported itself ${Math.max(0, age)} s ago${age > FRESH_SECONDS ? ', which is too long' : ''}`
 }
 
 /** Returns one status row per distinct certificate expiry date. */
-function certificateRows(wanted: DtrTopology, facts: Facts): readonly StatusRow[] {
+function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
   const hostsByExpiry = new Map<string, string>()
-  for (const replica of wanted.dtr.replicas) {
+  for (const replica of dtrTopology.dtr.replicas) {
     const endsAt = lookUpAnswer(askWebCertificate(replica), facts)?.expires
     if (endsAt !== undefined && !hostsByExpiry.has(endsAt)) hostsByExpiry.set(endsAt, replica.host)
   }

@@ -3,8 +3,8 @@ import type { Finding } from '../../plan/finding.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
 import { formatJsonValue } from '../os/text.ts'
-import { askCopyComparison, canVerifyCopy, type CopyComparison } from './copyComparison.ts'
-import { dtrFinding } from './find.ts'
+import { queryStorageCopyComparison, canVerifyCopy, type CopyComparison } from './copyComparison.ts'
+import { createDtrFinding } from './find.ts'
 import {
   type DtrChanges,
   needsStorageSwitch,
@@ -12,7 +12,7 @@ import {
   canMigrateStorage,
   STORAGE_DIFFERS,
 } from './changes.ts'
-import { storageLocationSettings } from './plays/objectStorage.ts'
+import { buildStorageLocationSettings } from './plays/objectStorage.ts'
 import { askStoreKey } from './storeKey.ts'
 import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
 import type { SettingsAnswer } from './settings.ts'
@@ -21,41 +21,41 @@ const path = ['storage']
 
 /** Reports differences between DTR's storage and the playbook. A switch needs the operator's confirmation. */
 export function checkStorageSettings(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const donor = chooseDonorReplica(wanted, facts)
-  const { storage: target, accepts } = wanted.topology
-  const settings = lookUpAnswer(askSettings(wanted, donor), facts)
+  const donor = chooseDonorReplica(dtrTopology, facts)
+  const { storage: target, accepts } = dtrTopology.topology
+  const settings = lookUpAnswer(askSettings(dtrTopology, donor), facts)
   if (!settings?.storage || !needsStorageSwitch(target, settings))
     return [
       ...checkStorageConnection(target, settings, donor.host),
-      ...checkStorageAccessKey(wanted, facts),
-      ...checkMountOptions(wanted, changes, donor.host),
+      ...checkStorageAccessKey(dtrTopology, facts),
+      ...checkMountOptions(dtrTopology, changes, donor.host),
       ...warnIfReadOnly(settings, donor.host),
     ]
-  const mismatch = dtrFinding(
+  const mismatch = createDtrFinding(
     STORAGE_DIFFERS,
     path,
-    `the registry keeps its images in ${describeStorage(settings.storage)}, the playbook says ${describeStorage(storageLocationSettings(target))}`,
+    `the registry keeps its images in ${describeStorage(settings.storage)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
     'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
     donor.host,
   )
   if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [mismatch]
   if (changes.migrationOrder !== undefined)
-    return [mismatch, ...checkMigrationReadiness(wanted, settings, facts)]
-  const version = changes.census.version ?? wanted.dtr.version
+    return [mismatch, ...checkMigrationReadiness(dtrTopology, settings, facts)]
+  const version = changes.membership.version ?? dtrTopology.dtr.version
   const refused =
     target.kind === 'local'
-      ? dtrFinding(
+      ? createDtrFinding(
           'RB0887',
           path,
           'DTR cannot switch back to local disk storage',
           'set the storage that the registry currently uses in the playbook',
           donor.host,
         )
-      : dtrFinding(
+      : createDtrFinding(
           'RB0887',
           path,
           `DTR ${version} erases every tag when its storage is switched to ${target.kind}`,
@@ -67,21 +67,23 @@ export function checkStorageSettings(
 
 /** Reports replicas with local storage whose removal would delete images. */
 export function checkLocalImageLoss(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const { witness, carried } = changes.census
-  const settings = witness && lookUpAnswer(askSettings(wanted, witness), facts)
+  const { reportingReplica, installed } = changes.membership
+  const settings = reportingReplica && lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)
   // Ignore lost hosts, because their images are gone already.
-  const members = [...changes.broken, ...changes.blockingMembers, ...changes.leavers].filter(
-    member => member.state === 'healthy' || carried.some(({ id }) => id === member.id),
-  )
+  const members = [
+    ...changes.unhealthyToRemove,
+    ...changes.blockingMembers,
+    ...changes.healthyToRemove,
+  ].filter(member => member.state === 'healthy' || installed.some(({ id }) => id === member.id))
   const going = [...members, ...changes.strays]
   if (going.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = going.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
   return [
-    dtrFinding(
+    createDtrFinding(
       'RB0807',
       ['dtr', 'replicas'],
       `${names} would be removed, along with images that exist only on its local disk`,
@@ -112,7 +114,7 @@ function checkStorageConnection(
     if (current?.kind !== target.kind || observed === '' || observed === formatJsonValue(value)) return []
     const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${formatJsonValue(value)}`
     return [
-      dtrFinding(
+      createDtrFinding(
         'RB0899',
         [...path, key],
         message,
@@ -124,12 +126,12 @@ function checkStorageConnection(
 }
 
 /** Reports that DTR uses another S3 access key than the playbook. Revoking that key would break all replicas. */
-function checkStorageAccessKey(wanted: DtrTopology, facts: Facts): readonly Finding[] {
-  const donor = chooseDonorReplica(wanted, facts)
-  const query = askStoreKey(wanted, donor)
+function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
+  const donor = chooseDonorReplica(dtrTopology, facts)
+  const query = askStoreKey(dtrTopology, donor)
   if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
   return [
-    dtrFinding(
+    createDtrFinding(
       'RB0899',
       [...path, 'accessKey'],
       'the registry reaches its s3 storage with another access key than the playbook names',
@@ -148,7 +150,7 @@ function checkMountOptions(
   const { storage } = topology
   if (!changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
   return [
-    dtrFinding(
+    createDtrFinding(
       'RB0899',
       [...path, 'options'],
       `the registry mounts its export with other options than the playbook says, and with DTR ${dtr.version} a change erases every tag`,
@@ -160,12 +162,12 @@ function checkMountOptions(
 
 /** Reports what blocks a storage switch: missing files, or a registry that still accepts pushes. */
 function checkMigrationReadiness(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   settings: SettingsAnswer,
   facts: Facts,
 ): readonly Finding[] {
-  const donor = chooseDonorReplica(wanted, facts)
-  const query = askCopyComparison(wanted.topology.storage, donor)
+  const donor = chooseDonorReplica(dtrTopology, facts)
+  const query = queryStorageCopyComparison(dtrTopology.topology.storage, donor)
   const comparison = query && lookUpAnswer(query, facts)
   const observed = canVerifyCopy(settings?.storage, comparison) ? comparison : undefined
   const missing = observed === null ? 'the target folder does not exist' : describeMissingFiles(observed)
@@ -173,7 +175,7 @@ function checkMigrationReadiness(
     ...(missing === undefined
       ? []
       : [
-          dtrFinding(
+          createDtrFinding(
             'RB0859',
             path,
             `the copy of the images is incomplete: ${missing}`,
@@ -183,7 +185,7 @@ function checkMigrationReadiness(
         ]),
     ...(settings?.readOnly === false
       ? [
-          dtrFinding(
+          createDtrFinding(
             'RB0895',
             path,
             'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch',
@@ -206,7 +208,7 @@ const READ_ONLY_ADVICE = `make it read-only (POST /api/v0/meta/settings {"readOn
 function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Finding[] {
   if (!settings?.readOnly) return []
   return [
-    dtrFinding(
+    createDtrFinding(
       'RB0896',
       ['dtr'],
       'the registry is read-only: every push is refused',

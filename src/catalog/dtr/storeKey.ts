@@ -36,11 +36,11 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
 }
 
 /** Returns the query that compares S3 access keys; undefined if the playbook sets no key. */
-export function askStoreKey(wanted: DtrTopology, replica: ReplicaSpec) {
-  const { storage } = wanted.topology
+export function askStoreKey(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  const { storage } = dtrTopology.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined
   return factQuery(storeKeyFact, replica.host, {
-    ...adminQueryArgs(wanted, replica),
+    ...adminQueryArgs(dtrTopology, replica),
     key: { ...storage.accessKey },
   })
 }

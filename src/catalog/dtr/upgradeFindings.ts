@@ -3,62 +3,71 @@ import type { Finding } from '../../plan/finding.ts'
 import { downgradeIfBackedUp } from '../backup/wanted.ts'
 import { findRuntimeApi } from '../loadBalancer/programs.ts'
 import { getContentTrustSetting, getContentTrustOffConfig } from '../ucp/trust.ts'
-import { dtrFinding } from './find.ts'
+import { createDtrFinding } from './find.ts'
 import type { DtrChanges } from './changes.ts'
 import { chooseHealthyManager, type DtrTopology } from './questions.ts'
 
 /** Reports a pending upgrade and anything that blocks it. */
-export function checkDtrUpgrade(wanted: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
-  const { way, census } = changes
-  const from = census.version ?? ''
+export function checkDtrUpgrade(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { upgradePath, membership } = changes
+  const from = membership.version ?? ''
   const path = ['dtr', 'version']
-  const to = wanted.dtr.version
-  switch (way?.kind) {
+  const to = dtrTopology.dtr.version
+  switch (upgradePath?.kind) {
     case undefined:
       return []
     case 'downgrade': {
-      const newest = census.newest ?? from
-      const description = census.mixed
+      const newest = membership.newest ?? from
+      const description = membership.hasMixedVersions
         ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
         : `the registry is DTR ${from}`
       return [
-        dtrFinding('RB0880', path, `${description}, the playbook says ${to}`, `write ${newest}, or later`),
+        createDtrFinding(
+          'RB0880',
+          path,
+          `${description}, the playbook says ${to}`,
+          `write ${newest}, or later`,
+        ),
       ]
     }
     case 'no-station':
       return [
-        dtrFinding(
+        createDtrFinding(
           'RB0881',
           path,
-          `from ${from} to ${to} the upgrade must pass through ${way.line}, but runbook knows no ${way.line} release`,
-          `upgrade to a ${way.line} version of your choice first`,
+          `from ${from} to ${to} the upgrade must pass through ${upgradePath.line}, but runbook knows no ${upgradePath.line} release`,
+          `upgrade to a ${upgradePath.line} version of your choice first`,
         ),
       ]
     case 'hops':
   }
-  if (way.versions.length === 0) return []
-  const balancer = wanted.topology.loadBalancer
+  if (upgradePath.versions.length === 0) return []
+  const balancer = dtrTopology.topology.loadBalancer
   return [
-    dtrFinding(
+    createDtrFinding(
       'RB0851',
       path,
-      `the registry is DTR ${from}, the playbook says ${to}: ${way.versions.length} upgrade${way.versions.length === 1 ? '' : 's'}, ${[from, ...way.versions].join(' → ')}`,
+      `the registry is DTR ${from}, the playbook says ${to}: ${upgradePath.versions.length} upgrade${upgradePath.versions.length === 1 ? '' : 's'}, ${[from, ...upgradePath.versions].join(' → ')}`,
       'an upgrade cannot be undone',
     ),
     downgradeIfBackedUp(
-      dtrFinding(
+      createDtrFinding(
         'RB0882',
         path,
         'an upgrade can only be undone by restoring a backup',
         "back up the registry's metadata and its images by hand, then accept this finding with the place and time of the backup as its reason",
       ),
-      wanted.topology,
+      dtrTopology.topology,
       facts,
     ),
-    ...(getContentTrustSetting(wanted.ucp, chooseHealthyManager(wanted, facts), facts) === true &&
-    getContentTrustOffConfig(wanted.ucp) === undefined
+    ...(getContentTrustSetting(dtrTopology.ucp, chooseHealthyManager(dtrTopology, facts), facts) === true &&
+    getContentTrustOffConfig(dtrTopology.ucp) === undefined
       ? [
-          dtrFinding(
+          createDtrFinding(
             'RB0886',
             ['ucp'],
             'UCP enforces content trust, and refuses the images of an upgrade',
@@ -68,7 +77,7 @@ export function checkDtrUpgrade(wanted: DtrTopology, changes: DtrChanges, facts:
       : []),
     ...(balancer?.dtr !== undefined && findRuntimeApi(balancer) === null
       ? [
-          dtrFinding(
+          createDtrFinding(
             'RB0889',
             ['loadBalancer'],
             'replicas restart one by one, and this load balancer does not notice: requests to a restarting replica fail for some seconds',

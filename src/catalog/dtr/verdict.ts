@@ -63,44 +63,44 @@ export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
 }
 
 export function diagnoseRegistry(membership: DtrMembership): Diagnosis {
-  const ids = (state: ObservedMember['state']): readonly string[] =>
+  const listIdsInState = (state: ObservedMember['state']): readonly string[] =>
     membership.members.filter(member => member.state === state).map(member => member.id)
-  const parts = {
+  const details = {
     even: membership.members.length > 0 && membership.members.length % 2 === 0,
-    ghosts: ids('ghost'),
+    ghosts: listIdsInState('ghost'),
     strays: membership.strays.map(stray => stray.id),
-    failed: ids('failed'),
-    stopped: ids('stopped'),
-    half: ids('half'),
-    healthy: ids('healthy'),
+    failed: listIdsInState('failed'),
+    stopped: listIdsInState('stopped'),
+    half: listIdsInState('half'),
+    healthy: listIdsInState('healthy'),
   }
-  return { verdict: classifyRegistry(membership, parts.healthy.length), ...parts }
+  return { verdict: classifyRegistryHealth(membership, details.healthy.length), ...details }
 }
 
-function classifyRegistry(membership: DtrMembership, healthy: number): Verdict {
-  const { database, members, carried, kept, untold } = membership
+function classifyRegistryHealth(membership: DtrMembership, healthyCount: number): Verdict {
+  const { database, members, installed, withVolumesOnly, unreadableHosts } = membership
   if (database === 'broken') return 'lost'
   if (database === 'no-login') return 'no-login'
   if (database === 'refused') return 'unknown'
   if (database === 'silent') {
-    if (carried.some(replica => replica.containers > 0)) return 'unknown'
-    return kept.length === 0 ? 'none' : untold.length > 0 ? 'unknown' : 'lost'
+    if (installed.some(replica => replica.containers > 0)) return 'unknown'
+    return withVolumesOnly.length === 0 ? 'none' : unreadableHosts.length > 0 ? 'unknown' : 'lost'
   }
-  const ghosts = members.filter(member => member.state === 'ghost').length
-  return verdictFromCounts(members.length, healthy, ghosts, membership.writes)
+  const ghostCount = members.filter(member => member.state === 'ghost').length
+  return classifyHealthByCounts(members.length, healthyCount, ghostCount, membership.acceptsWrites)
 }
 
 /** Classifies the registry by its member counts. `writes` is true if the database accepts writes. */
-export function verdictFromCounts(
-  members: number,
-  healthy: number,
-  ghosts: number,
-  writes: boolean,
+export function classifyHealthByCounts(
+  memberCount: number,
+  healthyCount: number,
+  ghostCount: number,
+  acceptsWrites: boolean,
 ): Verdict {
-  if (members === 0) return 'none'
-  if (healthy < Math.floor(members / 2) + 1) return writes ? 'unwell' : 'lost'
-  if (ghosts > 0) return 'ghost'
-  return healthy === members ? 'healthy' : 'degraded'
+  if (memberCount === 0) return 'none'
+  if (healthyCount < Math.floor(memberCount / 2) + 1) return acceptsWrites ? 'unwell' : 'lost'
+  if (ghostCount > 0) return 'ghost'
+  return healthyCount === memberCount ? 'healthy' : 'degraded'
 }
 
 /** Returns the words that complete the sentence "the registry is …". */

@@ -1,12 +1,12 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askPing, replicaRunState } from './questions.ts'
+import { askPing, getReplicaRunState } from './questions.ts'
 
 /** Returns the replicas that report a storage failure. Removing such a replica would not help. */
 export function findReplicasWithoutStorage(topology: Topology, facts: Facts): readonly ReplicaSpec[] {
   return (topology.dtr?.replicas ?? []).filter(replica => {
     // A stopped registry container causes the same error but only needs a start.
-    if (replicaRunState(replica, facts) === 'stopped') return false
+    if (getReplicaRunState(replica, facts) === 'stopped') return false
     const ping = lookUpAnswer(askPing(replica), facts)
     return ping?.healthy === false && /storage|registry|filesystem|s3/i.test(ping.error)
   })

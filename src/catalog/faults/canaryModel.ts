@@ -15,13 +15,21 @@ const FULL_BELOW_MB = 100
 export function simulateDtrCanary(
   estate: Estate,
   host: string,
-  [verb = '', registry = '', repository = '', what = '', digest = '']: readonly string[],
-  config: string,
+  [action = '', registry = '', repository = '', reference = '', digest = '']: readonly string[],
+  curlConfig: string,
 ): Exit | PendingCommand {
   if (estate.hosts[host]?.up !== true) return exit(7)
   return {
     tookMs: findServingReplica(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
-    finish: now => answerCanaryRequest(now, { verb, registry, repository, what, digest, config }),
+    finish: laterEstate =>
+      answerCanaryRequest(laterEstate, {
+        verb: action,
+        registry,
+        repository,
+        what: reference,
+        digest,
+        config: curlConfig,
+      }),
   }
 }
 
@@ -69,13 +77,13 @@ function answerCanaryRequest(
       const image = Object.entries(dtr.tags).find(
         ([tag, entry]) => tag.startsWith(`${repository}:`) && entry.digest === what,
       )?.[1]
-      return canReadBlobs(estate, dtr, replicaId, image)
+      return canReplicaReadImage(estate, dtr, replicaId, image)
         ? exit(0, `digest ${what}\n`)
         : exit(22, '', 'status 404\n')
     }
     case 'find': {
       const image = dtr.tags[`${repository}:${what}`]
-      return image?.digest === digest && canReadBlobs(estate, dtr, replicaId, image)
+      return image?.digest === digest && canReplicaReadImage(estate, dtr, replicaId, image)
         ? exit(0, `digest ${digest}\n`)
         : exit(3, 'absent\n')
     }
@@ -84,7 +92,7 @@ function answerCanaryRequest(
 }
 
 /** DTR replicates metadata but not blobs, so a replica can only serve blobs that were written to its own store. */
-function canReadBlobs(
+function canReplicaReadImage(
   estate: Estate,
   dtr: TwinDtr,
   replicaId: string,
@@ -97,8 +105,8 @@ function findServingReplica(estate: Estate): string | undefined {
   const dtr = twinDtr(estate)
   if (!dtr) return undefined
   const isHealthy = (id: string): boolean => {
-    const entry = dtr.members[id]
-    return entry !== undefined && simulatePing(estate, entry.host, entry.httpsPort)?.code === 200
+    const member = dtr.members[id]
+    return member !== undefined && simulatePing(estate, member.host, member.httpsPort)?.code === 200
   }
   const ids = Object.keys(dtr.members)
   const hosts = ids.filter(isHealthy).map(id => dtr.members[id]?.host ?? '')

@@ -18,9 +18,9 @@ export function pickBackendHost(
 ): string | undefined {
   const balancers = Object.keys(estate.hosts).filter(host => getSimulatedBalancer(estate, host) !== undefined)
   if (balancers.length === 0) return healthyHosts[0]
-  for (const lb of listReachableBalancers(estate, balancers)) {
-    if (!findRunningBalancer(estate, lb) || hasBrokenHealthChecks(estate, lb)) continue
-    const upServers = listUpServers(estate, lb, pool) ?? healthyHosts
+  for (const balancer of listReachableBalancers(estate, balancers)) {
+    if (!findRunningBalancer(estate, balancer) || hasBrokenHealthChecks(estate, balancer)) continue
+    const upServers = listUpServers(estate, balancer, pool) ?? healthyHosts
     const host = healthyHosts.find(candidate => upServers.includes(candidate))
     if (host !== undefined) return host
   }

@@ -3,7 +3,7 @@ import type { Check, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { stepDefaults } from '../os/steps.ts'
 import { listPools } from '../loadBalancer/pools.ts'
-import { storageFolder } from '../registry/config.ts'
+import { getStorageFolder } from '../registry/config.ts'
 import { injectFaultScript, undoScript } from './scripts.ts'
 
 const faultTitles: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) => string } = {
@@ -71,7 +71,7 @@ export function buildFaultSteps(
         section: 'Faults',
         host,
         needs: previous === undefined ? [] : [previous.id],
-        goal: [faultIsOnCheck(host, id)],
+        goal: [buildFaultIsOnCheck(host, id)],
         run: [
           {
             exec: {
@@ -94,7 +94,7 @@ export function buildFaultSteps(
         withinSeconds: 10,
         risk: 'interrupts',
         takes: { p50Seconds: 3, p90Seconds: 60 },
-        undo: buildUndo(host, id),
+        undo: buildFaultUndo(host, id),
       })
     }
   }
@@ -102,37 +102,41 @@ export function buildFaultSteps(
 }
 
 /** The goal is checked first, so a fault that the timer has already undone is skipped. */
-function buildUndo(host: HostName, id: string, by = 'drill'): Required<Pick<Step, 'undo'>>['undo'] {
-  const op: Op = {
-    exec: { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', id, by] },
+function buildFaultUndo(
+  host: HostName,
+  faultId: string,
+  undoneBy = 'drill',
+): Required<Pick<Step, 'undo'>>['undo'] {
+  const runUndoScript: Op = {
+    exec: { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', faultId, undoneBy] },
     timeoutSeconds: 300,
   }
   return {
-    goal: [{ ...faultsFactRef(host), is: { [id]: { state: 'undone' } } }],
-    run: [op],
+    goal: [{ ...buildFaultsFactRef(host), is: { [faultId]: { state: 'undone' } } }],
+    run: [runUndoScript],
     withinSeconds: 10,
   }
 }
 
-export function buildUndoStep(host: HostName, id: string, by: string): Step {
+export function buildUndoStep(host: HostName, faultId: string, undoneBy: string): Step {
   return {
     ...stepDefaults,
-    id: `drill.undo@${host}:${id}`,
+    id: `drill.undo@${host}:${faultId}`,
     kind: 'drill.undo',
-    title: `Undo ${id}`,
+    title: `Undo ${faultId}`,
     section: 'Faults',
     host,
     needs: [],
     takes: { p50Seconds: 2, p90Seconds: 30 },
-    ...buildUndo(host, id, by),
+    ...buildFaultUndo(host, faultId, undoneBy),
   }
 }
 
-function faultIsOnCheck(host: HostName, id: string): Check {
-  return { ...faultsFactRef(host), is: { [id]: { state: 'on' } } }
+function buildFaultIsOnCheck(host: HostName, id: string): Check {
+  return { ...buildFaultsFactRef(host), is: { [id]: { state: 'on' } } }
 }
 
-function faultsFactRef(host: HostName): Pick<Check, 'fact' | 'host'> {
+function buildFaultsFactRef(host: HostName): Pick<Check, 'fact' | 'host'> {
   return { fact: 'drill.faults', host }
 }
 
@@ -161,7 +165,7 @@ function buildFaultArgs(fault: FaultSpec, host: HostName, topology: Topology): r
     case 'expire-certificate':
       return [CONTROLLER_CERTIFICATES, 'docker restart ucp-controller']
     case 'lose-images':
-      return [storageFolder(topology.storage) ?? '', String(topology.registry?.uid ?? 0)]
+      return [getStorageFolder(topology.storage) ?? '', String(topology.registry?.uid ?? 0)]
     case 'skew-clock':
       return [String(fault.bySeconds ?? 0)]
     case 'stop-engine':

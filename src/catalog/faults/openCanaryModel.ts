@@ -12,12 +12,12 @@ export function simulateRegistryCanary(
   estate: Estate,
   host: string,
   args: readonly string[],
-  config: string,
+  curlConfig: string,
 ): Exit | PendingCommand {
   if (estate.hosts[host]?.up !== true) return exit(7)
   return {
-    tookMs: findServingHost(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
-    finish: now => answerCanaryRequest(now, args, config),
+    tookMs: findServingRegistryHost(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
+    finish: laterEstate => answerCanaryRequest(laterEstate, args, curlConfig),
   }
 }
 
@@ -28,7 +28,7 @@ function answerCanaryRequest(
   config: string,
 ): Exit {
   if (verb === 'prepare') return exit(0)
-  const member = findServingHost(estate)
+  const member = findServingRegistryHost(estate)
   if (member === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
   const registryConfig = getLoadedFiles(estate, member)?.[registryPaths.config] ?? ''
   if (registryConfig.includes('\nauth:\n') && !config.startsWith('user = '))
@@ -61,7 +61,7 @@ function answerCanaryRequest(
   return exit(64)
 }
 
-function findServingHost(estate: Estate): string | undefined {
+function findServingRegistryHost(estate: Estate): string | undefined {
   const isHealthy = (host: string): boolean => {
     const port = /^ {2}addr: ':(\d+)'$/m.exec(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')?.[1]
     return port !== undefined && [200, 401].includes(simulateHttpStatus(estate, host, Number(port)))

@@ -19,7 +19,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
   const wanted = listNeededReleases(topology, facts)
   const wrong = new Set(wanted.flatMap(needed => findBundleProblem(topology, needed) ?? []))
   return applyAcceptances(topology, imageFindingPages, [
-    ...[...wrong, ...listBrokenPackages(topology, facts)].map(message =>
+    ...[...wrong, ...listBrokenBundlePackages(topology, facts)].map(message =>
       createFinding('RB0231', ['bundle'], message, BUNDLE_HELP),
     ),
     ...[...new Set(wanted.map(({ host }) => host))].flatMap(host => {
@@ -48,12 +48,12 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
 }
 
 /** Lists the damaged or missing packages in the bundle, if an engine install or upgrade needs them. */
-function listBrokenPackages(topology: Topology, facts: Facts): readonly string[] {
+function listBrokenBundlePackages(topology: Topology, facts: Facts): readonly string[] {
   const { bundle, docker } = topology
-  const isNeeded =
+  const willInstallEngine =
     docker.install !== undefined &&
     (findOutdatedEngineHosts(topology, facts).length > 0 ||
       docker.hosts.some(host => lookUpAnswer(askEngine(topology, host), facts) === null))
-  if (!bundle || !isNeeded) return []
+  if (!bundle || !willInstallEngine) return []
   return bundle.packages.flatMap(({ file, wrong }) => (wrong === undefined ? [] : [`${file} ${wrong}`]))
 }

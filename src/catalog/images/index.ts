@@ -3,7 +3,7 @@ import type { Product } from '../product.ts'
 import { releaseImagesFact } from './facts.ts'
 import { checkBundleAgainstHosts } from './findings.ts'
 import { imageFindingPages } from './pages.ts'
-import { pages as rulePages, rules } from './rules.ts'
+import { bundleRulePages as rulePages, checkBundleHasReleases } from './rules.ts'
 import { imageStepKinds } from './kinds.ts'
 import { imagesModel } from './model.ts'
 import { fetchImagesAfterEngines, fetchImagesBeforeEngines } from './plays.ts'
@@ -18,7 +18,7 @@ export const images: Product = {
   quorums: () => [],
   healthy: () => [],
   status: () => [],
-  rules,
+  rules: checkBundleHasReleases,
   findings: checkBundleAgainstHosts,
   pages: [...rulePages, ...imageFindingPages],
   kinds: imageStepKinds,

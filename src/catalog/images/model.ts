@@ -25,38 +25,48 @@ export const imagesModel: CommandModel = (line, host, estate) => {
   }
   if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
   if (!isEngineUp(estate, host)) return exit(1, '', NO_DAEMON)
-  if (name === 'runbook-images-load') return simulateLoad(estate, host, image, line.argv[5] ?? '')
+  if (name === 'runbook-images-load') return simulateDockerLoad(estate, host, image, line.argv[5] ?? '')
   if (name !== 'runbook-images-pull') return undefined
   return {
     tookMs: PULL_TAKES_MS,
-    finish: now => {
-      addReleaseImages(now, host, image)
+    finish: laterEstate => {
+      addReleaseImages(laterEstate, host, image)
       return exit(0, `pulled ${image}\n`)
     },
   }
 }
 
 /** Simulates loading an archive, which is deleted afterwards. */
-function simulateLoad(estate: Estate, host: string, image: string, archive: string): Exit | PendingCommand {
+function simulateDockerLoad(
+  estate: Estate,
+  host: string,
+  image: string,
+  archive: string,
+): Exit | PendingCommand {
   if (!estate.hosts[host]?.files[archive])
     return exit(1, '', `sh: 1: cannot open ${archive}: No such file or directory\n`)
   return {
     tookMs: LOAD_TAKES_MS,
-    finish: now => {
-      Reflect.deleteProperty(now.hosts[host]?.files ?? {}, archive)
-      addReleaseImages(now, host, image)
+    finish: laterEstate => {
+      Reflect.deleteProperty(laterEstate.hosts[host]?.files ?? {}, archive)
+      addReleaseImages(laterEstate, host, image)
       return exit(0, `Loaded image: ${image}\n`)
     },
   }
 }
 
 /** Records that a simulated host has all images of a release. */
-export function addReleaseImages(estate: Estate, host: string, image: string): void {
+export function addReleaseImages(estate: Estate, host: string, installerImage: string): void {
   const state = ensureEngineState(estate, host)
-  const [repository = '', version = ''] = image.split(/:(?=[^/]*$)/)
-  const parts = repository.endsWith('/ucp') ? ['agent', 'controller', 'etcd'] : ['api', 'registry', 'rethink']
+  const [repository = '', version = ''] = installerImage.split(/:(?=[^/]*$)/)
+  const components = repository.endsWith('/ucp')
+    ? ['agent', 'controller', 'etcd']
+    : ['api', 'registry', 'rethink']
   state.images = {
     ...state.images,
-    [image]: [image, ...parts.map(part => `${repository}-${part}:${version}`)],
+    [installerImage]: [
+      installerImage,
+      ...components.map(component => `${repository}-${component}:${version}`),
+    ],
   }
 }

@@ -18,18 +18,18 @@ const SECTION = 'Images'
 
 /** Fetches images after the engine is installed. Each host waits only for its own engine. */
 export const fetchImagesAfterEngines: Play = ({ topology, facts, after }) => {
-  const prefetchHosts = listPrefetchHosts(topology, facts)
+  const prefetchHosts = listHostsToPrefetchImages(topology, facts)
   const needsOf = (host: HostName): readonly StepId[] => {
     const engineStepId = `docker.engine@${host}`
     return after.includes(engineStepId) ? [engineStepId] : after
   }
-  return buildFetchSteps(topology, facts, needsOf, host => !prefetchHosts.includes(host))
+  return buildImageFetchSteps(topology, facts, needsOf, host => !prefetchHosts.includes(host))
 }
 
 /** Fetches images on hosts with a running engine, before any engine is stopped for an upgrade. */
 export const fetchImagesBeforeEngines: Play = ({ topology, facts, after }) => {
-  const prefetchHosts = listPrefetchHosts(topology, facts)
-  const steps = buildFetchSteps(
+  const prefetchHosts = listHostsToPrefetchImages(topology, facts)
+  const steps = buildImageFetchSteps(
     topology,
     facts,
     () => after,
@@ -37,12 +37,12 @@ export const fetchImagesBeforeEngines: Play = ({ topology, facts, after }) => {
   )
   const [first] = steps
   // Without a barrier, each engine would depend on every fetch, and the plan would grow quadratically.
-  return first === undefined || steps.length === 1 ? steps : [...steps, barrierStep(first, steps)]
+  return first === undefined || steps.length === 1 ? steps : [...steps, buildWaitForImagesStep(first, steps)]
 }
 
 /** Returns an empty step that finishes when all the given steps have finished. */
-function barrierStep({ host }: Step, steps: readonly Step[]): Step {
-  const needed = new Set(steps.flatMap(step => step.needs))
+function buildWaitForImagesStep({ host }: Step, steps: readonly Step[]): Step {
+  const dependencyIds = new Set(steps.flatMap(step => step.needs))
   return {
     ...stepDefaults,
     id: `images.ready@${host}`,
@@ -50,7 +50,7 @@ function barrierStep({ host }: Step, steps: readonly Step[]): Step {
     title: 'all images',
     section: SECTION,
     host,
-    needs: steps.map(({ id }) => id).filter(id => !needed.has(id)),
+    needs: steps.map(({ id }) => id).filter(id => !dependencyIds.has(id)),
     goal: [],
     run: [],
     withinSeconds: 0,
@@ -60,7 +60,7 @@ function barrierStep({ host }: Step, steps: readonly Step[]): Step {
 }
 
 /** Returns the hosts that can fetch images before an engine upgrade; none if no upgrade is planned. */
-function listPrefetchHosts(topology: Topology, facts: Facts): readonly HostName[] {
+function listHostsToPrefetchImages(topology: Topology, facts: Facts): readonly HostName[] {
   if (!planInterleavedUpgrade(topology, facts) && findOutdatedEngineHosts(topology, facts).length === 0)
     return []
   return topology.docker.hosts.filter(
@@ -69,24 +69,30 @@ function listPrefetchHosts(topology: Topology, facts: Facts): readonly HostName[
 }
 
 /** Returns one step per release and host. Releases missing from the bundle get no step; a finding reports them. */
-function buildFetchSteps(
+function buildImageFetchSteps(
   topology: Topology,
   facts: Facts,
-  needsOf: (host: HostName) => readonly StepId[],
+  getDependencies: (host: HostName) => readonly StepId[],
   includesHost: (host: HostName) => boolean,
 ): readonly Step[] {
-  const wanted = listNeededReleases(topology, facts).filter(({ host }) => includesHost(host))
+  const neededReleases = listNeededReleases(topology, facts).filter(({ host }) => includesHost(host))
   // Group the steps by release, so that the plan can show each release as one entry.
-  const releases = [...new Set(wanted.map(({ image }) => image))]
-  return releases
-    .flatMap(image => wanted.filter(needed => needed.image === image))
+  const images = [...new Set(neededReleases.map(({ image }) => image))]
+  return images
+    .flatMap(image => neededReleases.filter(needed => needed.image === image))
     .flatMap(release => {
-      const needs = needsOf(release.host)
-      return topology.bundle ? (loadStep(topology, release, needs) ?? []) : pullStep(topology, release, needs)
+      const needs = getDependencies(release.host)
+      return topology.bundle
+        ? (loadStep(topology, release, needs) ?? [])
+        : buildPullStep(topology, release, needs)
     })
 }
 
-function commonStepFields(topology: Topology, { host, image }: NeededRelease, needs: readonly StepId[]) {
+function buildImageStepDefaults(
+  topology: Topology,
+  { host, image }: NeededRelease,
+  needs: readonly StepId[],
+) {
   return {
     ...stepDefaults,
     section: SECTION,
@@ -100,11 +106,11 @@ function commonStepFields(topology: Topology, { host, image }: NeededRelease, ne
   }
 }
 
-function pullStep(topology: Topology, release: NeededRelease, needs: readonly StepId[]): Step {
+function buildPullStep(topology: Topology, release: NeededRelease, needs: readonly StepId[]): Step {
   const { host, image, mirror, product, version } = release
   const from = mirror === undefined ? '' : ` from ${mirror}`
   return {
-    ...commonStepFields(topology, release, needs),
+    ...buildImageStepDefaults(topology, release, needs),
     id: `images.pull@${host}:${product}-${version}`,
     kind: 'images.pull',
     title: `Pull the images of ${productDisplayNames[product]} ${version}${from} on ${host}`,
@@ -137,7 +143,7 @@ function loadStep(topology: Topology, release: NeededRelease, needs: readonly St
   const { bytes, file, sha256, unpackedBytes } = archive
   const to = `${SPOOL}/${product}-${version}-${sha256.slice(0, 16)}`
   return {
-    ...commonStepFields(topology, release, needs),
+    ...buildImageStepDefaults(topology, release, needs),
     id: `images.load@${host}:${product}-${version}`,
     kind: 'images.load',
     title: `Load the images of ${productDisplayNames[product]} ${version} (${formatBytes(bytes)}) on ${host}`,

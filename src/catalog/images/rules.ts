@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { BUNDLE_HELP, findBundleProblem } from './bundled.ts'
 
-export const pages: readonly RulePage[] = [
+export const bundleRulePages: readonly RulePage[] = [
   {
     code: 'RB0230',
     severity: 'warning',
@@ -13,14 +13,14 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-const createFinding = createFindingFactory(pages)
+const createFinding = createFindingFactory(bundleRulePages)
 
-export function rules(topology: Topology): readonly Finding[] {
+export function checkBundleHasReleases(topology: Topology): readonly Finding[] {
   const { ucp, dtr } = topology
-  const wanted = [
+  const releases = [
     ...(ucp ? [{ product: 'ucp', version: ucp.version } as const] : []),
     ...(dtr ? [{ product: 'dtr', version: dtr.version } as const] : []),
   ]
-  const problems = new Set(wanted.flatMap(release => findBundleProblem(topology, release) ?? []))
+  const problems = new Set(releases.flatMap(release => findBundleProblem(topology, release) ?? []))
   return [...problems].map(message => createFinding('RB0230', ['bundle'], message, BUNDLE_HELP))
 }

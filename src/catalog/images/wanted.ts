@@ -19,11 +19,14 @@ export interface NeededRelease extends Release {
 
 /** Lists, per host, the releases that the plan will install. Skips running versions and unreachable hosts. */
 export function listNeededReleases(topology: Topology, facts: Facts): readonly NeededRelease[] {
-  const moves = planInterleavedUpgrade(topology, facts)?.moves
-  const hops = (part: UpgradeComponent, path: UpgradePath | undefined): readonly string[] =>
-    moves?.filter(move => move.part === part).map(move => move.to) ??
+  const upgrades = planInterleavedUpgrade(topology, facts)?.moves
+  const listUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefined): readonly string[] =>
+    upgrades?.filter(upgrade => upgrade.part === part).map(upgrade => upgrade.to) ??
     (path?.kind === 'hops' ? path.versions : [])
-  return [...listNeededUcpReleases(topology, facts, hops), ...listNeededDtrReleases(topology, facts, hops)]
+  return [
+    ...listNeededUcpReleases(topology, facts, listUpgradeVersions),
+    ...listNeededDtrReleases(topology, facts, listUpgradeVersions),
+  ]
 }
 
 type ListUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefined) => readonly string[]
@@ -31,31 +34,33 @@ type ListUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefine
 function listNeededUcpReleases(
   topology: Topology,
   facts: Facts,
-  hops: ListUpgradeVersions,
+  listUpgradeVersions: ListUpgradeVersions,
 ): readonly NeededRelease[] {
   const { ucp } = topology
   if (!ucp) return []
-  const upcoming = hops('ucp', planUcpUpgradePath(ucp, facts))
+  const upgradeVersions = listUpgradeVersions('ucp', planUcpUpgradePath(ucp, facts))
   return [...ucp.managers, ...ucp.workers].flatMap(host => {
     const node = lookUpAnswer(askUcpNode(host), facts)
     if (node === undefined) return []
     // A new node joins after the upgrade, so it needs only the final version.
     const versions =
-      node === null ? [ucp.version] : upcoming.filter(version => compareVersions(version, node.version) > 0)
-    return versions.map(version => ({ host, ...ucpRelease(topology, version) }))
+      node === null
+        ? [ucp.version]
+        : upgradeVersions.filter(version => compareVersions(version, node.version) > 0)
+    return versions.map(version => ({ host, ...describeUcpRelease(topology, version) }))
   })
 }
 
 function listNeededDtrReleases(
   topology: Topology,
   facts: Facts,
-  hops: ListUpgradeVersions,
+  listUpgradeVersions: ListUpgradeVersions,
 ): readonly NeededRelease[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
-  const { dtr } = wanted
-  const { version: running, newest } = observeMembership(wanted, facts)
-  const upcoming = hops(
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const { dtr } = dtrTopology
+  const { version: running, newest } = observeMembership(dtrTopology, facts)
+  const upcoming = listUpgradeVersions(
     'dtr',
     running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest),
   )
@@ -70,26 +75,26 @@ function listNeededDtrReleases(
       .filter(
         version => !isInstalled || replica.version === '' || compareVersions(version, replica.version) > 0,
       )
-      .map(version => ({ host, ...dtrRelease(topology, version) }))
+      .map(version => ({ host, ...describeDtrRelease(topology, version) }))
   })
 }
 
-function ucpRelease({ ucp }: Topology, version: string): Release {
-  const at = ucp && ucpSpecAtVersion(ucp, version)
+function describeUcpRelease({ ucp }: Topology, version: string): Release {
+  const specAtVersion = ucp && ucpSpecAtVersion(ucp, version)
   return describeRelease(
     'ucp',
     version,
-    at?.repository ?? getUcpImageOrganization(version),
+    specAtVersion?.repository ?? getUcpImageOrganization(version),
     getUcpImageOrganization(version),
   )
 }
 
-function dtrRelease({ dtr }: Topology, version: string): Release {
-  const at = dtr && withDtrVersion(dtr, version)
+function describeDtrRelease({ dtr }: Topology, version: string): Release {
+  const specAtVersion = dtr && withDtrVersion(dtr, version)
   return describeRelease(
     'dtr',
     version,
-    at?.repository ?? dtrImageRepository(version),
+    specAtVersion?.repository ?? dtrImageRepository(version),
     dtrImageRepository(version),
   )
 }

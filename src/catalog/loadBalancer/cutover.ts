@@ -42,13 +42,13 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
       before: [],
       then: needs =>
         chainSteps(needs, [
-          ...changeExternalMembersSteps(spec, after, before).map(step => ({ ...step, requires })),
-          ...changeExternalMembersSteps(spec, before, after, true),
+          ...buildChangeExternalMembersSteps(spec, after, before).map(step => ({ ...step, requires })),
+          ...buildChangeExternalMembersSteps(spec, before, after, true),
         ]),
     }
   return {
     before: spec.hosts.map(host =>
-      testCutoverStep(host, renderBalancerConfig(to, spec), newServers, context.after),
+      buildTestCutoverStep(host, renderBalancerConfig(to, spec), newServers, context.after),
     ),
     then: needs => {
       const changed = planManagedBalancer({ ...context, topology: to, after: needs }, spec).map(step =>
@@ -67,7 +67,7 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
       return [
         ...changed,
         ...spec.hosts.map(host =>
-          closeOldConnectionsStep(
+          buildCloseOldConnectionsStep(
             host,
             spec.kind,
             oldServers,
@@ -87,7 +87,7 @@ function listServersOfNewPools(oldPools: readonly Pool[], newPools: readonly Poo
     .flatMap(({ servers }) => servers)
 }
 
-function testCutoverStep(
+function buildTestCutoverStep(
   host: HostName,
   rendering: RenderedConfig,
   servers: readonly Server[],
@@ -130,7 +130,7 @@ function formatServerEndpoint({ address, port }: Server): string {
   return formatEndpoint(address, port)
 }
 
-function closeOldConnectionsStep(
+function buildCloseOldConnectionsStep(
   host: HostName,
   kind: ProgramName,
   oldServers: readonly Server[],
@@ -169,7 +169,7 @@ function closeOldConnectionsStep(
 }
 
 /** Returns steps that add (or remove) each member of `sourcePools` that is not in `others`, with the playbook's commands. */
-function changeExternalMembersSteps(
+function buildChangeExternalMembersSteps(
   spec: ExternalSpec,
   sourcePools: readonly Pool[],
   others: readonly Pool[],

@@ -20,7 +20,7 @@ import { findRuntimeApi, programs } from './programs.ts'
  * marked down, or with the external balancer's `remove` command. Open connections continue.
  */
 export function drainHostOps(topology: Topology, host: HostName): readonly Op[] {
-  return switchHostOps(topology, host, 'out')
+  return buildSwitchHostOps(topology, host, 'out')
 }
 
 export function isPoolMember(topology: Topology, host: HostName): boolean {
@@ -37,38 +37,45 @@ export function hostDrainedChecks(topology: Topology, host: HostName): readonly 
   const runtime = spec && findRuntimeApi(spec)
   if (!runtime || spec.kind === 'external') return []
   const hostPools = listPoolsOfHost(topology, host)
-  return spec.hosts.map(on => serversInStateCheck(runtime, on, hostPools, 'drain', host))
+  return spec.hosts.map(balancerHost => serversInStateCheck(runtime, balancerHost, hostPools, 'drain', host))
 }
 
 /** Returns operations that re-enable a drained host and, if the balancer reports server states, wait until the host is up. */
 export function enableHostOps(topology: Topology, host: HostName): readonly Op[] {
-  return switchHostOps(topology, host, 'in')
+  return buildSwitchHostOps(topology, host, 'in')
 }
 
-function switchHostOps(topology: Topology, host: HostName, direction: 'in' | 'out'): readonly Op[] {
+function buildSwitchHostOps(topology: Topology, host: HostName, direction: 'in' | 'out'): readonly Op[] {
   const spec = topology.loadBalancer
   const hostPools = listPoolsOfHost(topology, host)
   if (!spec || hostPools.length === 0) return []
   if (spec.kind === 'external') {
-    return hostPools.filter(isMainPool).flatMap(pool => switchExternalMemberOps(spec, pool, host, direction))
+    return hostPools
+      .filter(isMainPool)
+      .flatMap(pool => buildSwitchExternalMemberOps(spec, pool, host, direction))
   }
   const { runtime } = programs[spec.kind]
-  return spec.hosts.flatMap((on): readonly Op[] => {
+  return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return activateConfigOps(renderBalancerConfig(topology, spec, direction === 'out' ? [host] : []), on)
+      return activateConfigOps(
+        renderBalancerConfig(topology, spec, direction === 'out' ? [host] : []),
+        balancerHost,
+      )
     const servers = hostPools.map(pool => `${pool.name}/${host}`)
     const state = direction === 'out' ? 'drain' : 'ready'
     return [
-      { ...runtime.setState(state, servers), on },
+      { ...runtime.setState(state, servers), on: balancerHost },
       {
-        await: [serversInStateCheck(runtime, on, hostPools, direction === 'out' ? 'drain' : 'up', host)],
+        await: [
+          serversInStateCheck(runtime, balancerHost, hostPools, direction === 'out' ? 'drain' : 'up', host),
+        ],
         withinSeconds: direction === 'out' ? 10 : 120,
       },
     ]
   })
 }
 
-function switchExternalMemberOps(
+function buildSwitchExternalMemberOps(
   spec: ExternalSpec,
   pool: Pool,
   host: HostName,
@@ -76,7 +83,7 @@ function switchExternalMemberOps(
 ): readonly Op[] {
   const server = pool.servers.find(candidate => candidate.host === host)
   if (!server) return []
-  const op = externalCommandOp(
+  const op = buildExternalBalancerOp(
     spec,
     direction === 'in' ? 'add' : 'remove',
     { product: pool.product, ...server },
@@ -103,19 +110,19 @@ export function takeOutOfBalancers(
   if (spec === undefined) return []
   if (spec.kind === 'external')
     return listExternalMemberships(topology, spec, facts, host, products).map(member =>
-      externalCommandOp(spec, 'remove', member, host),
+      buildExternalBalancerOp(spec, 'remove', member, host),
     )
   const { runtime } = programs[spec.kind]
-  return spec.hosts.flatMap((on): readonly Op[] => {
+  return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isPresumedMember(topology, spec, facts, on, host, products)
-        ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), on)
+      return isPresumedPoolMember(topology, spec, facts, balancerHost, host, products)
+        ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), balancerHost)
         : []
-    const servers = listServersOfHost(runtime, facts, on, host, products)
+    const servers = listServersOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
     return [
-      { ...runtime.setState('drain', servers), on },
-      { ...runtime.waitUntilIdle(servers, TRANSFERS_SECONDS), on },
+      { ...runtime.setState('drain', servers), on: balancerHost },
+      { ...runtime.waitUntilIdle(servers, TRANSFERS_SECONDS), on: balancerHost },
     ]
   })
 }
@@ -131,26 +138,26 @@ export function putBackIntoBalancers(
   if (spec === undefined) return []
   if (spec.kind === 'external')
     return listExternalMemberships(topology, spec, facts, host, products).flatMap((member): readonly Op[] => [
-      externalCommandOp(spec, 'add', member, host),
+      buildExternalBalancerOp(spec, 'add', member, host),
       { await: [memberListedCheck(spec, member.product, host)], withinSeconds: 60 },
     ])
   const { runtime } = programs[spec.kind]
-  return spec.hosts.flatMap((on): readonly Op[] => {
+  return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isPresumedMember(topology, spec, facts, on, host, products)
-        ? activateConfigOps(renderBalancerConfig(topology, spec), on)
+      return isPresumedPoolMember(topology, spec, facts, balancerHost, host, products)
+        ? activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
         : []
-    const servers = listServersOfHost(runtime, facts, on, host, products)
+    const servers = listServersOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
     // Do not wait for servers that were already down before the drain.
-    const serverStates = lookUpAnswer(factQuery(runtime.fact, on), facts)?.servers
+    const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
     const up = servers
       .map(server => server.split('/')[0] ?? '')
       .filter(pool => serverStates?.[pool]?.[host] !== 'down')
     const expected = Object.fromEntries(up.map(pool => [pool, { [host]: 'up' }]))
-    const servesAgain: Check = { ...factQuery(runtime.fact, on), is: { servers: expected } }
+    const servesAgain: Check = { ...factQuery(runtime.fact, balancerHost), is: { servers: expected } }
     return [
-      { ...runtime.setState('ready', servers), on },
+      { ...runtime.setState('ready', servers), on: balancerHost },
       ...(up.length === 0 ? [] : [{ await: [servesAgain], withinSeconds: 120 }]),
     ]
   })
@@ -160,7 +167,7 @@ export function putBackIntoBalancers(
  * Returns checks that the running balancers send clients to a host. A step that drains a host needs them in its goal, or `resume` would count
  * the step as done while the host is still drained. Empty if the balancer does not report server states.
  */
-export function inServiceChecks(
+export function buildInServiceChecks(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -174,37 +181,37 @@ export function inServiceChecks(
       .map(product => memberListedCheck(spec, product, host))
   const { runtime } = programs[spec.kind]
   if (!runtime) return []
-  return spec.hosts.flatMap((on): readonly Check[] => {
-    const names = listServersOfHost(runtime, facts, on, host, products)
+  return spec.hosts.flatMap((balancerHost): readonly Check[] => {
+    const names = listServersOfHost(runtime, facts, balancerHost, host, products)
       .map(server => server.split('/')[0] ?? '')
-      .filter(pool => !isBalancerCutOff(runtime, spec.hosts, facts, on, pool))
+      .filter(pool => !isBalancerCutOffFromPool(runtime, spec.hosts, facts, balancerHost, pool))
     const servers = Object.fromEntries(names.map(pool => [pool, { [host]: 'up' }]))
-    return names.length === 0 ? [] : [{ ...factQuery(runtime.fact, on), is: { servers } }]
+    return names.length === 0 ? [] : [{ ...factQuery(runtime.fact, balancerHost), is: { servers } }]
   })
 }
 
 /** True if this balancer reaches no server of the pool while another balancer does. Waiting for a server to come up there is pointless. */
-export function isBalancerCutOff(
+export function isBalancerCutOffFromPool(
   runtime: RuntimeApi,
   balancers: readonly HostName[],
   facts: Facts,
-  on: HostName,
+  balancerHost: HostName,
   pool: string,
 ): boolean {
-  const reachesAny = (balancer: HostName): boolean =>
+  const hasServerUp = (balancer: HostName): boolean =>
     Object.values(lookUpAnswer(factQuery(runtime.fact, balancer), facts)?.servers[pool] ?? {}).includes('up')
-  return !reachesAny(on) && balancers.some(reachesAny)
+  return !hasServerUp(balancerHost) && balancers.some(hasServerUp)
 }
 
 /** Returns `pool/host` for each pool of the running balancer that has the host. Sorted, so that live and saved facts give the same plan. */
 function listServersOfHost(
   runtime: RuntimeApi,
   facts: Facts,
-  on: HostName,
+  balancerHost: HostName,
   host: HostName,
   products: readonly PoolProduct[],
 ): readonly string[] {
-  return Object.entries(lookUpAnswer(factQuery(runtime.fact, on), facts)?.servers ?? {})
+  return Object.entries(lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers ?? {})
     .filter(
       ([pool, states]) => products.some(product => pool.startsWith(product)) && states[host] !== undefined,
     )
@@ -213,15 +220,15 @@ function listServersOfHost(
 }
 
 /** For balancers that do not report their servers: true if the balancer is running and the playbook suggests that it serves the host. */
-function isPresumedMember(
+function isPresumedPoolMember(
   topology: Topology,
   spec: ManagedSpec,
   facts: Facts,
-  on: HostName,
+  balancerHost: HostName,
   host: HostName,
   products: readonly PoolProduct[],
 ): boolean {
-  if (!lookUpAnswer(askBalancer(spec.kind, on), facts)) return false
+  if (!lookUpAnswer(askBalancer(spec.kind, balancerHost), facts)) return false
   if (products.every(product => product === 'dtr')) return topology.loadBalancer?.dtr !== undefined
   return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
 }
@@ -246,7 +253,7 @@ function listExternalMemberships(
     .map(product => ({ product, address, port: findServerPort(topology, product, host) }))
 }
 
-export function externalCommandOp(
+export function buildExternalBalancerOp(
   spec: ExternalSpec,
   verb: 'add' | 'remove',
   member: ExternalMember,
@@ -261,32 +268,32 @@ export function externalCommandOp(
 }
 
 /** Returns operations that load the topology's pools into the running balancers and re-enable the host. */
-export function reloadAndEnableOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
+export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const spec = topology.loadBalancer
   if (!spec?.dtr) return []
   if (spec.kind === 'external') return enableHostOps(topology, host)
   const { runtime } = programs[spec.kind]
-  return spec.hosts.flatMap((on): readonly Op[] => {
-    if (!lookUpAnswer(askBalancer(spec.kind, on), facts)) return []
-    const reload = activateConfigOps(renderBalancerConfig(topology, spec), on)
+  return spec.hosts.flatMap((balancerHost): readonly Op[] => {
+    if (!lookUpAnswer(askBalancer(spec.kind, balancerHost), facts)) return []
+    const reload = activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
     if (!runtime) return reload
     const hostPools = listPoolsOfHost(topology, host)
     const servers = hostPools.map(pool => `${pool.name}/${host}`)
     return [
       ...reload,
-      { ...runtime.setState('ready', servers), on },
-      { await: [serversInStateCheck(runtime, on, hostPools, 'up', host)], withinSeconds: 120 },
+      { ...runtime.setState('ready', servers), on: balancerHost },
+      { await: [serversInStateCheck(runtime, balancerHost, hostPools, 'up', host)], withinSeconds: 120 },
     ]
   })
 }
 
 /** Returns checks that the running balancers have loaded the topology's configuration. */
-export function reloadedChecks(topology: Topology, facts: Facts): readonly Check[] {
+export function buildBalancerReloadedChecks(topology: Topology, facts: Facts): readonly Check[] {
   const spec = topology.loadBalancer
   if (!spec?.dtr || spec.kind === 'external') return []
   return spec.hosts
-    .filter(on => lookUpAnswer(askBalancer(spec.kind, on), facts))
-    .flatMap(on => configLoadedChecks(on, spec, renderBalancerConfig(topology, spec)))
+    .filter(balancerHost => lookUpAnswer(askBalancer(spec.kind, balancerHost), facts))
+    .flatMap(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
 }
 
 /** Time allowed for open transfers to finish before a replica is stopped. */

@@ -5,7 +5,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { askMachine, fileFact, packageFact, serviceFact } from '../os/facts.ts'
-import { addressFindings, addressFindingPages } from './address/findings.ts'
+import { listAddressFindings, addressFindingPages } from './address/findings.ts'
 import { askBalancer, askHaproxy } from './facts.ts'
 import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
@@ -18,18 +18,18 @@ type Finder = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly 
 
 /** Checks that apply to only one balancer program. */
 const PROGRAM_FINDERS: Readonly<Record<ProgramName, readonly Finder[]>> = {
-  haproxy: [findOutdatedHaproxy, (_, spec, facts) => findCrashLoops(spec, facts), findPoolConflicts],
+  haproxy: [findOutdatedHaproxy, (_, spec, facts) => reportHaproxyCrashLoops(spec, facts), findPoolConflicts],
   nginx: [],
 }
 
 /** Checks the state of the balancer hosts before any step runs. */
-export function balancerFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkBalancerState(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
   return applyAcceptances(topology, balancerFindingPages, [
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
-    ...addressFindings(topology, facts),
+    ...listAddressFindings(topology, facts),
     ...PROGRAM_FINDERS[spec.kind].flatMap(find => find(topology, spec, facts)),
   ])
 }
@@ -84,7 +84,7 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
   })
 }
 
-function findCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
+function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const restarts = lookUpAnswer(askHaproxy(host), facts)?.restarts
     if (restarts === undefined) return []
@@ -145,10 +145,10 @@ function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts):
 
 /** Returns the DTR replica hosts that the balancer reports as up. */
 function listServingReplicas(servers: ServerStates): readonly string[] {
-  const up = Object.entries(servers)
+  const upServers = Object.entries(servers)
     .filter(([pool]) => pool.startsWith('dtr_'))
     .flatMap(([, pool]) => Object.entries(pool).filter(([, state]) => state === 'up'))
-  return [...new Set(up.map(([name]) => name))].sort()
+  return [...new Set(upServers.map(([name]) => name))].sort()
 }
 
 export const balancerFindingPages: readonly RulePage[] = [

@@ -72,21 +72,26 @@ export const haproxyProgram: BalancerProgram = {
   fact: haproxyFact,
   runtime: {
     fact: haproxyFact,
-    setState: (state, servers) => scriptOp(haproxySetStateScript, 'set', [state, ...servers], 30),
+    setState: (state, servers) => buildScriptOp(haproxySetStateScript, 'set', [state, ...servers], 30),
     waitUntilIdle: (servers, seconds) =>
-      scriptOp(haproxyWaitIdleScript, 'idle', [String(seconds), ...servers], seconds + 30),
+      buildScriptOp(haproxyWaitIdleScript, 'idle', [String(seconds), ...servers], seconds + 30),
     startSteering(servers, first, seconds) {
-      const op = scriptOp(startSteeringScript, 'steer', [String(seconds), first, ...servers], 60)
+      const op = buildScriptOp(startSteeringScript, 'steer', [String(seconds), first, ...servers], 60)
       return { ...op, exec: { ...op.exec, stdin: steeringLoopScript } }
     },
-    stopSteering: servers => scriptOp(stopSteeringScript, 'steer-end', servers, 60),
+    stopSteering: servers => buildScriptOp(stopSteeringScript, 'steer-end', servers, 60),
   },
   alwaysUsesStatusPort: false,
   serverCheckScript: 'answers "/$1"',
   simulateConfigTest,
 }
 
-function scriptOp(script: string, name: string, args: readonly string[], timeoutSeconds: number): ExecOp {
+function buildScriptOp(
+  script: string,
+  name: string,
+  args: readonly string[],
+  timeoutSeconds: number,
+): ExecOp {
   return { exec: { argv: ['sh', '-c', script, `runbook-haproxy-${name}`, ...args] }, timeoutSeconds }
 }
 

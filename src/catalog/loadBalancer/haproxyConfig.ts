@@ -24,7 +24,7 @@ export function renderHaproxyConfig(
   pools: readonly Pool[],
   statusFrontend = '',
 ): { readonly text: string; readonly description: string } {
-  const body = `${renderChecksComment(pools)}\n${pools.map(renderPoolSections).join('\n')}${statusFrontend}`
+  const body = `${renderHealthCheckComment(pools)}\n${pools.map(renderPoolSections).join('\n')}${statusFrontend}`
   const description = `runbook ${digest({ version: 1, cluster, body, head: renderGlobalSections('') }).slice(0, 16)}`
   return {
     text: `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderGlobalSections(description)}\n${body}`,
@@ -35,7 +35,7 @@ export function renderHaproxyConfig(
 const PING: HealthCheck = { path: '/_ping', answers: [200], isPlain: false }
 
 /** Renders the comment in haproxy.cfg that explains the health checks. */
-function renderChecksComment(pools: readonly Pool[]): string {
+function renderHealthCheckComment(pools: readonly Pool[]): string {
   const checks = pools.map(
     ({ check = PING }) => `GET ${check.path} has to answer ${formatStatusCodes(check)}`,
   )
@@ -110,7 +110,7 @@ ${lines.join('\n')}
  * up.
  */
 export function renderStatusFrontend(pools: readonly Pool[]): string {
-  const members = pools
+  const poolStatusRules = pools
     .filter(isMainPool)
     .map(
       ({ name, product }) =>
@@ -123,5 +123,5 @@ frontend runbook_alive
     option httplog
     monitor-uri /
     http-request set-log-level silent
-${members.join('')}`
+${poolStatusRules.join('')}`
 }

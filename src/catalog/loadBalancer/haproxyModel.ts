@@ -15,7 +15,7 @@ export const haproxyModel: ProgramModel = {
   runScript(estate, host, scriptName, args) {
     switch (scriptName) {
       case 'runbook-haproxy-state':
-        return simulateShowStat(estate, host)
+        return simulateHaproxyShowStat(estate, host)
       case 'runbook-haproxy-set':
         return simulateSetState(estate, host, args)
       // Connections and steering are not simulated; only the final state of the servers is.
@@ -93,7 +93,7 @@ function registryUsesTls(estate: Estate, host: string): boolean {
 }
 
 /** Imitates `show info;show stat` of HAProxy 2.6 (see test/fixtures/haproxy), without most columns after `status`. */
-function simulateShowStat(estate: Estate, host: string): Exit {
+function simulateHaproxyShowStat(estate: Estate, host: string): Exit {
   const balancer = getSimulatedBalancer(estate, host)
   if (balancer?.kind !== 'haproxy' || !isProgramRunning(estate, host, 'haproxy')) return exit(3)
   const description = /^ {4}description (.*)$/m.exec(balancer.config)?.[1] ?? ''

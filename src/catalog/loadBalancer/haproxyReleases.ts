@@ -41,10 +41,10 @@ const VERSIONED_DIRECTIVES: readonly VersionedDirective[] = [
 
 /** Returns the first line (counted from 1) that this HAProxy release rejects, with the error message. */
 export function findRejectedLine(
-  text: string,
+  config: string,
   release: string,
 ): { readonly number: number; readonly why: string } | undefined {
-  for (const [i, line] of text.split('\n').entries()) {
+  for (const [i, line] of config.split('\n').entries()) {
     const rejected = VERSIONED_DIRECTIVES.find(
       directive =>
         directive.line.test(line) &&

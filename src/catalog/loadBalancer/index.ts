@@ -3,16 +3,16 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import { deliveryFact } from './address/delivery.ts'
 import { askKeepalived, sharedAddressFacts } from './address/facts.ts'
-import { addressQuestions, hasSharedAddress } from './address/plan.ts'
+import { listSharedAddressQueries, hasSharedAddress } from './address/plan.ts'
 import { askOtherPrograms, balancerFacts, memberListedCheck, serversInStateCheck } from './facts.ts'
-import { balancerFindings, balancerFindingPages } from './findings.ts'
+import { checkBalancerState, balancerFindingPages } from './findings.ts'
 import { balancerStepKinds } from './kinds.ts'
 import { balancerModel } from './model.ts'
 import { convergeBalancer } from './plays/converge.ts'
 import { askPortListeners } from './ports.ts'
 import { isMainPool, listPools } from './pools.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
-import { balancerRulePages, balancerRules } from './rules.ts'
+import { balancerRulePages, checkBalancerSpec } from './rules.ts'
 import { balancerStatus } from './status.ts'
 import { programs } from './programs.ts'
 
@@ -28,21 +28,21 @@ export const loadBalancer: Product = {
     return [
       ...spec.hosts.flatMap(host => askOtherPrograms(spec, host)),
       ...askPortListeners(topology, spec),
-      ...(hasSharedAddress(spec) ? addressQuestions(spec) : pruneQuestions),
+      ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : pruneQuestions),
     ]
   },
   plays: { converge: convergeBalancer },
   quorums: () => [],
-  healthy: balancerHealthChecks,
+  healthy: buildBalancerHealthChecks,
   status: balancerStatus,
-  rules: balancerRules,
-  findings: balancerFindings,
+  rules: checkBalancerSpec,
+  findings: checkBalancerState,
   pages: [...balancerRulePages, ...balancerFindingPages],
   kinds: balancerStepKinds,
   model: balancerModel,
 }
 
-function balancerHealthChecks(topology: Topology): readonly Check[] {
+function buildBalancerHealthChecks(topology: Topology): readonly Check[] {
   const spec = topology.loadBalancer
   if (!spec) return []
   const allPools = listPools(topology)

@@ -63,19 +63,20 @@ export function listPools(topology: Topology): readonly Pool[] {
     const kubePort = Number(findFlagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
     result.push(buildPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
   }
-  const front = loadBalancer.dtr
-  if (front?.servedBy) result.push(buildMigratedPool(front, front.servedBy))
-  else if (front && dtr) {
+  const frontend = loadBalancer.dtr
+  if (frontend?.servedBy) result.push(buildMigratedRegistryPool(frontend, frontend.servedBy))
+  else if (frontend && dtr) {
     const https = dtr.replicas.map(entry =>
       buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort),
     )
     const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
-    result.push(buildPool('dtr_https', 'dtr', front, front.port, https))
+    result.push(buildPool('dtr_https', 'dtr', frontend, frontend.port, https))
     // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.
     const isPort80Taken = result.some(
-      entry => entry.port === 80 && (entry.bind === front.bind || entry.bind === '*' || front.bind === '*'),
+      entry =>
+        entry.port === 80 && (entry.bind === frontend.bind || entry.bind === '*' || frontend.bind === '*'),
     )
-    if (!isPort80Taken) result.push(buildPool('dtr_http', 'dtr', front, 80, http))
+    if (!isPort80Taken) result.push(buildPool('dtr_http', 'dtr', frontend, 80, http))
   }
   return [...result, ...registryPools(topology)]
 }
@@ -83,13 +84,13 @@ export function listPools(topology: Topology): readonly Pool[] {
 /** Pool that sends DTR's clients to the open registry after a migration. The name lacks the prefix `dtr`, so draining a DTR replica skips it. */
 export const MIGRATED_POOL = 'moved_https'
 
-function buildMigratedPool(front: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
+function buildMigratedRegistryPool(frontend: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
   const servers = Object.entries(members).map(([host, addressAndPort]): Server => {
     const { hostname, port } = new URL(`tcp://${addressAndPort}`)
     return { host, address: hostname.replace(/^\[|\]$/g, ''), port: Number(port), checkPort: Number(port) }
   })
   const check = { path: '/v2/', answers: [200, 401], isPlain: false }
-  return { ...buildPool(MIGRATED_POOL, 'dtr', front, front.port, servers), check }
+  return { ...buildPool(MIGRATED_POOL, 'dtr', frontend, frontend.port, servers), check }
 }
 
 /** Default port of the Kubernetes API server. Client bundles use this port, so the balancer listens on it too. */
@@ -98,11 +99,11 @@ const KUBE_PORT = 6443
 function buildPool(
   name: string,
   product: Pool['product'],
-  front: Frontend,
+  frontend: Frontend,
   port: number,
   servers: readonly Server[],
 ): Pool {
-  return { name, product, bind: front.bind, port, clientName: front.name, servers }
+  return { name, product, bind: frontend.bind, port, clientName: frontend.name, servers }
 }
 
 function buildServer(topology: Topology, host: HostName, port: number, checkPort: number): Server {

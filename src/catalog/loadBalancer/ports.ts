@@ -19,19 +19,26 @@ export const takenPortPage: RulePage = {
 }
 
 /** Lists the ports that the balancer binds, each with the playbook key that configures it. */
-function listPorts(topology: Topology, spec: ManagedSpec) {
-  const fronts = listPools(topology).map(({ bind, port, product }) => ({
+function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
+  const frontendPorts = listPools(topology).map(({ bind, port, product }) => ({
     port,
     path: ['loadBalancer', product],
     bindsAll: ['*', '::', '0.0.0.0'].includes(bind),
     isSettable: port === spec[product]?.port,
   }))
-  const status = { port: nginxPaths.statusPort, path: ['loadBalancer'], bindsAll: true, isSettable: false }
-  return programs[spec.kind].alwaysUsesStatusPort || spec.address ? [...fronts, status] : fronts
+  const statusPort = {
+    port: nginxPaths.statusPort,
+    path: ['loadBalancer'],
+    bindsAll: true,
+    isSettable: false,
+  }
+  return programs[spec.kind].alwaysUsesStatusPort || spec.address
+    ? [...frontendPorts, statusPort]
+    : frontendPorts
 }
 
 export function askPortListeners(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
-  const ports = listPorts(topology, spec)
+  const ports = listBalancerPorts(topology, spec)
   return spec.hosts.flatMap(host => ports.map(({ port }) => askListener(host, port)))
 }
 
@@ -45,21 +52,23 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
       findReplacedProgram(spec, facts, host),
     ]
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
-    return listPorts(topology, spec).flatMap(({ port, path, bindsAll, isSettable }): readonly Finding[] => {
-      const listener = lookUpAnswer(askListener(host, port), facts)
-      if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
-      const stop =
-        listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
-      return [
-        {
-          code: takenPortPage.code,
-          severity: bindsAll && !isMember ? 'error' : 'warning',
-          path,
-          host,
-          message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
-          help: `if the program that uses the port is not needed, ${stop} on ${host}; otherwise ${isSettable ? `set another '${path.join('.')}.port'` : 'take another host as balancer'}`,
-        },
-      ]
-    })
+    return listBalancerPorts(topology, spec).flatMap(
+      ({ port, path, bindsAll, isSettable }): readonly Finding[] => {
+        const listener = lookUpAnswer(askListener(host, port), facts)
+        if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
+        const stop =
+          listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
+        return [
+          {
+            code: takenPortPage.code,
+            severity: bindsAll && !isMember ? 'error' : 'warning',
+            path,
+            host,
+            message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
+            help: `if the program that uses the port is not needed, ${stop} on ${host}; otherwise ${isSettable ? `set another '${path.join('.')}.port'` : 'take another host as balancer'}`,
+          },
+        ]
+      },
+    )
   })
 }

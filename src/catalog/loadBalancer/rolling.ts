@@ -1,7 +1,7 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { externalCommandOp, isBalancerCutOff, takeOutOfBalancers } from './drain.ts'
+import { buildExternalBalancerOp, isBalancerCutOffFromPool, takeOutOfBalancers } from './drain.ts'
 import { askBalancer, askExternalMembers, memberListedCheck, serversInStateCheck } from './facts.ts'
 import { activateConfigOps } from './plays/managed.ts'
 import { type ExternalSpec, type ManagedSpec, type Pool, listPools } from './pools.ts'
@@ -34,21 +34,23 @@ export interface BalancerOps {
   readonly leaves: readonly Check[]
 }
 
-export function planRestartOps(topology: Topology, facts: Facts, restart: Restart): BalancerOps {
+export function planDrainAroundRestart(topology: Topology, facts: Facts, restart: Restart): BalancerOps {
   const spec = topology.loadBalancer
   if (spec === undefined) return NO_OPS
   if (spec.kind === 'external') return planExternalRestartOps(spec, facts, restart)
-  const running = spec.hosts.filter(on => lookUpAnswer(askBalancer(spec.kind, on), facts))
+  const runningBalancers = spec.hosts.filter(balancerHost =>
+    lookUpAnswer(askBalancer(spec.kind, balancerHost), facts),
+  )
   const { runtime } = programs[spec.kind]
-  if (runtime) return planRuntimeRestartOps(runtime, topology, spec, facts, running, restart)
+  if (runtime) return planRuntimeRestartOps(runtime, topology, spec, facts, runningBalancers, restart)
   const { host, before, after } = restart
   const drainedConfig = renderWithPool(topology, spec, { ...before, drained: [...before.drained, host] })
   const restoredConfig = renderWithPool(topology, spec, after)
   return {
-    takeOut: running.flatMap(on => activateConfigOps(drainedConfig, on)),
-    putBack: running.flatMap(on => activateConfigOps(restoredConfig, on)),
+    takeOut: runningBalancers.flatMap(balancerHost => activateConfigOps(drainedConfig, balancerHost)),
+    putBack: runningBalancers.flatMap(balancerHost => activateConfigOps(restoredConfig, balancerHost)),
     inService: [],
-    leaves: running.flatMap(on => configLoadedChecks(on, spec, restoredConfig)),
+    leaves: runningBalancers.flatMap(balancerHost => configLoadedChecks(balancerHost, spec, restoredConfig)),
   }
 }
 
@@ -67,29 +69,31 @@ function planRuntimeRestartOps(
   const config = renderWithPool(topology, spec, after)
   const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
   // Reload only if the restart needs it. Other configuration changes are left to the balancer's own step.
-  const outdated = running.filter(on => {
-    const state = lookUpAnswer(factQuery(runtime.fact, on), facts)
+  const outdated = running.filter(balancerHost => {
+    const state = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)
     return (
       isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
     )
   })
   const setState = (state: 'ready' | 'drain', hosts: readonly HostName[]): readonly Op[] => {
     const servers = hosts.map(name => `${pool.name}/${name}`)
-    return hosts.length === 0 ? [] : running.map(on => ({ ...runtime.setState(state, servers), on }))
+    return hosts.length === 0
+      ? []
+      : running.map(balancerHost => ({ ...runtime.setState(state, servers), on: balancerHost }))
   }
   const isUp = running
-    .filter(on => !isBalancerCutOff(runtime, spec.hosts, facts, on, pool.name))
-    .map(on => serversInStateCheck(runtime, on, [pool], 'up', host))
+    .filter(balancerHost => !isBalancerCutOffFromPool(runtime, spec.hosts, facts, balancerHost, pool.name))
+    .map(balancerHost => serversInStateCheck(runtime, balancerHost, [pool], 'up', host))
   return {
     takeOut: takeOutOfBalancers(topology, facts, host, [pool.product]),
     putBack: [
-      ...outdated.flatMap(on => activateConfigOps(config, on)),
+      ...outdated.flatMap(balancerHost => activateConfigOps(config, balancerHost)),
       ...setState('ready', [host]),
       ...(isUp.length === 0 ? [] : [{ await: isUp, withinSeconds: 120 }]),
       ...setState('drain', listNewlyDrained(restart)),
     ],
     inService: isUp,
-    leaves: outdated.flatMap(on => configLoadedChecks(on, spec, config)),
+    leaves: outdated.flatMap(balancerHost => configLoadedChecks(balancerHost, spec, config)),
   }
 }
 
@@ -103,7 +107,12 @@ function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Resta
     servers
       .filter(server => hosts.includes(server.host) && (verb === 'add' || members[server.host]))
       .map(server =>
-        externalCommandOp(spec, verb, { product, address: server.address, port: server.port }, server.host),
+        buildExternalBalancerOp(
+          spec,
+          verb,
+          { product, address: server.address, port: server.port },
+          server.host,
+        ),
       )
   const isListed = memberListedCheck(spec, product, host)
   return {

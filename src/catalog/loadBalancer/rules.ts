@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
-import { addressRulePages, addressRules } from './address/rules.ts'
+import { addressRulePages, listAddressRuleFindings } from './address/rules.ts'
 import { externalUrlPages, checkExternalUrl } from './urlRules.ts'
 import type { ManagedSpec } from './pools.ts'
 import { programs } from './programs.ts'
@@ -89,15 +89,15 @@ const ownPages: readonly RulePage[] = [
 
 export const balancerRulePages: readonly RulePage[] = [...ownPages, ...externalUrlPages, ...addressRulePages]
 
-const find = createFindingFactory(ownPages)
+const createFinding = createFindingFactory(ownPages)
 
 /** Checks the balancer's settings in the playbook, without contacting hosts. */
-export function balancerRules(topology: Topology): readonly Finding[] {
+export function checkBalancerSpec(topology: Topology): readonly Finding[] {
   const { loadBalancer: balancer } = topology
   return applyAcceptances(topology, balancerRulePages, [
     ...checkBalancerMissing(topology),
     ...checkExternalUrl(topology),
-    ...addressRules(topology),
+    ...listAddressRuleFindings(topology),
     ...(balancer === undefined
       ? []
       : [
@@ -117,7 +117,7 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
   return [
     ...(replicas > 1 && loadBalancer?.dtr === undefined
       ? [
-          find(
+          createFinding(
             'RB0611',
             ['dtr', 'replicas'],
             `${replicas} replicas, and no balancer in front of them`,
@@ -127,7 +127,7 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
       : []),
     ...(members > 1 && loadBalancer?.registry === undefined
       ? [
-          find(
+          createFinding(
             'RB0611',
             ['registry', 'hosts'],
             `${members} registries, and no balancer in front of them`,
@@ -137,7 +137,7 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
       : []),
     ...(managers > 1 && loadBalancer?.ucp === undefined
       ? [
-          find(
+          createFinding(
             'RB0612',
             ['ucp', 'managers'],
             `${managers} managers, and no balancer in front of them`,
@@ -165,7 +165,7 @@ function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
         : a.bind === b.bind || a.bind === '*' || b.bind === '*'
     if (!isSameAddress) return []
     return [
-      find(
+      createFinding(
         'RB0601',
         ['loadBalancer', second],
         `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`,
@@ -184,7 +184,7 @@ function checkUnusedFrontends(
     .filter(product => balancer[product] !== undefined && products[product] === undefined)
     .filter(product => balancer[product]?.servedBy === undefined)
     .map(product =>
-      find(
+      createFinding(
         'RB0616',
         ['loadBalancer', product],
         `the balancer has a name for '${product}', which this playbook does not install`,
@@ -201,7 +201,7 @@ function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external
     const path = ['loadBalancer', verb]
     if (verb !== 'list' && !/\{(?:host|address)\}/.test(text))
       return [
-        find(
+        createFinding(
           'RB0614',
           path,
           `'${verb}' does not say which member: it has neither {host} nor {address}`,
@@ -210,7 +210,7 @@ function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external
       ]
     if (servesSeveral && !text.includes('{product}'))
       return [
-        find(
+        createFinding(
           'RB0614',
           path,
           `'${verb}' does not say for which product, and the balancer serves both`,
@@ -226,10 +226,10 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
     const path = ['loadBalancer', 'hosts', i]
     for (const product of ['ucp', 'dtr', 'registry'] as const) {
       const port = balancer[product]?.port
-      const use = port === undefined ? undefined : findPortUser(topology, host, port)
+      const use = port === undefined ? undefined : findServiceUsingPort(topology, host, port)
       if (use !== undefined)
         return [
-          find(
+          createFinding(
             'RB0602',
             path,
             `port ${port ?? 0} of '${host}' is taken already: ${use}`,
@@ -239,7 +239,7 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
     }
     if (!topology.docker.hosts.includes(host)) return []
     return [
-      find(
+      createFinding(
         'RB0603',
         path,
         `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`,
@@ -253,7 +253,7 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
     (topology.registry?.hosts.length ?? 0) >= 2
   if (balancer.hosts.length === 1 && isHa)
     findings.push(
-      find(
+      createFinding(
         'RB0615',
         ['loadBalancer', 'hosts'],
         'only one balancer host: if it is lost, nothing can be reached',
@@ -263,7 +263,7 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
   const { label, runtime } = programs[balancer.kind]
   if (!runtime)
     findings.push(
-      find(
+      createFinding(
         'RB0613',
         ['loadBalancer', 'kind'],
         `${label} keeps sending clients to servers that accept connections but are unhealthy`,
@@ -273,13 +273,14 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
   return findings
 }
 
-function findPortUser(topology: Topology, host: string, port: number): string | undefined {
+function findServiceUsingPort(topology: Topology, host: string, port: number): string | undefined {
   const { ucp, dtr, registry, docker } = topology
   if (registry?.port === port && registry.hosts.includes(host)) return 'registry'
   if (!docker.hosts.includes(host)) return undefined
   if (ucp?.managers.includes(host)) {
-    const use = port === ucp.controllerPort ? 'UCP controller' : listUcpPorts(ucp.version, 'manager')[port]
-    if (use !== undefined) return use
+    const service =
+      port === ucp.controllerPort ? 'UCP controller' : listUcpPorts(ucp.version, 'manager')[port]
+    if (service !== undefined) return service
   }
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
   if (replica !== undefined && (port === replica.httpPort || port === replica.httpsPort)) return 'DTR replica'

@@ -25,23 +25,26 @@ export function steerDtrTraffic(
   const runtime = spec && findRuntimeApi(spec)
   if (!runtime || spec.kind === 'external') return { begin: [], end: [] }
   const steerable = spec.hosts
-    .map(on => ({ on, servers: listUpDtrServers(runtime, facts, on) }))
+    .map(balancerHost => ({ on: balancerHost, servers: listUpDtrServers(runtime, facts, balancerHost) }))
     .filter(({ servers }) => {
       const hosts = new Set(servers.map(server => server.split('/')[1]))
       return hosts.has(first) && hosts.size > 1
     })
   return {
-    begin: steerable.map(({ on, servers }) => ({
+    begin: steerable.map(({ on: balancerHost, servers }) => ({
       ...runtime.startSteering(servers, first, withinSeconds),
-      on,
+      on: balancerHost,
     })),
-    end: steerable.map(({ on, servers }) => ({ ...runtime.stopSteering(servers), on })),
+    end: steerable.map(({ on: balancerHost, servers }) => ({
+      ...runtime.stopSteering(servers),
+      on: balancerHost,
+    })),
   }
 }
 
 /** Returns `pool/host` for DTR's servers that are up. The HTTPS pool is first, since the steering script watches the first pool. */
-function listUpDtrServers(runtime: RuntimeApi, facts: Facts, on: HostName): readonly string[] {
-  const serverStates = lookUpAnswer(factQuery(runtime.fact, on), facts)?.servers
+function listUpDtrServers(runtime: RuntimeApi, facts: Facts, balancerHost: HostName): readonly string[] {
+  const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
   return ['dtr_https', 'dtr_http'].flatMap(pool =>
     Object.entries(serverStates?.[pool] ?? {})
       .filter(([, state]) => state === 'up')

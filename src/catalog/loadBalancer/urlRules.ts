@@ -45,7 +45,7 @@ export const externalUrlPages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(externalUrlPages)
+const createFinding = createFindingFactory(externalUrlPages)
 
 /** Checks that DTR's external URL matches the name and port of the balancer, or of the replica if there is no balancer. */
 export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readonly Finding[] {
@@ -56,13 +56,18 @@ export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readon
   const findings: Finding[] = []
   if (parseIpv4(name) !== undefined)
     findings.push(
-      find('RB0610', path, `${dtr.externalUrl} is an address, not a name`, 'use a fully qualified name'),
+      createFinding(
+        'RB0610',
+        path,
+        `${dtr.externalUrl} is an address, not a name`,
+        'use a fully qualified name',
+      ),
     )
   const frontend = loadBalancer?.dtr
   if (frontend !== undefined) {
     if (frontend.name.toLowerCase() !== name.toLowerCase()) {
       findings.push(
-        find(
+        createFinding(
           'RB0605',
           path,
           `the external URL says ${name}, the balancer ${frontend.name}`,
@@ -71,7 +76,7 @@ export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readon
       )
     } else if (frontend.port !== port) {
       findings.push(
-        find(
+        createFinding(
           'RB0604',
           path,
           `the external URL leads to port ${port}, the balancer listens on ${frontend.port}`,
@@ -86,7 +91,7 @@ export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readon
     (dtr.replicas.length === 1 ? dtr.replicas[0] : undefined)
   if (targetReplica !== undefined && targetReplica.httpsPort !== port) {
     findings.push(
-      find(
+      createFinding(
         'RB0606',
         path,
         `the external URL leads to port ${port}, the replica on '${targetReplica.host}' listens on ${targetReplica.httpsPort}`,

@@ -30,7 +30,7 @@ export const cgroupPage: RulePage = {
   sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
 }
 
-const find = createFindingFactory([cgroupPage])
+const createFinding = createFindingFactory([cgroupPage])
 
 function listHostsWithOldEngine({ docker }: Topology): readonly HostName[] {
   // A partial version such as '20' may mean 20.10, which supports cgroup v2.
@@ -47,7 +47,7 @@ export function cgroupFindings(topology: Topology, facts: Facts): readonly Findi
     .filter(host => lookUpAnswer(factQuery(cgroupsFact, host), facts)?.onlyV2 === true)
     .filter(host => lookUpAnswer(askEngine(topology, host), facts)?.running !== true)
     .map(host => ({
-      ...find(
+      ...createFinding(
         'RB1144',
         ['docker', 'version'],
         `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`,

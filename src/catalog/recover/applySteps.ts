@@ -23,14 +23,14 @@ const IGNORED_FINDING_CODES = [
 ]
 
 /** Marks lost hosts as down in the node lists. Swarm still reports a dead node as ready for about 15 seconds. */
-function markLostNodesDown(facts: Facts, lost: readonly HostName[]): Facts {
-  if (lost.length === 0) return facts
+function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts {
+  if (lostHosts.length === 0) return facts
   return new Map(
     [...facts].map(([key, value]) => {
       const { question, host } = parseFactKey(key)
       const nodes = question === 'docker.nodes' && lookUpAnswer(askNodes(host), facts)
       if (!nodes) return [key, value]
-      return [key, nodes.map(node => (lost.includes(node.hostname) ? { ...node, state: 'down' } : node))]
+      return [key, nodes.map(node => (lostHosts.includes(node.hostname) ? { ...node, state: 'down' } : node))]
     }),
   )
 }
@@ -38,10 +38,10 @@ function markLostNodesDown(facts: Facts, lost: readonly HostName[]): Facts {
 /** Reuses the steps of `runbook apply`, limited to the given step kinds and to the hosts that are not lost. */
 export function reuseApplySteps(
   kinds: { readonly [product: string]: readonly string[] },
-  lost: readonly HostName[],
+  lostHosts: readonly HostName[],
   narrow: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly RecipePart[] {
-  const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lost)
+  const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
     narrow(withRunningUcpVersion(withoutLost(topology), facts), facts)
   return products.flatMap((product): readonly RecipePart[] => {
@@ -56,7 +56,7 @@ export function reuseApplySteps(
         asks: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
         play: context => {
           const topology = effectiveTopology(context.topology, context.facts)
-          const facts = markLostNodesDown(context.facts, lost)
+          const facts = markLostNodesDown(context.facts, lostHosts)
           return isWanted(topology)
             ? filterStepsByKind(play({ ...context, topology, facts }), allowedKinds)
             : []
@@ -66,7 +66,7 @@ export function reuseApplySteps(
         findings: (topology, facts): readonly Finding[] =>
           isWanted(withoutLost(topology))
             ? product
-                .findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lost))
+                .findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lostHosts))
                 .filter(({ code }) => !IGNORED_FINDING_CODES.includes(code))
             : [],
       },

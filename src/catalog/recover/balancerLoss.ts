@@ -4,12 +4,12 @@ import type { Topology } from '../../playbook/topology.ts'
 import { readRuntimeStates } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { balancerStatus } from '../loadBalancer/status.ts'
-import { isChangeUnfinished } from '../registry/rollout.ts'
+import { isRolloutUnfinished } from '../registry/rollout.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
 import { buildRecoveryProducts } from './products.ts'
-import { recipeMismatch } from './verdicts.ts'
+import { reportRecipeMismatch } from './verdicts.ts'
 
 /** Recovers a lost load balancer while its back ends still work. */
 export const balancerLoss: Recipe = {
@@ -25,13 +25,13 @@ export const balancerLoss: Recipe = {
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
     if (!topology.loadBalancer)
-      return [recipeMismatch('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
+      return [reportRecipeMismatch('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
     const remainingTopology = withoutLostHosts(topology, lost)
     const rows = balancerStatus(remainingTopology, facts)
     // A back end that fails its health check is not a fault of the load balancer.
     if (rows.some(row => row.state === 'absent') || hasMissingBackends(remainingTopology, facts)) return []
     return [
-      recipeMismatch(
+      reportRecipeMismatch(
         'lb-loss',
         rows.length > 0 && rows.every(row => row.state !== 'unknown')
           ? 'every load balancer is running and excludes only back ends that fail their health checks'
@@ -40,31 +40,33 @@ export const balancerLoss: Recipe = {
       ),
     ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       reuseApplySteps(
         {
           os: [],
           loadBalancer: ['install', 'configure', 'address', 'add'].map(kind => `loadBalancer.${kind}`),
         },
-        lost,
+        lostHosts,
       ),
       balancerLoss.applies,
-      lost,
+      lostHosts,
     ),
 }
 
 /** True if a back end is missing or drained, unless an unfinished registry change drained it on purpose. */
 function hasMissingBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
-  if (isChangeUnfinished(topology, facts)) return false
+  if (isRolloutUnfinished(topology, facts)) return false
   if (spec?.kind === 'external') return balancerStatus(topology, facts).some(row => row.state === 'degraded')
   return readRuntimeStates(spec, facts).some(state => {
-    const isOut = (pool: string, server: HostName): boolean =>
+    const isMissingOrDrained = (pool: string, server: HostName): boolean =>
       !['up', 'down'].includes(state?.servers[pool]?.[server] ?? '')
     return (
       !!state &&
-      listPools(topology).some(({ name, servers }) => servers.some(server => isOut(name, server.host)))
+      listPools(topology).some(({ name, servers }) =>
+        servers.some(server => isMissingOrDrained(name, server.host)),
+      )
     )
   })
 }

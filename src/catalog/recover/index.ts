@@ -6,7 +6,12 @@ import { majorityLoss } from './majorityLoss.ts'
 import { managerLoss, swarmManagerLoss } from './managerLoss.ts'
 import { powerCut } from './powerCut.ts'
 import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
-import { isOpenRegistryInstalled, memberLoss, openStorageLoss, withoutNewMembers } from './openRegistry.ts'
+import {
+  isOpenRegistryInstalled,
+  memberLoss,
+  openStorageLoss,
+  withoutUninstalledRegistryHosts,
+} from './openRegistry.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { nodeLoss, replicaLoss } from './registryMembers.ts'
 import { siteLoss } from './siteLoss.ts'
@@ -45,7 +50,7 @@ export function findRecipeByName(name: string): Recipe | undefined {
 }
 
 /** Returns the recipes that concern the products in this playbook. */
-export function recipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
+export function listRecipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
   const excludedPrefix = swarm ? 'ucp-' : 'swarm-'
   return recipes.filter(({ name }) => {
     if (name.startsWith('registry-')) return registry !== undefined
@@ -60,9 +65,14 @@ export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[]
     managersHealthState(context) === 'absent' &&
     (assessRegistry(context)?.diagnosis.verdict ?? 'none') === 'none'
   if (hasNoCluster && !isOpenRegistryInstalled(context)) return []
-  const known = { ...context, topology: withoutNewMembers(withoutUnjoinedMembers(context), context.facts) }
-  const matching = recipesForTopology(context.topology).filter(
-    recipe => recipe.restores !== true && recipe.applies(known).every(({ severity }) => severity !== 'error'),
+  const contextWithoutNewHosts = {
+    ...context,
+    topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts),
+  }
+  const matching = listRecipesForTopology(context.topology).filter(
+    recipe =>
+      recipe.restores !== true &&
+      recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),
   )
   return matching.filter(recipe => !matching.some(other => other.includes?.includes(recipe.name)))
 }

@@ -9,7 +9,7 @@ import { listSwarmNodes } from '../ucp/leavers.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { buildRecoveryProducts } from './products.ts'
-import { recipeMismatch, checkSwarmSection } from './verdicts.ts'
+import { reportRecipeMismatch, checkRecipeMatchesSection } from './verdicts.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
@@ -17,12 +17,12 @@ const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SW
 function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const listed = listSwarmNodes(spec, facts).map(node => getProperty(node, 'hostname'))
+  const swarmHostnames = listSwarmNodes(spec, facts).map(node => getProperty(node, 'hostname'))
   return spec.managers.filter(
     host =>
       !lost.includes(host) &&
       getSwarmOutage(facts, host) === 'locked' &&
-      (listed.length === 0 || listed.includes(host)),
+      (swarmHostnames.length === 0 || swarmHostnames.includes(host)),
   )
 }
 
@@ -66,18 +66,18 @@ function lockedManagersRecipe(section: ReturnType<typeof getClusterSectionName>)
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: context => {
-      const mismatch = checkSwarmSection(context, section, name)
+      const mismatch = checkRecipeMatchesSection(context, section, name)
       return mismatch.length > 0 || findLockedManagers(context).length > 0
         ? mismatch
-        : [recipeMismatch(name, 'no manager says that it is locked', [section, 'managers'])]
+        : [reportRecipeMismatch(name, 'no manager says that it is locked', [section, 'managers'])]
     },
-    products: lost =>
+    products: lostHosts =>
       buildRecoveryProducts(
-        reuseApplySteps({ docker: [], [section]: [] }, lost).map(part =>
-          part.of === 'docker' ? { ...part, play: planUnlockManagers(lost) } : part,
+        reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part =>
+          part.of === 'docker' ? { ...part, play: planUnlockManagers(lostHosts) } : part,
         ),
         recipe.applies,
-        lost,
+        lostHosts,
       ),
   }
   return recipe

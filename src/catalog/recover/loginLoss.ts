@@ -1,8 +1,8 @@
 import type { HostName } from '../../plan/step.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
-import { moveLoginsStep } from '../dtr/plays/login.ts'
+import { buildMoveLoginsStep } from '../dtr/plays/login.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
-import { registryRepairPart } from './majorityLoss.ts'
+import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
@@ -11,20 +11,20 @@ import {
   isEngineDown,
   managersHealthState,
   formatHostList,
-  recipeMismatch,
+  reportRecipeMismatch,
   assessRegistry,
 } from './verdicts.ts'
 
 /** Moves DTR's logins to a healthy manager if they fail; plans nothing otherwise. */
-export function loginRecoveryPart(lost: readonly HostName[]): RecipePart {
-  const { asks } = registryRepairPart(lost)
+export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
+  const { asks } = buildRegistryRepairPart(lostHosts)
   return {
     of: 'dtr',
     ...(asks && { asks }),
     play: ({ topology, facts, after }) => {
-      const wanted = asDtrTopology(withoutLostHosts(topology, lost))
-      const context = wanted && createDtrContext(wanted, facts)
-      return context?.intent.census.database === 'no-login' ? [moveLoginsStep(context, after)] : []
+      const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+      const context = dtrTopology && createDtrContext(dtrTopology, facts)
+      return context?.changes.membership.database === 'no-login' ? [buildMoveLoginsStep(context, after)] : []
     },
   }
 }
@@ -46,29 +46,33 @@ export const loginLoss: Recipe = {
   applies: context => {
     const membership = assessRegistry(context)?.census
     if (membership?.database !== 'no-login')
-      return [recipeMismatch(name, 'no replica has a working database and failing logins', ['dtr'])]
+      return [reportRecipeMismatch(name, 'no replica has a working database and failing logins', ['dtr'])]
     if (!['healthy', 'degraded'].includes(managersHealthState(context)))
       return [
-        recipeMismatch(name, 'the managers have no leader and must be recovered first', ['ucp', 'managers']),
+        reportRecipeMismatch(name, 'the managers have no leader and must be recovered first', [
+          'ucp',
+          'managers',
+        ]),
       ]
     const { failingManagers } = membership
     const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
     return startable.length > 0 && startable.length === failingManagers.length
       ? [
-          recipeMismatch(name, `the engine of ${formatHostList(startable)} is off, and apply starts it`, [
-            'ucp',
-            'managers',
-          ]),
+          reportRecipeMismatch(
+            name,
+            `the engine of ${formatHostList(startable)} is off, and apply starts it`,
+            ['ucp', 'managers'],
+          ),
         ]
       : []
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       [
-        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost),
-        { ...registryRepairPart(lost), ...loginRecoveryPart(lost) },
+        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+        { ...buildRegistryRepairPart(lostHosts), ...buildLoginRecoveryPart(lostHosts) },
       ],
       loginLoss.applies,
-      lost,
+      lostHosts,
     ),
 }

@@ -3,18 +3,18 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import { dtr } from '../dtr/index.ts'
-import { dtrQueries, dtrFindings } from '../dtr/findings.ts'
+import { listDtrQueries, listDtrFindings } from '../dtr/findings.ts'
 import { askLastWrite, askDatabaseWorks } from '../dtr/lossFacts.ts'
-import { removeHelperStep } from '../dtr/plays/clear.ts'
+import { buildRemoveHelperStep } from '../dtr/plays/clear.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
-import { joinReplicaStep } from '../dtr/plays/join.ts'
-import { emergencyRepairStep, repairThenMoveLogins } from '../dtr/plays/repair.ts'
-import { verifyClusterStep } from '../dtr/plays/verify.ts'
+import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
+import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../dtr/plays/repair.ts'
+import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
 import {
   askCluster,
   askHelper,
   askPing as askReplicaPing,
-  replicaRunState,
+  getReplicaRunState,
   asDtrTopology,
 } from '../dtr/questions.ts'
 import type { Play } from '../product.ts'
@@ -23,79 +23,86 @@ import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { isTie, rankSurvivors } from './survivor.ts'
+import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite } from './survivor.ts'
 import { type RecipePart, buildRecoveryProducts } from './products.ts'
 import {
   isEngineDown,
   managersHealthState,
   formatHostList,
-  recipeMismatch,
+  reportRecipeMismatch,
   assessRegistry,
 } from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
 /** Plans an emergency repair from the best survivor, then rejoins the remaining replicas one at a time. */
-export function planRegistryRepair(lost: readonly HostName[]): Play {
+export function planRegistryRepair(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const wanted = asDtrTopology(withoutLostHosts(topology, lost))
-    if (!wanted) return []
+    const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+    if (!dtrTopology) return []
     // A plan without facts is used to discover the required secrets, so it must contain every step.
-    const survivor = facts.size === 0 ? wanted.dtr.replicas[0] : rankSurvivors(wanted, facts)[0]?.replica
+    const survivor =
+      facts.size === 0
+        ? dtrTopology.dtr.replicas[0]
+        : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
     if (!survivor) return []
-    const context = createDtrContext(wanted, facts, survivor)
+    const context = createDtrContext(dtrTopology, facts, survivor)
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
-    for (const host of usedHosts(wanted.topology).sort())
+    for (const host of usedHosts(dtrTopology.topology).sort())
       if (lookUpAnswer(askHelper({ host }), facts)?.left)
-        steps.push(removeHelperStep(context, { host }, needs()))
-    const hasLostManager = (topology.ucp?.managers ?? []).some(host => lost.includes(host))
+        steps.push(buildRemoveHelperStep(context, { host }, needs()))
+    const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
     steps.push(
-      ...(hasLostManager ? repairThenMoveLogins(context, needs()) : [emergencyRepairStep(context, needs())]),
+      ...(hasLostManager
+        ? buildRepairAndLoginSteps(context, needs())
+        : [buildEmergencyRepairStep(context, needs())]),
     )
-    for (const replica of context.others) steps.push(joinReplicaStep(context, replica, needs(), false, true))
-    return [...steps, verifyClusterStep(context, needs())]
+    for (const replica of context.otherReplicas)
+      steps.push(buildJoinReplicaStep(context, replica, needs(), false, true))
+    return [...steps, buildVerifyClusterStep(context, needs())]
   }
 }
 
 /** Returns DTR's role in a recovery: the repair steps and the facts and checks that they need. */
-export function registryRepairPart(lost: readonly HostName[]): RecipePart {
+export function buildRegistryRepairPart(lostHosts: readonly HostName[]): RecipePart {
   return {
     of: 'dtr',
-    play: planRegistryRepair(lost),
+    play: planRegistryRepair(lostHosts),
     asks: topology => {
-      const wanted = asDtrTopology(withoutLostHosts(topology, lost))
-      if (!wanted) return []
-      const { replicas } = wanted.dtr
+      const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+      if (!dtrTopology) return []
+      const { replicas } = dtrTopology.dtr
       return [
-        ...dtrQueries(wanted.topology),
-        ...replicas.flatMap(replica => [askLastWrite(replica), askDatabaseWorks(wanted, replica)]),
-        ...wanted.ucp.managers.map(host => askUcpPing(wanted.ucp, host)),
+        ...listDtrQueries(dtrTopology.topology),
+        ...replicas.flatMap(replica => [askLastWrite(replica), askDatabaseWorks(dtrTopology, replica)]),
+        ...dtrTopology.ucp.managers.map(host => askUcpPing(dtrTopology.ucp, host)),
       ]
     },
     quorums: (topology, facts) => {
-      const remainingTopology = withoutLostHosts(topology, lost)
+      const remainingTopology = withoutLostHosts(topology, lostHosts)
       return asDtrTopology(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
     },
     findings: (topology, facts) =>
-      dtrFindings(withoutLostHosts(topology, lost), facts).filter(({ code }) =>
+      listDtrFindings(withoutLostHosts(topology, lostHosts), facts).filter(({ code }) =>
         ['RB0817', 'RB0852', 'RB0854', 'RB0892', 'RB0897'].includes(code),
       ),
   }
 }
 
 /** Returns the hosts of stopped replicas if starting them would restore the quorum; otherwise an empty list. */
-function hostsThatRestoreQuorum(context: RecoveryContext): readonly HostName[] {
-  const wanted = asDtrTopology(withoutLostHosts(context.topology, context.lost))
+function findStartableHostsRestoringQuorum(context: RecoveryContext): readonly HostName[] {
+  const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
   const { topology, facts } = context
-  if (!wanted) return []
+  if (!dtrTopology) return []
   const replicaCount = topology.dtr?.replicas.length ?? 0
-  const running = wanted.dtr.replicas.filter(replica => replicaRunState(replica, facts) === 'running')
-  const startable = wanted.dtr.replicas.filter(
-    replica => replicaRunState(replica, facts) === 'stopped' || isEngineDown(context, replica.host) === true,
+  const running = dtrTopology.dtr.replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
+  const startable = dtrTopology.dtr.replicas.filter(
+    replica =>
+      getReplicaRunState(replica, facts) === 'stopped' || isEngineDown(context, replica.host) === true,
   )
   return startable.length > 0 && running.length + startable.length >= Math.floor(replicaCount / 2) + 1
     ? startable.map(({ host }) => host)
@@ -108,28 +115,30 @@ export function checkRepairPreconditions(
   recipe: Recipe['name'],
 ): readonly Finding[] {
   const { topology, facts, lost } = context
-  const wanted = asDtrTopology(withoutLostHosts(topology, lost))
+  const dtrTopology = asDtrTopology(withoutLostHosts(topology, lost))
   const assessment = assessRegistry(context)
-  if (!wanted || !assessment)
+  if (!dtrTopology || !assessment)
     return topology.dtr
       ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
-      : [recipeMismatch(recipe, 'the playbook has no registry', ['dtr'])]
-  const responses = wanted.dtr.replicas.map(replica => lookUpAnswer(askCluster(wanted, replica), facts))
+      : [reportRecipeMismatch(recipe, 'the playbook has no registry', ['dtr'])]
+  const responses = dtrTopology.dtr.replicas.map(replica =>
+    lookUpAnswer(askCluster(dtrTopology, replica), facts),
+  )
   const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
   const { verdict } = assessment.diagnosis
-  const candidates = rankSurvivors(wanted, facts)
+  const candidates = rankSurvivorsByLastWrite(dtrTopology, facts)
   if (refused !== undefined)
-    return [recipeMismatch(recipe, `the registry answers ${refused} to its administrator`, path)]
+    return [reportRecipeMismatch(recipe, `the registry answers ${refused} to its administrator`, path)]
   if (verdict === 'none' && candidates.length === 0)
-    return [recipeMismatch(recipe, 'no host that answers carries a part of a registry', path)]
+    return [reportRecipeMismatch(recipe, 'no host that answers carries a part of a registry', path)]
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
-    return [recipeMismatch(recipe, `the registry has its majority and is ${verdict}`, path)]
-  const connected = wanted.dtr.replicas.filter(
+    return [reportRecipeMismatch(recipe, `the registry has its majority and is ${verdict}`, path)]
+  const connected = dtrTopology.dtr.replicas.filter(
     replica => lookUpAnswer(askReplicaPing(replica), facts)?.database === true,
   )
   if (verdict === 'no-login')
     return [
-      recipeMismatch(
+      reportRecipeMismatch(
         recipe,
         `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`,
         path,
@@ -137,7 +146,7 @@ export function checkRepairPreconditions(
     ]
   if (connected.length > 0 || responses.some(response => response?.writable))
     return [
-      recipeMismatch(
+      reportRecipeMismatch(
         recipe,
         'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas',
         path,
@@ -152,7 +161,7 @@ export function checkRepairPreconditions(
         'bring one back with its disk; else dtr-total-loss restores a backup',
       ),
     ]
-  const startable = hostsThatRestoreQuorum(context)
+  const startable = findStartableHostsRestoringQuorum(context)
   const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   return [
     ...(startable.length > 0
@@ -165,7 +174,7 @@ export function checkRepairPreconditions(
           ),
         ]
       : []),
-    ...(isTie(candidates)
+    ...(isNewestSurvivorAmbiguous(candidates)
       ? [
           recoveryFinding(
             'RB0867',
@@ -207,7 +216,7 @@ export const majorityLoss: Recipe = {
     const state = managersHealthState(context)
     if (state === 'lost' || state === 'absent')
       return [
-        recipeMismatch(
+        reportRecipeMismatch(
           'dtr-majority-loss',
           `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`,
           ['ucp', 'managers'],
@@ -215,10 +224,10 @@ export const majorityLoss: Recipe = {
       ]
     return checkRepairPreconditions(context, 'dtr-majority-loss')
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
-      [...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost), registryRepairPart(lost)],
+      [...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts), buildRegistryRepairPart(lostHosts)],
       majorityLoss.applies,
-      lost,
+      lostHosts,
     ),
 }

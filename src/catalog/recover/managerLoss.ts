@@ -1,7 +1,7 @@
 import { getSwarmField } from '../docker/preflight.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import type { getClusterSectionName } from '../swarm/clusterSpec.ts'
-import { loginRecoveryPart } from './loginLoss.ts'
+import { buildLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import type { Recipe } from './recipe.ts'
 import { buildRecoveryProducts } from './products.ts'
@@ -10,8 +10,8 @@ import {
   findLostManagers,
   managersHealthState,
   formatHostList,
-  recipeMismatch,
-  checkSwarmSection,
+  reportRecipeMismatch,
+  checkRecipeMatchesSection,
 } from './verdicts.ts'
 
 /** Builds the recipe for a lost manager while the other managers still have a quorum. */
@@ -31,14 +31,14 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
     applies: context => {
-      const mismatch = checkSwarmSection(context, section, name)
+      const mismatch = checkRecipeMatchesSection(context, section, name)
       if (mismatch.length > 0) return mismatch
       const state = managersHealthState(context)
       if (state === 'lost')
-        return [recipeMismatch(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
+        return [reportRecipeMismatch(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
       if (state === 'absent' || state === 'unknown')
         return [
-          recipeMismatch(
+          reportRecipeMismatch(
             name,
             state === 'absent' ? 'there is no swarm' : 'no manager reports its state',
             path,
@@ -49,7 +49,7 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
       )
       if (removed.length > 0)
         return [
-          recipeMismatch(
+          reportRecipeMismatch(
             name,
             `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`,
             path,
@@ -57,9 +57,11 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
         ]
       if (findLostManagers(context).length > 0) return []
       const halted = checkSwarmOutages(context.topology, context.facts)
-      return halted.length > 0 ? halted : [recipeMismatch(name, 'every manager is there and reachable', path)]
+      return halted.length > 0
+        ? halted
+        : [reportRecipeMismatch(name, 'every manager is there and reachable', path)]
     },
-    products: lost =>
+    products: lostHosts =>
       buildRecoveryProducts(
         [
           ...reuseApplySteps(
@@ -67,12 +69,12 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
               ...hostSetupKinds,
               [section]: ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`),
             },
-            lost,
+            lostHosts,
           ),
-          ...(isUcp ? [loginRecoveryPart(lost)] : []),
+          ...(isUcp ? [buildLoginRecoveryPart(lostHosts)] : []),
         ],
         recipe.applies,
-        lost,
+        lostHosts,
       ),
   }
   return recipe

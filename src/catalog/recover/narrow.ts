@@ -7,9 +7,9 @@ import { ucpSpecAtVersion } from '../ucp/hops.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 
 /** Removes the lost hosts from the topology and lists their nodes and replicas as absent. */
-export function withoutLostHosts(topology: Topology, lost: readonly HostName[]): Topology {
-  if (lost.length === 0) return topology
-  const isRemaining = (host: HostName): boolean => !lost.includes(host)
+export function withoutLostHosts(topology: Topology, lostHosts: readonly HostName[]): Topology {
+  if (lostHosts.length === 0) return topology
+  const isRemaining = (host: HostName): boolean => !lostHosts.includes(host)
   const { ucp, swarm, dtr, registry, loadBalancer, absent } = topology
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const nodes = [...managers, ...workers]
@@ -62,16 +62,19 @@ export function withRunningUcpVersion(topology: Topology, facts: Facts): Topolog
 }
 
 export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
-  return filterSteps(steps, ({ kind }) => kinds.includes(kind))
+  return filterStepsKeepingDependencies(steps, ({ kind }) => kinds.includes(kind))
 }
 
 /** Filters steps. A step that depended on a dropped step inherits that step's dependencies. */
-export function filterSteps(steps: readonly Step[], shouldKeep: (step: Step) => boolean): readonly Step[] {
-  const dropped = new Map<StepId, readonly StepId[]>()
+export function filterStepsKeepingDependencies(
+  steps: readonly Step[],
+  shouldKeep: (step: Step) => boolean,
+): readonly Step[] {
+  const needsOfDroppedSteps = new Map<StepId, readonly StepId[]>()
   return steps.flatMap(step => {
-    const needs = unique(step.needs.flatMap(need => dropped.get(need) ?? [need]))
+    const needs = unique(step.needs.flatMap(need => needsOfDroppedSteps.get(need) ?? [need]))
     if (shouldKeep(step)) return [{ ...step, needs }]
-    dropped.set(step.id, needs)
+    needsOfDroppedSteps.set(step.id, needs)
     return []
   })
 }

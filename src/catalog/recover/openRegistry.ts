@@ -3,15 +3,15 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import { askMember } from '../registry/facts.ts'
-import { isIncompatible, rolloutOrder } from '../registry/rollout.ts'
+import { hasIncompatibleSettings, listMembersInRolloutOrder } from '../registry/rollout.ts'
 import { askMarkers } from '../storage/facts.ts'
 import { storageStatus } from '../storage/status.ts'
 import { findDirectStorage, replicaHosts } from '../storage/target.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
-import { filterSteps, withoutLostHosts } from './narrow.ts'
+import { filterStepsKeepingDependencies, withoutLostHosts } from './narrow.ts'
 import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
 import { type RecipePart, buildRecoveryProducts } from './products.ts'
-import { formatHostList, recipeMismatch } from './verdicts.ts'
+import { formatHostList, reportRecipeMismatch } from './verdicts.ts'
 
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'
@@ -35,8 +35,8 @@ function groupHostsByState({ topology, facts, lost }: RecoveryContext): HostsByS
   if (!registry) return undefined
   const refused = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
   const answers = registry.hosts.map(host => ({ host, is: lookUpAnswer(askMember(registry, host), facts) }))
-  const moving = rolloutOrder(remainingTopology, registry, facts).flatMap(({ host, oldEndpoint }) =>
-    oldEndpoint ? [host] : [],
+  const moving = listMembersInRolloutOrder(remainingTopology, registry, facts).flatMap(
+    ({ host, oldEndpoint }) => (oldEndpoint ? [host] : []),
   )
   const hostsWhere = (predicate: (entry: (typeof answers)[number]) => boolean): readonly HostName[] =>
     answers.filter(predicate).map(({ host }) => host)
@@ -58,29 +58,35 @@ export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
 }
 
 /** Returns the queries for the storage's marker files, which distinguish a lost member from a new one. */
-function storageMarkerQueries(topology: Topology) {
+function listStorageMarkerQueries(topology: Topology) {
   const target = findDirectStorage(topology.storage)
   return target ? replicaHosts(topology).map(host => askMarkers(topology, target, host)) : []
 }
 
 /** Removes new members from the topology: hosts without the registry and without a marker in the storage. */
-export function withoutNewMembers(topology: Topology, facts: Facts): Topology {
+export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const marks = storageMarkerQueries(topology).flatMap(query => {
+  const hostsWithMarker = listStorageMarkerQueries(topology).flatMap(query => {
     const answers = lookUpAnswer(query, facts)
     return answers && 'marks' in answers ? Object.keys(objectOrEmpty(answers.marks)) : []
   })
-  const isNew = (host: HostName): boolean => {
+  const isUninstalled = (host: HostName): boolean => {
     const member = lookUpAnswer(askMember(registry, host), facts)
     // A host that was pruned keeps its package, and has lost its marker.
-    return (member === null || (member?.code === 0 && marks.length > 0)) && !marks.includes(host)
+    return (
+      (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
+      !hostsWithMarker.includes(host)
+    )
   }
-  return { ...topology, registry: { ...registry, hosts: registry.hosts.filter(host => !isNew(host)) } }
+  return {
+    ...topology,
+    registry: { ...registry, hosts: registry.hosts.filter(host => !isUninstalled(host)) },
+  }
 }
 
-function noRegistryFinding({ topology }: RecoveryContext, recipe: RecipeName) {
-  return recipeMismatch(
+function reportNoRegistryHosts({ topology }: RecoveryContext, recipe: RecipeName) {
+  return reportRecipeMismatch(
     recipe,
     topology.registry ? 'all hosts of the registry were declared lost' : "the playbook has no 'registry'",
     path,
@@ -98,7 +104,7 @@ function repairUnhealthyMembers(
     ...part,
     asks: topology => [
       ...(part.asks?.(topology) ?? []),
-      ...(part.of === 'storage' ? storageMarkerQueries(withoutLostHosts(topology, lost)) : []),
+      ...(part.of === 'storage' ? listStorageMarkerQueries(withoutLostHosts(topology, lost)) : []),
     ],
     play: context => {
       const { topology, facts } = context
@@ -107,18 +113,18 @@ function repairUnhealthyMembers(
       // A plan without facts must contain every step.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
       const unwell = [...members.bare, ...members.silent, ...members.cutOff]
-      const needed = [...unwell, ...findDrainedOrIncompatible(withoutLostHosts(topology, lost), facts)]
-      return filterSteps(steps, ({ host }) => needed.includes(host))
+      const needed = [...unwell, ...findDrainedOrIncompatibleHosts(withoutLostHosts(topology, lost), facts)]
+      return filterStepsKeepingDependencies(steps, ({ host }) => needed.includes(host))
     },
   }))
 }
 
 /** Returns members that are drained, or whose secret, scheme or storage would conflict with a repaired member. */
-function findDrainedOrIncompatible(topology: Topology, facts: Facts): readonly HostName[] {
+function findDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
-  return rolloutOrder(topology, registry, facts)
-    .filter(member => member.state === 'out' || isIncompatible(registry, member))
+  return listMembersInRolloutOrder(topology, registry, facts)
+    .filter(member => member.state === 'out' || hasIncompatibleSettings(registry, member))
     .map(member => member.host)
 }
 
@@ -138,21 +144,21 @@ export const memberLoss: Recipe = {
   applies: context => {
     const { name } = memberLoss
     const members = groupHostsByState(context)
-    if (!members) return [noRegistryFinding(context, name)]
+    if (!members) return [reportNoRegistryHosts(context, name)]
     const { bare, silent, cutOff, untold, all } = members
     if (cutOff.length > 0)
       return [
-        recipeMismatch(
+        reportRecipeMismatch(
           name,
           `${formatHostList(cutOff)} cannot use the storage: that is registry-storage-loss`,
           path,
         ),
       ]
     if (bare.length === all.length)
-      return [recipeMismatch(name, 'the registry is on no host: runbook apply installs it', path)]
+      return [reportRecipeMismatch(name, 'the registry is on no host: runbook apply installs it', path)]
     if (bare.length + silent.length > 0) return []
     return [
-      recipeMismatch(
+      reportRecipeMismatch(
         name,
         untold.length > 0
           ? `${formatHostList(untold)} cannot tell`
@@ -161,17 +167,17 @@ export const memberLoss: Recipe = {
       ),
     ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       repairUnhealthyMembers(
         {
           storage: ['storage.client'],
           registry: ['registry.mount', 'registry.install', 'registry.member'],
         },
-        lost,
+        lostHosts,
       ),
       memberLoss.applies,
-      lost,
+      lostHosts,
     ),
 }
 
@@ -191,23 +197,23 @@ export const openStorageLoss: Recipe = {
   applies: context => {
     const { name } = openStorageLoss
     const members = groupHostsByState(context)
-    if (!members) return [noRegistryFinding(context, name)]
+    if (!members) return [reportNoRegistryHosts(context, name)]
     if (context.topology.storage.kind === 'local')
-      return [recipeMismatch(name, 'the images are on the disk of the only member', ['storage'])]
+      return [reportRecipeMismatch(name, 'the images are on the disk of the only member', ['storage'])]
     return members.cutOff.length > 0
       ? []
-      : [recipeMismatch(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])]
+      : [reportRecipeMismatch(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       repairUnhealthyMembers(
         {
           storage: ['storage.client', 'storage.mark', 'storage.prove'],
           registry: ['registry.mount', 'registry.member'],
         },
-        lost,
+        lostHosts,
       ),
       openStorageLoss.applies,
-      lost,
+      lostHosts,
     ),
 }

@@ -5,19 +5,19 @@ import { askStoppedEngine, findStoppedSwarmHosts } from '../docker/stoppedEngine
 import { ensureEnginesRunning } from '../docker/converge.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { askSwarm } from '../docker/swarmFacts.ts'
-import { dtrQueries } from '../dtr/findings.ts'
-import { startContainersStep } from '../dtr/plays/start.ts'
+import { listDtrQueries } from '../dtr/findings.ts'
+import { buildStartContainersStep } from '../dtr/plays/start.ts'
 import { askCluster, askPing, asDtrTopology } from '../dtr/questions.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Play } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { ucpHealthyCheck } from '../ucp/cluster.ts'
+import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { findEnginesToStart, findReplicas } from './stoppedEngines.ts'
+import { findEnginesToStart, findInstalledReplicas } from './stoppedEngines.ts'
 import { buildRecoveryProducts } from './products.ts'
-import { isEngineDown, recipeMismatch, assessRegistry } from './verdicts.ts'
+import { isEngineDown, reportRecipeMismatch, assessRegistry } from './verdicts.ts'
 
 const WAIT_SECONDS = 600
 
@@ -44,33 +44,36 @@ function startEngines(lost: readonly HostName[]): Play {
     const { ucp } = topology
     const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
       { ...askSwarm(host), is: { state: 'active', quorum: true } },
-      ...(ucp && 'ucp-controller' in containers ? [ucpHealthyCheck(ucp, host)] : []),
+      ...(ucp && 'ucp-controller' in containers ? [buildUcpHealthyCheck(ucp, host)] : []),
     ])
     const [first] = managers
     if (!first || !canElectLeader(fullTopology, lost)) return starts
     const needs = starts.map(({ id }) => id)
-    return [...starts, waitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs)]
+    return [
+      ...starts,
+      buildWaitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs),
+    ]
   }
 }
 
 /** Starts every complete replica, even if the playbook no longer lists it, because the quorum may need it. */
-function startReplicas(lost: readonly HostName[]): Play {
+function startReplicas(lostHosts: readonly HostName[]): Play {
   return ({ topology: fullTopology, facts, after }) => {
-    const wanted = asDtrTopology(withoutLostHosts(fullTopology, lost))
-    if (!wanted || !canElectLeader(fullTopology, lost)) return []
-    const found = findReplicas(wanted.topology, facts).filter(replica => replica.complete)
+    const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
+    if (!dtrTopology || !canElectLeader(fullTopology, lostHosts)) return []
+    const found = findInstalledReplicas(dtrTopology.topology, facts).filter(replica => replica.complete)
     const starts = found
       .filter(replica => !replica.running)
-      .map(replica => startContainersStep(replica, after))
+      .map(replica => buildStartContainersStep(replica, after))
     const planned = found.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
-      const replica = wanted.dtr.replicas.find(replica => replica.id === id && replica.host === host)
+      const replica = dtrTopology.dtr.replicas.find(replica => replica.id === id && replica.host === host)
       return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
     })
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(found.map(({ id }) => [id, { fresh: true, present: true }]))
     // Listing the members needs a login, which may depend on a manager that stays down.
-    const woken = findEnginesToStart(wanted.topology, facts)
+    const woken = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
       woken.some(engine => engine.host === host && engine.manager)
@@ -79,23 +82,23 @@ function startReplicas(lost: readonly HostName[]): Play {
       findStoppedSwarmHosts(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
     const goal: readonly Check[] = [
       ...planned.map(replica => ({ ...askPing(replica), is: { database: true } })),
-      ...(mayLackLogin ? [] : [{ ...askCluster(wanted, first), is: { members } }]),
+      ...(mayLackLogin ? [] : [{ ...askCluster(dtrTopology, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
     return [
       ...starts,
-      waitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
+      buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
     ]
   }
 }
 
 /** True if a majority of the managers is not lost. */
-function canElectLeader(topology: Topology, lost: readonly HostName[]): boolean {
+function canElectLeader(topology: Topology, lostHosts: readonly HostName[]): boolean {
   const managers = getClusterSpec(topology)?.managers ?? []
-  return managers.filter(host => !lost.includes(host)).length > managers.length / 2
+  return managers.filter(host => !lostHosts.includes(host)).length > managers.length / 2
 }
 
-function waitStep(
+function buildWaitStep(
   { kind }: Pick<Step, 'kind'>,
   host: HostName,
   description: string,
@@ -120,9 +123,11 @@ function waitStep(
 /** True if DTR is down and starting its stopped replicas may bring it back. */
 function hasStoppedRegistry(context: RecoveryContext): boolean {
   const verdict = assessRegistry(context)?.diagnosis.verdict
-  const found = findReplicas(context.topology, context.facts).filter(replica => replica.complete)
-  if (found.every(replica => replica.running)) return false
-  const isMajority = found.length > (context.topology.dtr?.replicas.length ?? 0) / 2
+  const completeReplicas = findInstalledReplicas(context.topology, context.facts).filter(
+    replica => replica.complete,
+  )
+  if (completeReplicas.every(replica => replica.running)) return false
+  const isMajority = completeReplicas.length > (context.topology.dtr?.replicas.length ?? 0) / 2
   return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
 }
 
@@ -141,23 +146,23 @@ export const powerCut: Recipe = {
   applies: context =>
     findEnginesToStart(context.topology, context.facts).length > 0 || hasStoppedRegistry(context)
       ? []
-      : [recipeMismatch('power-cut', 'no stopped engine or replica keeps the cluster from working')],
-  products: lost =>
+      : [reportRecipeMismatch('power-cut', 'no stopped engine or replica keeps the cluster from working')],
+  products: lostHosts =>
     buildRecoveryProducts(
       [
-        ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lost).map(part => ({
+        ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
           ...part,
           // Skip the product checks: a start changes no membership, and the checks need a running cluster.
           ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
-          ...(part.of === 'docker' && { play: startEngines(lost) }),
+          ...(part.of === 'docker' && { play: startEngines(lostHosts) }),
         })),
         {
           of: 'dtr',
-          play: startReplicas(lost),
-          asks: topology => dtrQueries(withoutLostHosts(topology, lost)),
+          play: startReplicas(lostHosts),
+          asks: topology => listDtrQueries(withoutLostHosts(topology, lostHosts)),
         },
       ],
       powerCut.applies,
-      lost,
+      lostHosts,
     ),
 }

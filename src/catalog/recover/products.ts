@@ -10,10 +10,11 @@ import { recoverPages } from './pages.ts'
 import type { Recipe } from './recipe.ts'
 
 /** Removes Docker Engine version checks from a step. A recovery never upgrades, so they might never pass. */
-function ignoreEngineVersion(step: Step): Step {
+function removeEngineVersionChecks(step: Step): Step {
   if (step.kind === 'docker.install') return step
-  const drop = (name: string, value: unknown): unknown => (name === 'asWanted' ? undefined : value)
-  return JSON.parse(JSON.stringify(step), drop) as Step
+  const omitVersionMatch = (name: string, value: unknown): unknown =>
+    name === 'asWanted' ? undefined : value
+  return JSON.parse(JSON.stringify(step), omitVersionMatch) as Step
 }
 
 /** One product's role in a recovery recipe. */
@@ -40,7 +41,7 @@ export function buildRecoveryProducts(
       ...disableProduct(product),
       wanted: () => true,
       asks: part.asks ?? (() => []),
-      plays: { converge: context => part.play(context).map(ignoreEngineVersion) },
+      plays: { converge: context => part.play(context).map(removeEngineVersionChecks) },
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),

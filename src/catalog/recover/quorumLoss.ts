@@ -8,22 +8,22 @@ import { askContainers } from '../docker/facts.ts'
 import type { Play } from '../product.ts'
 import {
   type SurvivingManager,
-  rejoinManagerStep,
-  removeLostManagersStep,
-  waitForWorkersStep,
-  forceNewClusterStep,
+  buildRejoinManagerStep,
+  buildRemoveLostManagersStep,
+  buildWaitForWorkersStep,
+  buildForceNewClusterStep,
 } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
-import { databasesRunningCheck } from '../ucp/cluster.ts'
+import { buildDatabasesRunningCheck } from '../ucp/cluster.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import {
-  repairAuthStoreStep,
+  buildRepairAuthStoreStep,
   type DatabaseRepairContext,
-  rebuildEtcdStep,
+  buildRebuildEtcdStep,
 } from '../ucp/plays/repairDatabases.ts'
-import { loginRecoveryPart } from './loginLoss.ts'
+import { buildLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
@@ -33,8 +33,8 @@ import {
   isEngineDown,
   managersHealthState,
   formatHostList,
-  recipeMismatch,
-  checkSwarmSection,
+  reportRecipeMismatch,
+  checkRecipeMatchesSection,
   findSurvivingManagers,
 } from './verdicts.ts'
 
@@ -65,13 +65,13 @@ function chooseSurvivingManager(context: RecoveryContext): HostName | undefined 
   return (
     findSoleActiveManager(context) ??
     survivingManagers.find(host => getSwarmField(context.facts, host, 'quorum') === true) ??
-    survivingManagers.find(host => checkHolds(databasesRunningCheck(host), context.facts)) ??
+    survivingManagers.find(host => checkHolds(buildDatabasesRunningCheck(host), context.facts)) ??
     survivingManagers[0]
   )
 }
 
 /** Returns the surviving manager and the topology without lost hosts; undefined if no manager survives. */
-function findSurvivorContext(
+function pickSurvivorToRebuildFrom(
   topology: Topology,
   facts: Facts,
   lost: readonly HostName[],
@@ -86,7 +86,10 @@ function findSurvivorContext(
 }
 
 /** Describes UCP's databases on the surviving manager; undefined for a swarm without UCP. */
-function describeUcpDatabases(survivor: SurvivingManager, facts: Facts): DatabaseRepairContext | undefined {
+function buildDatabaseRepairContext(
+  survivor: SurvivingManager,
+  facts: Facts,
+): DatabaseRepairContext | undefined {
   const { ucp } = survivor.topology
   if (!ucp) return undefined
   const node = lookUpAnswer(askUcpNode(survivor.host), facts)
@@ -95,9 +98,9 @@ function describeUcpDatabases(survivor: SurvivingManager, facts: Facts): Databas
 }
 
 /** Plans a new cluster on the surviving manager, removes the lost managers and rejoins the others one at a time. */
-export function planNewManagerCluster(lost: readonly HostName[]): Play {
+export function planNewManagerCluster(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const survivor = findSurvivorContext(topology, facts, lost)
+    const survivor = pickSurvivorToRebuildFrom(topology, facts, lostHosts)
     const spec = survivor && getClusterSpec(survivor.topology)
     if (!survivor || !spec) return []
     const { host } = survivor
@@ -112,29 +115,29 @@ export function planNewManagerCluster(lost: readonly HostName[]): Play {
     const others = spec.managers
       .filter(manager => manager !== host)
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
-    steps.push(forceNewClusterStep(survivor, needs()))
-    const databases = describeUcpDatabases(survivor, facts)
+    steps.push(buildForceNewClusterStep(survivor, needs()))
+    const databases = buildDatabaseRepairContext(survivor, facts)
     if (databases) {
-      steps.push(rebuildEtcdStep(databases, needs()))
-      steps.push(repairAuthStoreStep(databases, needs()))
+      steps.push(buildRebuildEtcdStep(databases, needs()))
+      steps.push(buildRepairAuthStoreStep(databases, needs()))
     }
-    const gone = getClusterSpec(topology)?.managers.filter(manager => lost.includes(manager)) ?? []
-    if (gone.length > 0) steps.push(removeLostManagersStep(survivor, gone, needs()))
+    const gone = getClusterSpec(topology)?.managers.filter(manager => lostHosts.includes(manager)) ?? []
+    if (gone.length > 0) steps.push(buildRemoveLostManagersStep(survivor, gone, needs()))
     const workers = spec.workers.filter(isInSwarm)
-    if (workers.length > 0) steps.push(waitForWorkersStep(survivor, workers, needs()))
-    for (const replica of others) steps.push(rejoinManagerStep(survivor, replica, needs()))
+    if (workers.length > 0) steps.push(buildWaitForWorkersStep(survivor, workers, needs()))
+    for (const replica of others) steps.push(buildRejoinManagerStep(survivor, replica, needs()))
     return steps
   }
 }
 
 /** Returns each product's role in a quorum recovery. Docker is installed on bare hosts but not started early. */
-export function quorumRecoveryParts(
-  lost: readonly HostName[],
+export function buildQuorumRecoveryParts(
+  lostHosts: readonly HostName[],
   section: Section = 'ucp',
 ): readonly RecipePart[] {
-  return reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lost).map(part =>
+  return reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts).map(part =>
     part.of === section
-      ? { ...part, play: planNewManagerCluster(lost), findings: () => [] }
+      ? { ...part, play: planNewManagerCluster(lostHosts), findings: () => [] }
       : // Drop findings about the missing leader, which is what this recipe repairs.
         { ...part, findings: part.of === 'os' ? (part.findings ?? (() => [])) : () => [] },
   )
@@ -154,12 +157,12 @@ export function checkNewClusterPreconditions(
   const allManagers = getClusterSpec(topology)?.managers ?? []
   const path = [getClusterSectionName(topology), 'managers']
   const state = managersHealthState(context)
-  if (allManagers.length === 0) return [recipeMismatch(recipe, 'the playbook has no managers', ['ucp'])]
+  if (allManagers.length === 0) return [reportRecipeMismatch(recipe, 'the playbook has no managers', ['ucp'])]
   const isResuming = findSoleActiveManager(context) !== undefined
   // A visible leader rules out this recovery, even if the node list is unavailable.
   if (!isResuming && allManagers.some(host => getSwarmField(context.facts, host, 'quorum') === true))
-    return [recipeMismatch(recipe, 'a manager sees a leader', path)]
-  if (state === 'absent') return [recipeMismatch(recipe, 'no host says that it is in a swarm', path)]
+    return [reportRecipeMismatch(recipe, 'a manager sees a leader', path)]
+  if (state === 'absent') return [reportRecipeMismatch(recipe, 'no host says that it is in a swarm', path)]
   // Refuse to reset locked or failed managers unless they are declared lost: they may have the newest Raft log.
   const halted = checkSwarmOutages(topology, context.facts).filter(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
@@ -234,11 +237,15 @@ export const quorumLoss: Recipe = {
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
   applies: context => {
-    const mismatch = checkSwarmSection(context, 'ucp', 'ucp-quorum-loss')
+    const mismatch = checkRecipeMatchesSection(context, 'ucp', 'ucp-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
   },
-  products: lost =>
-    buildRecoveryProducts([...quorumRecoveryParts(lost), loginRecoveryPart(lost)], quorumLoss.applies, lost),
+  products: lostHosts =>
+    buildRecoveryProducts(
+      [...buildQuorumRecoveryParts(lostHosts), buildLoginRecoveryPart(lostHosts)],
+      quorumLoss.applies,
+      lostHosts,
+    ),
 }
 
 /** Recovers a swarm without UCP whose managers have lost their quorum. */
@@ -256,8 +263,9 @@ export const swarmQuorumLoss: Recipe = {
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
   applies: context => {
-    const mismatch = checkSwarmSection(context, 'swarm', 'swarm-quorum-loss')
+    const mismatch = checkRecipeMatchesSection(context, 'swarm', 'swarm-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'swarm-quorum-loss')
   },
-  products: lost => buildRecoveryProducts(quorumRecoveryParts(lost, 'swarm'), swarmQuorumLoss.applies, lost),
+  products: lostHosts =>
+    buildRecoveryProducts(buildQuorumRecoveryParts(lostHosts, 'swarm'), swarmQuorumLoss.applies, lostHosts),
 }

@@ -55,5 +55,5 @@ export interface Recipe {
   /** Returns findings against using this recipe; an empty list if the recipe matches the facts. */
   readonly applies: (context: RecoveryContext) => readonly Finding[]
   /** Returns all products, with their plays replaced by the recovery's. Uninvolved products only provide facts. */
-  readonly products: (lost: readonly HostName[]) => readonly Product[]
+  readonly products: (lostHosts: readonly HostName[]) => readonly Product[]
 }

@@ -12,7 +12,7 @@ import {
   checkJoinDuringUpgrade,
   findLostNodes,
   formatHostList,
-  recipeMismatch,
+  reportRecipeMismatch,
   assessRegistry,
 } from './verdicts.ts'
 
@@ -22,11 +22,13 @@ const SOURCE =
 /** Marks failed replicas as absent, so that the plan removes them and joins them again. */
 function markFailedReplicasAbsent(topology: Topology, facts: Facts): Topology {
   const assessment = assessRegistry({ topology, facts, lost: [] })
-  const wanted = asDtrTopology(topology)
-  if (!assessment || !wanted || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict)) return topology
+  const dtrTopology = asDtrTopology(topology)
+  if (!assessment || !dtrTopology || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict))
+    return topology
   const failedIds = assessment.census.members
     .filter(
-      member => member.state === 'failed' && wanted.dtr.replicas.some(replica => replica.id === member.id),
+      member =>
+        member.state === 'failed' && dtrTopology.dtr.replicas.some(replica => replica.id === member.id),
     )
     .map(({ id }) => id)
   const { nodes, replicas } = topology.absent ?? { nodes: [], replicas: [] }
@@ -34,7 +36,7 @@ function markFailedReplicasAbsent(topology: Topology, facts: Facts): Topology {
 }
 
 /** Reports replica hosts that are inactive in the swarm. Their replicas could be removed but not rejoined. */
-function checkHaltedReplicaHosts({ topology, facts }: RecoveryContext): readonly Finding[] {
+function reportSwarmOutagesOnReplicaHosts({ topology, facts }: RecoveryContext): readonly Finding[] {
   return checkSwarmOutages(topology, facts).filter(({ host }) =>
     topology.dtr?.replicas.some(replica => replica.host === host),
   )
@@ -54,27 +56,28 @@ export const replicaLoss: Recipe = {
   source: SOURCE,
   applies: context => {
     const assessment = assessRegistry(context)
-    if (!assessment) return [recipeMismatch('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
+    if (!assessment)
+      return [reportRecipeMismatch('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
     const { verdict } = assessment.diagnosis
     const gone = findLostNodes(context, context.topology.dtr?.replicas.map(({ host }) => host) ?? [])
     const cutOff = findReplicasWithoutStorage(context.topology, context.facts).map(({ host }) => host)
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
-        : [recipeMismatch('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
+        : [reportRecipeMismatch('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
       ...(gone.length > 0
         ? [
-            recipeMismatch(
+            reportRecipeMismatch(
               'dtr-replica-loss',
               `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`,
               ['dtr'],
             ),
           ]
         : []),
-      ...checkHaltedReplicaHosts(context),
+      ...reportSwarmOutagesOnReplicaHosts(context),
       ...(cutOff.length > 0
         ? [
-            recipeMismatch(
+            reportRecipeMismatch(
               'dtr-replica-loss',
               `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`,
               ['storage'],
@@ -84,15 +87,15 @@ export const replicaLoss: Recipe = {
       ...checkJoinDuringUpgrade(context),
     ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       reuseApplySteps(
         { docker: ['docker.start'], dtr: registryMembershipKinds },
-        lost,
+        lostHosts,
         markFailedReplicasAbsent,
       ),
       replicaLoss.applies,
-      lost,
+      lostHosts,
     ),
 }
 
@@ -111,23 +114,23 @@ export const nodeLoss: Recipe = {
   applies: context => {
     const { topology } = context
     const assessment = assessRegistry(context)
-    if (!assessment) return [recipeMismatch('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
+    if (!assessment) return [reportRecipeMismatch('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
     const { verdict } = assessment.diagnosis
     const hosts = findLostNodes(context, topology.dtr?.replicas.map(({ host }) => host) ?? [])
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
-        ? [recipeMismatch('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
+        ? [reportRecipeMismatch('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
         : []),
       ...(hosts.length === 0
-        ? [recipeMismatch('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
+        ? [reportRecipeMismatch('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
         : []),
-      ...checkHaltedReplicaHosts(context).filter(
+      ...reportSwarmOutagesOnReplicaHosts(context).filter(
         ({ host }) => host === undefined || !context.lost.includes(host),
       ),
       ...checkJoinDuringUpgrade(context),
     ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       reuseApplySteps(
         {
@@ -136,9 +139,9 @@ export const nodeLoss: Recipe = {
           storage: ['storage.client'],
           dtr: registryMembershipKinds,
         },
-        lost,
+        lostHosts,
       ),
       nodeLoss.applies,
-      lost,
+      lostHosts,
     ),
 }

@@ -3,19 +3,19 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { Play } from '../product.ts'
 import { convergeDtr } from '../dtr/plays/converge.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
-import { registryRepairPart, planRegistryRepair, checkRepairPreconditions } from './majorityLoss.ts'
+import { buildRegistryRepairPart, planRegistryRepair, checkRepairPreconditions } from './majorityLoss.ts'
 import { registryMembershipKinds } from './applySteps.ts'
 import { withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
 import {
   needsNewManagerCluster,
-  quorumRecoveryParts,
+  buildQuorumRecoveryParts,
   planNewManagerCluster,
   checkNewClusterPreconditions,
 } from './quorumLoss.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { buildRecoveryProducts } from './products.ts'
-import { recipeMismatch, assessRegistry } from './verdicts.ts'
+import { reportRecipeMismatch, assessRegistry } from './verdicts.ts'
 
 /** True if the registry cannot list its members or has too few healthy ones. */
 function isRegistryLost(context: RecoveryContext): boolean {
@@ -24,9 +24,9 @@ function isRegistryLost(context: RecoveryContext): boolean {
 }
 
 /** Removes the lost hosts, but keeps lost workers in the swarm, because workers reconnect by themselves. */
-function removeLostHostsKeepingWorkers(topology: Topology, lost: readonly HostName[]): Topology {
-  const remainingTopology = withoutLostHosts(topology, lost)
-  const lostManagerHosts = topology.ucp?.managers.filter(host => lost.includes(host)) ?? []
+function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly HostName[]): Topology {
+  const remainingTopology = withoutLostHosts(topology, lostHosts)
+  const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
   const { absent } = remainingTopology
   return absent === undefined
     ? remainingTopology
@@ -86,7 +86,7 @@ export const siteLoss: Recipe = {
       lost.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
     if (!both)
       return [
-        recipeMismatch(
+        reportRecipeMismatch(
           'dc-loss',
           lost.length === 0
             ? 'no site was named with --without'
@@ -100,15 +100,15 @@ export const siteLoss: Recipe = {
       ...(lostRegistry ? checkRepairPreconditions(context, 'dc-loss') : []),
     ].filter((candidate, i, all) => all.findIndex(({ message }) => message === candidate.message) === i)
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       [
-        ...quorumRecoveryParts(lost).map(part =>
-          part.of === 'ucp' ? { ...part, play: planManagerRecovery(lost) } : part,
+        ...buildQuorumRecoveryParts(lostHosts).map(part =>
+          part.of === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
         ),
-        { ...registryRepairPart(lost), play: planRegistryRecovery(lost) },
+        { ...buildRegistryRepairPart(lostHosts), play: planRegistryRecovery(lostHosts) },
       ],
       siteLoss.applies,
-      lost,
+      lostHosts,
     ),
 }

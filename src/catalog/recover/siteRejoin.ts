@@ -2,20 +2,20 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
-import { stopEngineOp } from '../docker/forceNewCluster.ts'
-import { joinReplicaStep } from '../dtr/plays/join.ts'
+import { buildStopEngineOp } from '../docker/forceNewCluster.ts'
+import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
-import { startReplicaStep } from '../dtr/plays/start.ts'
-import { verifyClusterStep } from '../dtr/plays/verify.ts'
+import { buildStartReplicaStep } from '../dtr/plays/start.ts'
+import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import type { Context, Play } from '../product.ts'
 import { convergeSwarm } from '../swarm/plays/converge.ts'
-import { leaveStaleSwarmOp, rejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
+import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
-import { registryRepairPart } from './majorityLoss.ts'
+import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
@@ -25,7 +25,7 @@ import {
   checkJoinDuringUpgrade,
   managersHealthState,
   formatHostList,
-  recipeMismatch,
+  reportRecipeMismatch,
   assessRegistry,
 } from './verdicts.ts'
 
@@ -44,7 +44,7 @@ export function findRemovedManagers({ topology, facts, lost }: RecoveryContext):
 }
 
 /** True if the host's swarm configuration lists a manager of this playbook. */
-function knowsPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
+function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
   const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
     manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
   )
@@ -63,14 +63,14 @@ function findRemovedWorkers({ topology, facts, lost }: RecoveryContext): readonl
       getSwarmOutage(facts, host) === undefined &&
       // A host that never joined was not removed either; `apply` joins it.
       !hasStuckJoin(facts, host) &&
-      knowsPlaybookManager(topology, host, facts),
+      isConnectedToPlaybookManager(topology, host, facts),
   )
 }
 
 /** Returns the hosts of playbook replicas that are missing from DTR's member list. */
 function findNonMemberReplicaHosts(context: RecoveryContext): readonly HostName[] {
   const assessment = assessRegistry(context)
-  if (assessment?.census.database !== 'told') return []
+  if (assessment?.census.database !== 'listed') return []
   return (context.topology.dtr?.replicas ?? [])
     .filter(
       ({ id, host }) =>
@@ -92,13 +92,13 @@ function planNodeRejoin(lost: readonly HostName[]): Play {
     const through = pickPrimaryManager(spec, facts)
     const steps: Step[] = []
     removed.forEach((host, i) => {
-      const step = rejoinManagerStep(
+      const step = buildRejoinManagerStep(
         { topology, host: through },
         host,
         i === 0 ? after : [steps.at(-1)?.id ?? ''],
       )
       // Stop the other removed managers before the first one rejoins, in case they were started automatically.
-      const off = i === 0 ? removed.slice(1).map(stopEngineOp) : []
+      const off = i === 0 ? removed.slice(1).map(buildStopEngineOp) : []
       steps.push({ ...step, run: [...off, ...step.run] })
     })
     const last = steps.at(-1)
@@ -116,7 +116,7 @@ function planNodeRejoin(lost: readonly HostName[]): Play {
     // A removed worker must leave its old swarm before it can join again.
     const listed = listSwarmNodes(spec, facts).map(node => node.hostname)
     const cleared = (step: Step): Step => {
-      const wasOurs = knowsPlaybookManager(topology, step.host, facts)
+      const wasOurs = isConnectedToPlaybookManager(topology, step.host, facts)
       // Never take a worker away from an unrelated swarm.
       const atWork: Check = { fact: 'docker.swarm', host: step.host, is: { worker: false } }
       const others = step.requires.filter(({ fact, host }) => fact !== atWork.fact || host !== step.host)
@@ -124,7 +124,7 @@ function planNodeRejoin(lost: readonly HostName[]): Play {
         ...step,
         title: `Remove the old swarm from ${step.host}, and join it again`,
         requires: wasOurs ? others : [...others, atWork],
-        run: [leaveStaleSwarmOp(topology), ...step.run],
+        run: [buildLeaveStaleSwarmOp(topology), ...step.run],
       }
     }
     return [...steps, ...others.map(step => (listed.includes(step.host) ? step : cleared(step)))]
@@ -132,27 +132,27 @@ function planNodeRejoin(lost: readonly HostName[]): Play {
 }
 
 /** Starts stopped members. Replicas that are no longer members are wiped and joined again. */
-function planReplicaRejoin(lost: readonly HostName[]): Play {
+function planReplicaRejoin(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const wanted = asDtrTopology(withoutLostHosts(topology, lost))
-    if (!wanted) return []
-    const context = createDtrContext(wanted, facts)
-    const { census } = context.intent
+    const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+    if (!dtrTopology) return []
+    const context = createDtrContext(dtrTopology, facts)
+    const { membership } = context.changes
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
-    for (const replica of wanted.dtr.replicas) {
+    for (const replica of dtrTopology.dtr.replicas) {
       if (replica === context.donor) continue
-      const known = census.members.some(member => member.id === replica.id)
+      const known = membership.members.some(member => member.id === replica.id)
       steps.push(
         known
-          ? startReplicaStep(context, replica, needs())
-          : joinReplicaStep(context, replica, needs(), false, true),
+          ? buildStartReplicaStep(context, replica, needs())
+          : buildJoinReplicaStep(context, replica, needs(), false, true),
       )
     }
-    return [...steps, verifyClusterStep(context, needs())]
+    return [...steps, buildVerifyClusterStep(context, needs())]
   }
 }
 
@@ -174,7 +174,7 @@ export const siteRejoin: Recipe = {
     const state = managersHealthState(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
-        recipeMismatch('site-rejoin', 'the swarm has no leader, so no host can rejoin it', [
+        reportRecipeMismatch('site-rejoin', 'the swarm has no leader, so no host can rejoin it', [
           'ucp',
           'managers',
         ]),
@@ -182,7 +182,9 @@ export const siteRejoin: Recipe = {
     const removed = findRemovedManagers(context)
     const strangers = findNonMemberReplicaHosts(context)
     if (removed.length === 0 && strangers.length === 0 && findRemovedWorkers(context).length === 0)
-      return [recipeMismatch('site-rejoin', 'no reachable host was removed from the swarm or the registry')]
+      return [
+        reportRecipeMismatch('site-rejoin', 'no reachable host was removed from the swarm or the registry'),
+      ]
     // Two running old managers may form a quorum of the old cluster, so warn the operator.
     const up = removed.filter(host => getSwarmField(context.facts, host, 'manager') === true)
     return [
@@ -223,7 +225,7 @@ export const siteRejoin: Recipe = {
                 }
               : part,
         ),
-        { ...registryRepairPart(lost), play: planReplicaRejoin(lost) },
+        { ...buildRegistryRepairPart(lost), play: planReplicaRejoin(lost) },
       ],
       siteRejoin.applies,
       lost,

@@ -25,67 +25,84 @@ export interface FoundReplica {
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   const spec = getClusterSpec(topology)
   // A manager that left the playbook stays off, because it could form a second quorum with another old manager.
-  const sleepers = findStoppedSwarmHosts(topology, facts).filter(
+  const stoppedHosts = findStoppedSwarmHosts(topology, facts).filter(
     engine =>
-      topology.docker.hosts.includes(engine.host) || (!engine.manager && findReplicasOn(engine).length > 0),
+      topology.docker.hosts.includes(engine.host) ||
+      (!engine.manager && findReplicasOnStoppedHost(engine).length > 0),
   )
-  if (!spec || sleepers.length === 0) return []
+  if (!spec || stoppedHosts.length === 0) return []
   if (findManagersWithQuorum(spec.managers, facts).length === 0)
-    return sleepers.some(engine => engine.manager || !engine.readable) ? sleepers : []
-  const wanted = asDtrTopology(topology)
-  const database = wanted && observeMembership(wanted, facts).database
-  const nodes = listSwarmNodes(spec, facts).map(node => node.hostname)
-  const listed = sleepers.filter(({ host }) => nodes.includes(host))
-  const mayHoldReplica = listed.some(engine => !engine.readable || findReplicasOn(engine).length > 0)
-  return database !== undefined && database !== 'told' && mayHoldReplica ? listed : []
+    return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
+  const dtrTopology = asDtrTopology(topology)
+  const databaseState = dtrTopology && observeMembership(dtrTopology, facts).database
+  const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
+  const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
+  const mayHoldReplica = stoppedSwarmHosts.some(
+    engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0,
+  )
+  return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
 }
 
 /** Lists all replicas on reachable hosts, including those on the disks of stopped Docker Engines. */
-export function findReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return []
-  const awake = observeMembership(wanted, facts)
-    .carried.filter(replica => replica.containers > 0)
+export function findInstalledReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const replicasOnRunningHosts = observeMembership(dtrTopology, facts)
+    .installed.filter(replica => replica.containers > 0)
     .map(replica => ({ ...replica, complete: replica.half !== true }))
-  return [...awake, ...findEnginesToStart(topology, facts).flatMap(findReplicasOn)]
+  return [
+    ...replicasOnRunningHosts,
+    ...findEnginesToStart(topology, facts).flatMap(findReplicasOnStoppedHost),
+  ]
 }
 
-function findReplicasOn({ host, containers }: StoppedEngineHost): readonly FoundReplica[] {
-  const ids = new Set(
+function findReplicasOnStoppedHost({ host, containers }: StoppedEngineHost): readonly FoundReplica[] {
+  const replicaIds = new Set(
     Object.keys(containers).flatMap(name => /^dtr-.*-([0-9a-f]{12})$/.exec(name)?.[1] ?? []),
   )
-  return [...ids].map(id => {
-    const front = containers[`dtr-nginx-${id}`] ?? { version: '' }
-    const complete = requiredComponents(front.version).every(name => `dtr-${name}-${id}` in containers)
-    return { ...front, id, host, running: false, complete }
+  return [...replicaIds].map(id => {
+    const nginxContainer = containers[`dtr-nginx-${id}`] ?? { version: '' }
+    const complete = requiredComponents(nginxContainer.version).every(
+      name => `dtr-${name}-${id}` in containers,
+    )
+    return { ...nginxContainer, id, host, running: false, complete }
   })
 }
 
 /** Reports stopped Docker Engines: a warning if their disks match the playbook, otherwise an error. */
 export function checkStoppedEngines(topology: Topology, facts: Facts): readonly Finding[] {
-  const sleepers = findEnginesToStart(topology, facts)
-  if (sleepers.length === 0) return []
-  const [difference] = [...compareNodes(topology, facts, sleepers), ...compareReplicas(topology, facts)]
-  const off = `Docker Engine is off on ${sleepers.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
+  const stoppedHosts = findEnginesToStart(topology, facts)
+  if (stoppedHosts.length === 0) return []
+  const [playbookMismatch] = [
+    ...compareNodes(topology, facts, stoppedHosts),
+    ...compareReplicas(topology, facts),
+  ]
+  const stoppedMessage = `Docker Engine is off on ${stoppedHosts.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
   const help =
     '`runbook apply FILE` first starts the stopped services, then plans again; `runbook recover power-cut FILE` only starts them'
   return [
-    difference === undefined
-      ? { code: 'RB1102', severity: 'warning', path: ['docker'], message: off, help }
-      : { code: 'RB1101', severity: 'error', path: ['docker'], message: `${off}, and ${difference}`, help },
+    playbookMismatch === undefined
+      ? { code: 'RB1102', severity: 'warning', path: ['docker'], message: stoppedMessage, help }
+      : {
+          code: 'RB1101',
+          severity: 'error',
+          path: ['docker'],
+          message: `${stoppedMessage}, and ${playbookMismatch}`,
+          help,
+        },
   ]
 }
 
 function compareNodes(
   topology: Topology,
   facts: Facts,
-  sleepers: readonly StoppedEngineHost[],
+  stoppedHosts: readonly StoppedEngineHost[],
 ): readonly string[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { ucp, prune, absent } = topology
   const describe = (host: HostName): string | undefined => {
     const engine = lookUpAnswer(askEngine(topology, host), facts)
-    const sleeper = sleepers.find(engine => engine.host === host)
+    const sleeper = stoppedHosts.find(engine => engine.host === host)
     if (engine === undefined) return undefined
     if (!sleeper) {
       const isOutside = engine?.running !== true || getSwarmField(facts, host, 'state') === 'inactive'
@@ -106,7 +123,7 @@ function compareNodes(
 function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
   const { dtr } = topology
   if (!dtr) return []
-  const found = findReplicas(topology, facts)
+  const found = findInstalledReplicas(topology, facts)
   const others = found.flatMap(({ id, host, version, httpsPort, complete }) => {
     const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
     if (!planned) return [`${host} has replica ${id}, which the playbook does not name`]

@@ -2,21 +2,21 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
-import { restartReplicaStep } from '../dtr/plays/restart.ts'
-import { verifyClusterStep } from '../dtr/plays/verify.ts'
+import { buildRestartReplicaStep } from '../dtr/plays/restart.ts'
+import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
 import { askPing, askReplica, asDtrTopology } from '../dtr/questions.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import type { Play } from '../product.ts'
 import { storageStatus } from '../storage/status.ts'
-import { registryRepairPart } from './majorityLoss.ts'
+import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
 import { buildRecoveryProducts } from './products.ts'
-import { formatHostList, recipeMismatch } from './verdicts.ts'
+import { formatHostList, reportRecipeMismatch } from './verdicts.ts'
 
 /** Returns the replica hosts that cannot access the storage. New hosts are skipped: they have no client yet. */
-function findHostsDeniedStorage(topology: Topology, facts: Facts): readonly HostName[] {
+function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
   return storageStatus(topology, facts).flatMap(({ state, host }) =>
     state === 'degraded' && host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== null
       ? [host]
@@ -25,20 +25,20 @@ function findHostsDeniedStorage(topology: Topology, facts: Facts): readonly Host
 }
 
 /** Restarts unhealthy replicas one at a time, then verifies the cluster. */
-function planUnhealthyRestarts(lost: readonly HostName[]): Play {
+function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const wanted = asDtrTopology(withoutLostHosts(topology, lost))
-    if (!wanted) return []
-    const context = createDtrContext(wanted, facts)
+    const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+    if (!dtrTopology) return []
+    const context = createDtrContext(dtrTopology, facts)
     const steps: Step[] = []
-    const needs = () => {
+    const getPreviousStepIds = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
-    for (const replica of wanted.dtr.replicas)
+    for (const replica of dtrTopology.dtr.replicas)
       if (lookUpAnswer(askPing(replica), facts)?.code !== 200)
-        steps.push(restartReplicaStep(replica, needs()))
-    return [...steps, verifyClusterStep(context, needs())]
+        steps.push(buildRestartReplicaStep(replica, getPreviousStepIds()))
+    return [...steps, buildVerifyClusterStep(context, getPreviousStepIds())]
   }
 }
 
@@ -61,7 +61,7 @@ export const storageLoss: Recipe = {
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!asDtrTopology(remainingTopology))
       return [
-        recipeMismatch(
+        reportRecipeMismatch(
           'storage-loss',
           topology.registry
             ? 'for the open registry that is registry-storage-loss'
@@ -70,31 +70,33 @@ export const storageLoss: Recipe = {
         ),
       ]
     if (remainingTopology.storage.kind === 'local')
-      return [recipeMismatch('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])]
+      return [
+        reportRecipeMismatch('storage-loss', 'the replicas use local disks, not shared storage', ['storage']),
+      ]
     const [cutOffReplicas, deniedHosts] = [
       findReplicasWithoutStorage(remainingTopology, facts),
-      findHostsDeniedStorage(remainingTopology, facts),
+      findReplicaHostsWithBrokenStorage(remainingTopology, facts),
     ]
     return cutOffReplicas.length > 0 || deniedHosts.length > 0
       ? []
       : [
-          recipeMismatch(
+          reportRecipeMismatch(
             'storage-loss',
             `${formatHostList(remainingTopology.dtr?.replicas.map(({ host }) => host) ?? [])} report no storage failure`,
             ['storage'],
           ),
         ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       [
         ...reuseApplySteps(
           { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
-          lost,
+          lostHosts,
         ),
-        { ...registryRepairPart(lost), play: planUnhealthyRestarts(lost) },
+        { ...buildRegistryRepairPart(lostHosts), play: planRestartsOfUnhealthyReplicas(lostHosts) },
       ],
       storageLoss.applies,
-      lost,
+      lostHosts,
     ),
 }

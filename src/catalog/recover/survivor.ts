@@ -1,7 +1,7 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { askLastWrite } from '../dtr/lossFacts.ts'
-import { askReplica, replicaRunState, type DtrTopology } from '../dtr/questions.ts'
+import { askReplica, getReplicaRunState, type DtrTopology } from '../dtr/questions.ts'
 
 /** A playbook replica whose host still has its database volume. */
 export interface Survivor {
@@ -12,24 +12,24 @@ export interface Survivor {
 }
 
 /** Ranks the replicas that a repair could keep: newest data first, then running ones, then playbook order. */
-export function rankSurvivors({ dtr }: DtrTopology, facts: Facts): readonly Survivor[] {
-  const found = dtr.replicas.flatMap((replica): readonly Survivor[] => {
-    const data = lookUpAnswer(askLastWrite(replica), facts)
+export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): readonly Survivor[] {
+  const survivors = dtr.replicas.flatMap((replica): readonly Survivor[] => {
+    const lastWrite = lookUpAnswer(askLastWrite(replica), facts)
     // Skip replicas that have no database volume.
-    if (!lookUpAnswer(askReplica(replica), facts)?.[replica.id] || data === null) return []
-    const running = replicaRunState(replica, facts) === 'running'
-    return [{ replica, writtenSeconds: data?.writtenSeconds, running }]
+    if (!lookUpAnswer(askReplica(replica), facts)?.[replica.id] || lastWrite === null) return []
+    const running = getReplicaRunState(replica, facts) === 'running'
+    return [{ replica, writtenSeconds: lastWrite?.writtenSeconds, running }]
   })
-  return [...found].sort(
+  return [...survivors].sort(
     (a, b) => (b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0) || Number(b.running) - Number(a.running),
   )
 }
 
 /** True if another survivor's data is as new as the best survivor's, or of unknown age. */
-export function isTie([first, ...others]: readonly Survivor[]): boolean {
-  const isKnown = ({ writtenSeconds }: Survivor): boolean => writtenSeconds !== undefined
+export function isNewestSurvivorAmbiguous([first, ...others]: readonly Survivor[]): boolean {
+  const hasWriteTime = ({ writtenSeconds }: Survivor): boolean => writtenSeconds !== undefined
   return (
     first !== undefined &&
-    others.some(replica => !isKnown(replica) || replica.writtenSeconds === first.writtenSeconds)
+    others.some(replica => !hasWriteTime(replica) || replica.writtenSeconds === first.writtenSeconds)
   )
 }

@@ -3,18 +3,18 @@ import { queryStoredImages } from '../backup/plays/openImages.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
-import { registryRepairPart } from './majorityLoss.ts'
+import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe } from './recipe.ts'
-import { rankSurvivors } from './survivor.ts'
+import { rankSurvivorsByLastWrite } from './survivor.ts'
 import { buildRecoveryProducts } from './products.ts'
 import {
   managersHealthState,
   formatHostList,
-  recipeMismatch,
-  checkSwarmSection,
+  reportRecipeMismatch,
+  checkRecipeMatchesSection,
   assessRegistry,
   findSurvivingManagers,
 } from './verdicts.ts'
@@ -41,38 +41,46 @@ export const registryTotalLoss: Recipe = {
   source: 'docker/docs ee/dtr/admin/disaster-recovery/restore-from-backup.md',
   restores: true,
   applies: context => {
-    const wanted = asDtrTopology(withoutLostHosts(context.topology, context.lost))
+    const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
     const assessment = assessRegistry(context)
-    if (!wanted || !assessment)
-      return [recipeMismatch('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
+    if (!dtrTopology || !assessment)
+      return [reportRecipeMismatch('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
     const state = managersHealthState(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
-        recipeMismatch('dtr-total-loss', 'the managers have no leader: the order is swarm, UCP, registry', [
-          'ucp',
-        ]),
+        reportRecipeMismatch(
+          'dtr-total-loss',
+          'the managers have no leader: the order is swarm, UCP, registry',
+          ['ucp'],
+        ),
       ]
-    const survivorHosts = rankSurvivors(wanted, context.facts).map(({ replica }) => replica.host)
+    const survivorHosts = rankSurvivorsByLastWrite(dtrTopology, context.facts).map(
+      ({ replica }) => replica.host,
+    )
     return survivorHosts.length === 0 &&
       assessment.diagnosis.verdict !== 'healthy' &&
       assessment.diagnosis.verdict !== 'degraded'
       ? []
       : [
-          recipeMismatch(
+          reportRecipeMismatch(
             'dtr-total-loss',
             `${formatHostList(survivorHosts)} hold the database of a replica`,
             ['dtr'],
           ),
         ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       [
-        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lost),
-        { ...registryRepairPart(lost), play: () => [], findings: backupRequiredFindings('dtr-total-loss') },
+        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+        {
+          ...buildRegistryRepairPart(lostHosts),
+          play: () => [],
+          findings: backupRequiredFindings('dtr-total-loss'),
+        },
       ],
       registryTotalLoss.applies,
-      lost,
+      lostHosts,
     ),
 }
 
@@ -92,28 +100,32 @@ export const openTotalLoss: Recipe = {
     const { name } = openTotalLoss
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!remainingTopology.registry)
-      return [recipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
+      return [reportRecipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
     const question = queryStoredImages(remainingTopology)
     // A bucket cannot be inspected from here, so the recipe is allowed for object stores.
     return question === undefined || lookUpAnswer(question, facts) === null
       ? []
-      : [recipeMismatch(name, `${question.host} sees images in the storage, or could not look`, ['storage'])]
+      : [
+          reportRecipeMismatch(name, `${question.host} sees images in the storage, or could not look`, [
+            'storage',
+          ]),
+        ]
   },
-  products: lost =>
+  products: lostHosts =>
     buildRecoveryProducts(
       [
         {
           of: 'backup',
           play: () => [],
           asks: topology => {
-            const question = queryStoredImages(withoutLostHosts(topology, lost))
+            const question = queryStoredImages(withoutLostHosts(topology, lostHosts))
             return question === undefined ? [] : [question]
           },
           findings: backupRequiredFindings('registry-total-loss'),
         },
       ],
       openTotalLoss.applies,
-      lost,
+      lostHosts,
     ),
 }
 
@@ -139,30 +151,30 @@ function totalLossRecipe(section: ReturnType<typeof getClusterSectionName>): Rec
     source: 'docker/docs ee/admin/restore/*',
     restores: true,
     applies: context => {
-      const mismatch = checkSwarmSection(context, section, name)
+      const mismatch = checkRecipeMatchesSection(context, section, name)
       if (mismatch.length > 0) return mismatch
       if (!getClusterSpec(context.topology))
-        return [recipeMismatch(name, 'the playbook has no managers', [section])]
+        return [reportRecipeMismatch(name, 'the playbook has no managers', [section])]
       const halted = checkSwarmOutages(context.topology, context.facts)
       if (halted.length > 0) return halted
       const standing = findSurvivingManagers(context)
       return standing.length === 0
         ? []
         : [
-            recipeMismatch(
+            reportRecipeMismatch(
               name,
               `${formatHostList(standing)} still ${standing.length === 1 ? 'is a manager' : 'are managers'}`,
               [section, 'managers'],
             ),
           ]
     },
-    products: lost =>
+    products: lostHosts =>
       buildRecoveryProducts(
-        reuseApplySteps({ os: [], docker: [], [section]: [] }, lost).map(part =>
+        reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
           part.of === section ? { ...part, findings: backupRequiredFindings(name) } : part,
         ),
         recipe.applies,
-        lost,
+        lostHosts,
       ),
   }
   return recipe

@@ -7,7 +7,7 @@ import { askEngine, getSwarmOutage, hasStuckJoin, getSwarmField } from '../docke
 import { assessSwarm } from '../docker/health.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { askReplica, asDtrTopology } from '../dtr/questions.ts'
-import { dtrFinding } from '../dtr/find.ts'
+import { createDtrFinding } from '../dtr/find.ts'
 import { diagnoseRegistry, type Diagnosis } from '../dtr/verdict.ts'
 import type { ProductHealth } from '../product.ts'
 import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -22,16 +22,16 @@ export function assessRegistry({ topology, facts }: RecoveryContext):
       readonly census: ReturnType<typeof observeMembership>
     }
   | undefined {
-  const wanted = asDtrTopology(topology)
-  if (!wanted) return undefined
-  const membership = observeMembership(wanted, facts)
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return undefined
+  const membership = observeMembership(dtrTopology, facts)
   return { census: membership, diagnosis: diagnoseRegistry(membership) }
 }
 
 /** Refuses joins during an interrupted upgrade. Only `runbook apply` can finish the upgrade. */
 export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Finding[] {
   const { census } = assessRegistry(context) ?? {}
-  if (census?.mixed !== true || census.database !== 'told') return []
+  if (census?.hasMixedVersions !== true || census.database !== 'listed') return []
   const stays = (id: string): boolean =>
     census.members.some(
       member => member.id === id && (member.state === 'healthy' || member.state === 'stopped'),
@@ -41,7 +41,7 @@ export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Findi
   )
   if (joining.length === 0) return []
   return [
-    dtrFinding(
+    createDtrFinding(
       'RB0894',
       ['dtr', 'replicas'],
       `an upgrade stopped half way, and ${formatHostList(joining.map(({ host }) => host))} would join before it has ended`,
@@ -68,9 +68,9 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
   }
   const { census } = assessRegistry(context) ?? {}
   const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
-    census?.database === 'told' &&
+    census?.database === 'listed' &&
     !census.members.some(member => member.id === id) &&
-    !census.carried.some(replica => replica.host === host) &&
+    !census.installed.some(replica => replica.host === host) &&
     lookUpAnswer(askReplica({ host }), facts) !== undefined
   return {
     ...topology,
@@ -126,17 +126,21 @@ export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext
 }
 
 /** Rejects a recipe for UCP if the playbook has a plain swarm, and vice versa. */
-export function checkSwarmSection(
+export function checkRecipeMatchesSection(
   { topology }: RecoveryContext,
   section: ReturnType<typeof getClusterSectionName>,
   recipe: RecipeName,
 ): readonly Finding[] {
-  const isOther = (topology.swarm ? 'swarm' : 'ucp') !== section
-  return isOther ? [recipeMismatch(recipe, `the playbook has no '${section}'`, [section])] : []
+  const isSectionMissing = (topology.swarm ? 'swarm' : 'ucp') !== section
+  return isSectionMissing ? [reportRecipeMismatch(recipe, `the playbook has no '${section}'`, [section])] : []
 }
 
 /** Creates the finding that a recipe does not match the hosts' state. */
-export function recipeMismatch(recipe: RecipeName, reason: string, path: Finding['path'] = []): Finding {
+export function reportRecipeMismatch(
+  recipe: RecipeName,
+  reason: string,
+  path: Finding['path'] = [],
+): Finding {
   return recoveryFinding(
     'RB0862',
     path,

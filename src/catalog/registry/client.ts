@@ -4,7 +4,7 @@ import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { formatEndpoint } from '../loadBalancer/pools.ts'
 import { noMasking, parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { askMember, curlLoginFromArgs, schemeOf, chooseTestAccount } from './facts.ts'
+import { askMember, buildCurlLoginFromArgs, schemeOf, chooseTestAccount } from './facts.ts'
 import { digestOf, testImage } from './image.ts'
 import { askRunning } from './running.ts'
 
@@ -68,13 +68,16 @@ export const clientFact: Fact<ClientResult> = {
       ...['url', 'name', 'manifest', 'config', 'push'].map(name => textArg(args, name)),
       ...(getProperty(args, 'realm') === undefined ? [] : [textArg(args, 'realm'), textArg(args, 'service')]),
     ],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
   }),
   parse({ code, stdout }, _, masked = noMasking) {
     const fields = parseKeyValueLines(masked(stdout))
     const [pull, push] = [fields.get('pull'), fields.get('push')]
     if (code !== 0 || pull === undefined) return undefined
-    return { pull: explainAnswer(pull), ...(push !== undefined && { push: explainAnswer(push) }) }
+    return {
+      pull: explainRegistryResponse(pull),
+      ...(push !== undefined && { push: explainRegistryResponse(push) }),
+    }
   },
 }
 
@@ -97,10 +100,10 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
-function explainAnswer(answer: string): string {
-  if (answer === 'ok') return answer
-  const status = answer.slice(0, 3)
-  const cause = CAUSES.find(([pattern]) => pattern.test(answer))?.[1] ?? answer.slice(4, 160).trim()
+function explainRegistryResponse(response: string): string {
+  if (response === 'ok') return response
+  const status = response.slice(0, 3)
+  const cause = CAUSES.find(([pattern]) => pattern.test(response))?.[1] ?? response.slice(4, 160).trim()
   return status === '000' ? cause : `${cause} (HTTP ${status})`
 }
 
@@ -132,7 +135,7 @@ function listClientUrls(
   )
 }
 
-export function clientQuestions(topology: Topology, facts: Facts): readonly Question<ClientResult>[] {
+export function listClientQueries(topology: Topology, facts: Facts): readonly Question<ClientResult>[] {
   const { registry: spec } = topology
   const host = spec && chooseClientHost(spec, facts)
   if (!spec || host === undefined) return []
@@ -153,8 +156,8 @@ export function clientQuestions(topology: Topology, facts: Facts): readonly Ques
 }
 
 /** Returns one status row for each URL that clients use. */
-export function clientRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  return clientQuestions(topology, facts).map(question => {
+export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  return listClientQueries(topology, facts).map(question => {
     const row = { item: 'push and pull', host: question.host }
     const url = textArg(question.args, 'url')
     const result = lookUpAnswer(question, facts)
@@ -168,7 +171,7 @@ export function clientRows(topology: Topology, facts: Facts): readonly StatusRow
 }
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
-  return clientQuestions(topology, facts).some(question =>
+  return listClientQueries(topology, facts).some(question =>
     lookUpAnswer(question, facts)?.push?.startsWith(STORAGE_FULL),
   )
 }

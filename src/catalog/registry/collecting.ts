@@ -1,7 +1,7 @@
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Product } from '../product.ts'
-import { askStorageMarkers, findMembersBlockingCollection } from './formerMembers.ts'
+import { listStorageMarkerQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
 /** The products as the `collect` command plans them. The balancer stays active, so that members drained by an interrupted run are re-enabled. */
@@ -10,9 +10,9 @@ export const collectProducts: readonly Product[] = products.map(product => {
   if (product.name === 'registry')
     return {
       ...product,
-      asks: topology => [...product.asks(topology), ...askStorageMarkers(topology)],
+      asks: topology => [...product.asks(topology), ...listStorageMarkerQueries(topology)],
       plays: { converge: planGarbageCollection },
-      findings: findMembersBlockingCollection,
+      findings: reportHostsBlockingGarbageCollection,
     }
   return product.name === 'loadBalancer' ? withoutFindings : disableProduct(product)
 })

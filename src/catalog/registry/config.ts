@@ -1,7 +1,7 @@
 import type { Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, StorageSpec, Topology } from '../../playbook/topology.ts'
-import { awsEndpoint, isBuiltInRegion } from '../storage/awsRegions.ts'
+import { buildAwsS3Endpoint, isBuiltInRegion } from '../storage/awsRegions.ts'
 import { loadedCopyPath, registryPaths } from './paths.ts'
 
 type Secret = { readonly secret: string }
@@ -19,13 +19,13 @@ export function renderRegistryConfig(
   const secretLine = (key: string, value: Secret): readonly Value[] =>
     image === undefined ? [] : [`${key}: `, { json: value }, '\n']
   const driver = buildDriver(storage, spec)
-  return joinValues([
+  return mergeAdjacentStrings([
     `# Written by runbook for ${name}. Changes made here are replaced by the next apply.
 version: 0.1
 log:
   fields: { service: registry }
 storage:
-${renderDriver(driver)}
+${renderStorageDriverYaml(driver)}
 `,
     ...listDriverSecrets(driver).flatMap(([key, value]) => secretLine(`    ${key}`, value)),
     `${disablesRedirects(storage, spec) ? '  redirect: { disable: true }\n' : ''}  delete: { enabled: true }
@@ -33,7 +33,7 @@ ${renderDriver(driver)}
     readonly: { enabled: ${String(isReadOnly)} }
 http:
   addr: ':${String(port)}'
-${renderTlsAndUrl(spec)}
+${renderTlsAndUrlYaml(spec)}
 `,
     ...secretLine('  secret', secret),
     `  draintimeout: 60s
@@ -54,7 +54,7 @@ ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.log
 }
 
 /** Returns the path, mode and content of a member's config.yml. */
-export function configFile(
+export function buildRegistryConfigFile(
   topology: Pick<Topology, 'name' | 'storage'>,
   spec: RegistrySpec,
   isReadOnly = false,
@@ -64,7 +64,7 @@ export function configFile(
 }
 
 /** Concatenates values, merging adjacent strings. */
-function joinValues(parts: readonly Value[]): Value {
+function mergeAdjacentStrings(parts: readonly Value[]): Value {
   const merged: Value[] = []
   for (const part of parts) {
     const last = merged.at(-1)
@@ -79,7 +79,7 @@ function joinValues(parts: readonly Value[]): Value {
  * Renders the TLS and upload URL settings. Relative URLs work behind any name, port or TLS-terminating proxy, so a fixed host is set only for
  * a member without TLS whose playbook states `externalUrl`.
  */
-function renderTlsAndUrl({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
+function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
   return `  relativeurls: true
   tls: { certificate: ${loadedCopyPath(registryPaths.certificate)}, key: ${loadedCopyPath(registryPaths.key)} }`
@@ -90,7 +90,7 @@ function renderTlsAndUrl({ certificates, externalUrl, isUrlStated }: RegistrySpe
  * clients often cannot reach other stores.
  */
 function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): boolean {
-  if (storageFolder(storage) !== undefined) return false
+  if (getStorageFolder(storage) !== undefined) return false
   return !(redirect ?? (storage.kind === 's3' && storage.endpoint === undefined))
 }
 
@@ -124,7 +124,7 @@ ${rootCertBundle === undefined ? '' : `    rootcertbundle: ${loadedCopyPath(regi
  * The secrets of the configuration, as an EnvironmentFile. Each is quoted twice: systemd removes the outer quotes, and the registry parses
  * the rest as YAML, where an unquoted `#abc` is a comment and `null` is no value.
  */
-export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: RegistrySpec): Value {
+export function renderSecretsEnvFile({ storage }: Pick<Topology, 'storage'>, spec: RegistrySpec): Value {
   const { secret, mirrorOf } = spec
   const driver = buildDriver(storage, spec)
   const variables: readonly (readonly [string, Secret])[] = [
@@ -140,7 +140,7 @@ export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: Re
 }
 
 /** Returns the host folder that holds the images, or undefined for an object store. */
-export function storageFolder(storage: StorageSpec): string | undefined {
+export function getStorageFolder(storage: StorageSpec): string | undefined {
   switch (storage.kind) {
     case 'path':
       return storage.path
@@ -163,7 +163,7 @@ function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
     case 'local':
     case 'path':
     case 'nfs':
-      return { name: 'filesystem', parameters: { rootdirectory: storageFolder(storage) } }
+      return { name: 'filesystem', parameters: { rootdirectory: getStorageFolder(storage) } }
     case 's3':
       return {
         name: 's3',
@@ -171,7 +171,7 @@ function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
           region: storage.region,
           bucket: storage.bucket,
           regionendpoint:
-            storage.endpoint ?? (isBuiltInRegion(storage.region) ? undefined : awsEndpoint(storage)),
+            storage.endpoint ?? (isBuiltInRegion(storage.region) ? undefined : buildAwsS3Endpoint(storage)),
           // Version 2 uses path style with any custom endpoint; version 3 needs this setting [distribution/distribution#4528].
           forcepathstyle: image !== undefined && storage.endpoint !== undefined ? true : undefined,
           rootdirectory: storage.rootDirectory === '' ? undefined : storage.rootDirectory,
@@ -203,7 +203,7 @@ function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
 }
 
 /** Renders the driver's parameters without secrets. Values are written as JSON, which is valid YAML. */
-function renderDriver({ name, parameters }: Driver): string {
+function renderStorageDriverYaml({ name, parameters }: Driver): string {
   const lines = Object.entries(parameters).flatMap(([key, value]) =>
     value === undefined || typeof value === 'object' ? [] : [`    ${key}: ${JSON.stringify(value)}`],
   )

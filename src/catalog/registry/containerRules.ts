@@ -41,22 +41,29 @@ export const enginePages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory([...containerPages, ...enginePages])
+const createFinding = createFindingFactory([...containerPages, ...enginePages])
 
 /** Checks the playbook's settings for a registry that runs in a container. */
-export function containerRules({ storage }: Topology, spec: RegistrySpec): readonly Finding[] {
+export function listContainerRuleFindings({ storage }: Topology, spec: RegistrySpec): readonly Finding[] {
   const { image, version, port, uid } = spec
   if (image === undefined) return []
   const tag = /:v?(\d+(?:\.\d+)*)[^/:@]*(?:@.*)?$/.exec(image)?.[1]
   const versionsAgree = tag === undefined || coversVersion(tag, version) || coversVersion(version, tag)
   return [
     ...(storage.kind === 'swift' && isVersionAtLeast(version, '3')
-      ? [find('RB1009', ['storage', 'kind'], `registry ${version} has no driver for Swift`, 'use 2.8 or S3')]
+      ? [
+          createFinding(
+            'RB1009',
+            ['storage', 'kind'],
+            `registry ${version} has no driver for Swift`,
+            'use 2.8 or S3',
+          ),
+        ]
       : []),
     ...(versionsAgree
       ? []
       : [
-          find(
+          createFinding(
             'RB1010',
             ['registry', 'image'],
             `the image has registry ${tag}, and 'version' is ${version}`,
@@ -65,7 +72,7 @@ export function containerRules({ storage }: Topology, spec: RegistrySpec): reado
         ]),
     ...(port < 1024 && uid !== 0
       ? [
-          find(
+          createFinding(
             'RB1011',
             ['registry', 'port'],
             `a container that runs as user ${uid} cannot listen on port ${port}`,
@@ -77,17 +84,17 @@ export function containerRules({ storage }: Topology, spec: RegistrySpec): reado
 }
 
 /** Queries Docker Engine on the registry hosts that the playbook's `docker` section does not cover. */
-export function askUnmanagedEngines(topology: Topology): readonly FactRef[] {
+export function listUnmanagedEngineQueries(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []
   return registry.hosts.filter(host => !docker.hosts.includes(host)).map(host => askEngine(topology, host))
 }
 
-export function findMissingEngines(topology: Topology, facts: Facts): readonly Finding[] {
-  return askUnmanagedEngines(topology)
+export function reportHostsWithoutEngine(topology: Topology, facts: Facts): readonly Finding[] {
+  return listUnmanagedEngineQueries(topology)
     .filter(question => lookUpAnswer(question, facts) === null)
     .map(({ host }) => ({
-      ...find(
+      ...createFinding(
         'RB1053',
         ['registry', 'image'],
         `${host} has no Docker Engine to run the registry's image`,

@@ -2,8 +2,8 @@ import type { Check, HostName, Value } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { serviceRunningCheck } from '../os/steps.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
-import { configFile, registrySecrets } from './config.ts'
-import { askMember, seesTestImageCheck, usersMatchCheck } from './facts.ts'
+import { buildRegistryConfigFile, renderSecretsEnvFile } from './config.ts'
+import { askMember, buildSeesTestImageCheck, buildUsersMatchCheck } from './facts.ts'
 import { registryPaths, UNIT } from './paths.ts'
 import { renderUnit } from './unit.ts'
 
@@ -28,33 +28,37 @@ export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostNa
       : []),
     ...(jwks ? [{ path: registryPaths.tokenKeys, mode: '0644', content: jwks }] : []),
     ...(image === undefined
-      ? [{ path: registryPaths.secrets, mode: '0600', content: registrySecrets(topology, spec) }]
+      ? [{ path: registryPaths.secrets, mode: '0600', content: renderSecretsEnvFile(topology, spec) }]
       : []),
-    configFile(topology, spec),
+    buildRegistryConfigFile(topology, spec),
     { path: registryPaths.unit, mode: '0644', content: renderUnit(topology, spec, host) },
   ]
 }
 
 /** Builds a check that the member runs the wanted version with its current files and accepts pushes. */
-export function memberReadyCheck(spec: RegistrySpec, host: HostName): Check {
+export function buildMemberReadyCheck(spec: RegistrySpec, host: HostName): Check {
   return { ...askMember(spec, host), is: { asWanted: true, loaded: true, readOnly: false, serves: true } }
 }
 
 /** Builds a check that the member's last restart was not interrupted. */
-export function restartFinishedCheck(host: HostName): Check {
+export function buildRestartFinishedCheck(host: HostName): Check {
   return { fact: 'os.file', host, args: { path: registryPaths.unfinished }, is: null }
 }
 
 /** Returns checks that a member matches the playbook, regardless of balancers and other members. */
-export function memberChecks(topology: Topology, spec: RegistrySpec, host: HostName): readonly Check[] {
+export function buildRegistryHostChecks(
+  topology: Topology,
+  spec: RegistrySpec,
+  host: HostName,
+): readonly Check[] {
   return [
     ...memberFiles(topology, spec, host).map(({ path, mode, content }) =>
       buildFileContentCheck({ path, mode }, content, host),
     ),
-    ...(spec.users === undefined ? [] : [usersMatchCheck(host, spec.users)]),
+    ...(spec.users === undefined ? [] : [buildUsersMatchCheck(host, spec.users)]),
     serviceRunningCheck(host, UNIT),
-    memberReadyCheck(spec, host),
-    ...(spec.mirrorOf === undefined ? [seesTestImageCheck(topology, spec, host, host)] : []),
-    restartFinishedCheck(host),
+    buildMemberReadyCheck(spec, host),
+    ...(spec.mirrorOf === undefined ? [buildSeesTestImageCheck(topology, spec, host, host)] : []),
+    buildRestartFinishedCheck(host),
   ]
 }

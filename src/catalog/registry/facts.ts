@@ -118,7 +118,7 @@ export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
         ...['port', 'scheme', 'manifest', 'config'].map(name => textArg(args, name)),
         ...(hasTokens ? [textArg(args, 'realm'), textArg(args, 'service')] : []),
       ],
-      stdin: curlLoginFromArgs(args),
+      stdin: buildCurlLoginFromArgs(args),
     }
   },
   parse({ code, stdout }) {
@@ -127,7 +127,7 @@ export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
   },
 }
 
-export function curlLoginFromArgs(args: Json | undefined): Value {
+export function buildCurlLoginFromArgs(args: Json | undefined): Value {
   const password = getProperty(args, 'password')
   return password === undefined
     ? ''
@@ -161,12 +161,12 @@ export function chooseTestAccount({
   return first && { username: first[0], password: first[1] }
 }
 
-export function usersMatchCheck(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
+export function buildUsersMatchCheck(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
   return { ...factQuery(usersFact, host, { users: { ...accounts } }), is: 'same' }
 }
 
 /** Builds a check that the test image pushed through `pusher` can be pulled intact through `host`. */
-export function seesTestImageCheck(
+export function buildSeesTestImageCheck(
   topology: Topology,
   spec: RegistrySpec,
   host: HostName,

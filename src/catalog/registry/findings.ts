@@ -8,11 +8,16 @@ import { askListener, describeListener } from '../os/listener.ts'
 import { seesMarkersCheck } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { askAccount } from './account.ts'
-import { askMember, schemeOf, usersMatchCheck } from './facts.ts'
-import { nfsMount } from './mount.ts'
+import { askMember, schemeOf, buildUsersMatchCheck } from './facts.ts'
+import { describeNfsMount } from './mount.ts'
 import { UNIT } from './paths.ts'
 import { RESTART_SECONDS } from './plays/member.ts'
-import { isIncompatible, type MemberState, rolloutOrder, wantedStorageLocation } from './rollout.ts'
+import {
+  hasIncompatibleSettings,
+  type MemberState,
+  listMembersInRolloutOrder,
+  getDesiredStorageLocation,
+} from './rollout.ts'
 import { askRunning } from './running.ts'
 
 export const registryFindingPages: readonly RulePage[] = [
@@ -57,15 +62,15 @@ export const registryFindingPages: readonly RulePage[] = [
 ]
 
 /** Checks the observed state of the registry's members before any step runs. */
-export function registryFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
   if (!spec) return []
-  const order = rolloutOrder(topology, spec, facts)
+  const order = listMembersInRolloutOrder(topology, spec, facts)
   return applyAcceptances(topology, registryFindingPages, [
     ...spec.hosts.flatMap(host => [
-      ...findReadOnlyMember(spec, facts, host),
-      ...findTakenPort(spec, facts, host),
-      ...findPersonalAccount(spec, facts, host),
+      ...reportReadOnlyRegistry(spec, facts, host),
+      ...reportTakenRegistryPort(spec, facts, host),
+      ...reportUidOfLoginAccount(spec, facts, host),
     ]),
     ...findImagesLeftBehind(topology, spec, facts, order),
     ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
@@ -77,7 +82,7 @@ export function registryFindings(topology: Topology, facts: Facts): readonly Fin
   ])
 }
 
-function findReadOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   if (!lookUpAnswer(askMember(spec, host), facts)?.readOnly) return []
   return [
     {
@@ -91,13 +96,13 @@ function findReadOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): r
   ]
 }
 
-function findTakenPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   const listener = lookUpAnswer(askListener(host, spec.port), facts)
   if (!listener || listener.unit === UNIT) return []
   // A registry in a container runs outside the unit's control group, so it is recognized by port and program name.
-  const isOurs =
+  const isOwnRegistry =
     lookUpAnswer(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
-  if (isOurs) return []
+  if (isOwnRegistry) return []
   return [
     {
       code: 'RB1055',
@@ -110,7 +115,7 @@ function findTakenPort(spec: RegistrySpec, facts: Facts, host: HostName): readon
   ]
 }
 
-function findPersonalAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+function reportUidOfLoginAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   const account = lookUpAnswer(askAccount(host, uid), facts)
   if (uid === 0 || !account?.hasShell) return []
   return [
@@ -143,7 +148,7 @@ function findImagesLeftBehind(
       severity: 'error',
       path: ['storage'],
       host,
-      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${nfsMount(topology, host)?.source ?? wantedStorageLocation(topology, spec)}`,
+      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${describeNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)}`,
       help: "restore the previous 'storage' setting; or copy the images to the new storage first, then accept RB1057 (see runbook explain accept)",
     },
   ]
@@ -167,7 +172,7 @@ function describeInterruptions(
       `no balancer of the playbook takes members out: requests to a member fail while it restarts, ${duration} in all`,
     ]
   const first = order.find(({ state }) => state !== 'done')?.host ?? last.host
-  const incompatible = serving.filter(member => isIncompatible(spec, member))
+  const incompatible = serving.filter(member => hasIncompatibleSettings(spec, member))
   const oldScheme = incompatible
     .map(member => member.oldEndpoint?.scheme)
     .find(scheme => scheme && scheme !== schemeOf(spec))
@@ -189,7 +194,8 @@ function describeInterruptions(
           `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
         ]
       : []),
-    ...(users && serving.some(({ host }) => lookUpAnswer(usersMatchCheck(host, users), facts) === 'other')
+    ...(users &&
+    serving.some(({ host }) => lookUpAnswer(buildUsersMatchCheck(host, users), facts) === 'other')
       ? [
           `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
         ]

@@ -29,49 +29,49 @@ export const formerPages: readonly RulePage[] = [
 ]
 
 /** Queries the hosts' markers in the storage, if a member can read the storage directly. */
-export function askStorageMarkers(topology: Topology): readonly FactRef[] {
+export function listStorageMarkerQueries(topology: Topology): readonly FactRef[] {
   const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
   return target === undefined || host === undefined ? [] : [askMarkers(topology, target, host)]
 }
 
 /** Returns the hosts that have a marker in the storage but are no longer members. */
-export function markedFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
-  return askStorageMarkers(topology)
+export function findFormerMembersByMarker(topology: Topology, facts: Facts): readonly HostName[] {
+  return listStorageMarkerQueries(topology)
     .flatMap(question => Object.keys(objectOrEmpty(readMarkers(question, facts))))
     .filter(host => !topology.registry?.hosts.includes(host))
     .sort()
 }
 
 /** Reports former members as errors, since they might accept pushes during garbage collection. */
-export function findMembersBlockingCollection(topology: Topology, facts: Facts): readonly Finding[] {
-  const found = markedFormerMembers(topology, facts).map(host =>
-    formerMemberFinding(topology, host, 'RB1052', 'error'),
+export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
+  const findings = findFormerMembersByMarker(topology, facts).map(host =>
+    reportFormerMember(topology, host, 'RB1052', 'error'),
   )
-  return applyAcceptances(topology, formerPages, found)
+  return applyAcceptances(topology, formerPages, findings)
 }
 
 /** Warns of former members that this run does not stop. */
-export function findUnprunedMembers(topology: Topology, facts: Facts): readonly Finding[] {
-  const found = markedFormerMembers(topology, facts)
-    .filter(host => !hostsToPrune(topology).includes(host))
-    .map(host => formerMemberFinding(topology, host, 'RB1054', 'warning'))
-  return applyAcceptances(topology, formerPages, found)
+export function reportUnprunedFormerMembers(topology: Topology, facts: Facts): readonly Finding[] {
+  const findings = findFormerMembersByMarker(topology, facts)
+    .filter(host => !listHostsToPrune(topology).includes(host))
+    .map(host => reportFormerMember(topology, host, 'RB1054', 'warning'))
+  return applyAcceptances(topology, formerPages, findings)
 }
 
-function formerMemberFinding(
+function reportFormerMember(
   topology: Topology,
   host: HostName,
   code: string,
   severity: Finding['severity'],
 ): Finding {
-  const before = topology.hosts[host] === undefined ? `put ${host} back under 'hosts', then ` : ''
+  const addHostAdvice = topology.hosts[host] === undefined ? `put ${host} back under 'hosts', then ` : ''
   return {
     code,
     severity,
     path: ['registry', 'hosts'],
     message: `'${host}' is no longer a registry host in the playbook, but its registry may still accept pushes`,
-    help: `${before}run runbook apply FILE --prune to stop that registry; if the machine no longer exists, delete the file .runbook-${topology.name}.${host} from the storage`,
+    help: `${addHostAdvice}run runbook apply FILE --prune to stop that registry; if the machine no longer exists, delete the file .runbook-${topology.name}.${host} from the storage`,
   }
 }
 
@@ -80,7 +80,7 @@ function readMarkers(question: FactRef, facts: Facts) {
 }
 
 /** Returns the playbook's hosts that are not registry members, or none without `--prune`. */
-export function hostsToPrune(topology: Topology): readonly HostName[] {
+export function listHostsToPrune(topology: Topology): readonly HostName[] {
   return topology.prune
     ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
     : []

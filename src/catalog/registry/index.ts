@@ -1,18 +1,24 @@
 import { askListener } from '../os/listener.ts'
 import type { Product } from '../product.ts'
 import { accountFact, askAccount } from './account.ts'
-import { clientFact, clientQuestions } from './client.ts'
-import { askUnmanagedEngines, enginePages, findMissingEngines } from './containerRules.ts'
+import { clientFact, listClientQueries } from './client.ts'
+import { listUnmanagedEngineQueries, enginePages, reportHostsWithoutEngine } from './containerRules.ts'
 import { askMember, registryFacts } from './facts.ts'
-import { registryFindings, registryFindingPages } from './findings.ts'
-import { askBelongs, belongsFact, formerPages, hostsToPrune, findUnprunedMembers } from './formerMembers.ts'
+import { listRegistryFindings, registryFindingPages } from './findings.ts'
+import {
+  askBelongs,
+  belongsFact,
+  formerPages,
+  listHostsToPrune,
+  reportUnprunedFormerMembers,
+} from './formerMembers.ts'
 import { registryStepKinds } from './kinds.ts'
-import { askUpstream, mirrorModel, upstreamFact, upstreamFindings, upstreamPages } from './mirror.ts'
+import { askUpstream, mirrorModel, upstreamFact, listUpstreamFindings, upstreamPages } from './mirror.ts'
 import { registryModel } from './model.ts'
 import { convergeRegistry } from './plays/converge.ts'
-import { registryRulePages, registryRules } from './rules.ts'
+import { registryRulePages, checkRegistrySpec } from './rules.ts'
 import { askRunning, runningFact } from './running.ts'
-import { registryHealth, registryStatus } from './status.ts'
+import { registryHealth, buildRegistryStatusRows } from './status.ts'
 
 /** The open registry (CNCF Distribution): identical members that share one storage. */
 export const registry: Product = {
@@ -29,8 +35,8 @@ export const registry: Product = {
         askListener(host, spec.port),
         askAccount(host, spec.uid),
       ]),
-      ...hostsToPrune(topology).map(host => askBelongs(topology, host)),
-      ...askUnmanagedEngines(topology),
+      ...listHostsToPrune(topology).map(host => askBelongs(topology, host)),
+      ...listUnmanagedEngineQueries(topology),
       ...askUpstream(topology),
     ]
   },
@@ -54,15 +60,15 @@ export const registry: Product = {
       ...askMember(spec, host),
       is: { loaded: true, serves: true, readOnly: false },
     })) ?? [],
-  status: registryStatus,
+  status: buildRegistryStatusRows,
   health: registryHealth,
-  reports: clientQuestions,
-  rules: registryRules,
+  reports: listClientQueries,
+  rules: checkRegistrySpec,
   findings: (topology, observed) => [
-    ...registryFindings(topology, observed),
-    ...findUnprunedMembers(topology, observed),
-    ...findMissingEngines(topology, observed),
-    ...upstreamFindings(topology, observed),
+    ...listRegistryFindings(topology, observed),
+    ...reportUnprunedFormerMembers(topology, observed),
+    ...reportHostsWithoutEngine(topology, observed),
+    ...listUpstreamFindings(topology, observed),
   ],
   pages: [...registryRulePages, ...registryFindingPages, ...formerPages, ...enginePages, ...upstreamPages],
   kinds: registryStepKinds,

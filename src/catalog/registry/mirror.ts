@@ -83,14 +83,14 @@ export const upstreamPages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(upstreamPages)
+const createFinding = createFindingFactory(upstreamPages)
 
 export function askUpstream({ registry }: Topology): readonly FactRef[] {
   const url = registry?.mirrorOf?.url
   return url === undefined ? [] : (registry?.hosts ?? []).map(host => factQuery(upstreamFact, host, { url }))
 }
 
-export function upstreamFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function listUpstreamFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry } = topology
   if (registry?.mirrorOf === undefined) return []
   const { url } = registry.mirrorOf
@@ -101,7 +101,7 @@ export function upstreamFindings(topology: Topology, facts: Facts): readonly Fin
   const findings: Finding[] = []
   if (hostsThatSee('basic').length > 0 && !isVersionAtLeast(registry.version, '3'))
     findings.push(
-      find(
+      createFinding(
         'RB1146',
         path,
         `${url} asks for basic authentication, which a mirror of version ${registry.version} cannot use`,
@@ -110,7 +110,7 @@ export function upstreamFindings(topology: Topology, facts: Facts): readonly Fin
     )
   if (cutOff.length > 0)
     findings.push(
-      find(
+      createFinding(
         'RB1147',
         path,
         `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`,
@@ -121,7 +121,7 @@ export function upstreamFindings(topology: Topology, facts: Facts): readonly Fin
 }
 
 /** Returns operations that fail before a member is touched if the mirror could not start again or log in to its upstream. */
-export function requireUpstream({ mirrorOf, version }: RegistrySpec): readonly Op[] {
+export function buildUpstreamCheckOps({ mirrorOf, version }: RegistrySpec): readonly Op[] {
   if (mirrorOf === undefined) return []
   const supportsBasicAuth = isVersionAtLeast(version, '3') ? 'yes' : 'no'
   return [
@@ -135,16 +135,16 @@ export function requireUpstream({ mirrorOf, version }: RegistrySpec): readonly O
 }
 
 /** Returns operations that fetch the mirror's test image through a restarted member. Empty if no test image is configured. */
-export function pullThroughMirror(spec: RegistrySpec): readonly Op[] {
+export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {
   const { mirrorOf, tokenServer, port } = spec
   if (mirrorOf?.testImage === undefined) return []
   const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
-  const tester = chooseTestAccount(spec)
+  const testAccount = chooseTestAccount(spec)
   const args = [
     ...[`${schemeOf(spec)}://127.0.0.1:${port}`, repository, tag],
     ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
   ]
-  const stdin = tester ? curlLoginConfig(tester.username, tester.password) : ''
+  const stdin = testAccount ? curlLoginConfig(testAccount.username, testAccount.password) : ''
   return [{ exec: { argv: ['sh', '-c', PULL, 'runbook-mirror-pull', ...args], stdin }, timeoutSeconds: 180 }]
 }
 

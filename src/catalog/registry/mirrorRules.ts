@@ -23,21 +23,26 @@ export const mirrorPages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(mirrorPages)
+const createFinding = createFindingFactory(mirrorPages)
 
 /** Public registries that are known to use a token server. */
 const USES_TOKENS =
   /^https:\/\/([^/]+\.)?(docker\.io|ghcr\.io|quay\.io|gcr\.io|pkg\.dev|azurecr\.io|gitlab\.com)(:443)?$/i
 
 /** Checks the settings of a mirror that logs in to its upstream registry. */
-export function mirrorRules({ mirrorOf, version, users, tokenServer }: RegistrySpec): readonly Finding[] {
+export function listMirrorRuleFindings({
+  mirrorOf,
+  version,
+  users,
+  tokenServer,
+}: RegistrySpec): readonly Finding[] {
   if (mirrorOf?.login === undefined) return []
   const { url, login, testImage } = mirrorOf
   const path = ['registry', 'mirrorOf', 'username']
   const findings: Finding[] = []
   if (!isVersionAtLeast(version, '3') && !USES_TOKENS.test(url) && testImage === undefined)
     findings.push(
-      find(
+      createFinding(
         'RB1014',
         path,
         `a mirror of version ${version} answers every pull with 404 if ${url} asks for basic authentication`,
@@ -46,7 +51,7 @@ export function mirrorRules({ mirrorOf, version, users, tokenServer }: RegistryS
     )
   if (users === undefined && tokenServer === undefined)
     findings.push(
-      find(
+      createFinding(
         'RB1015',
         path,
         `anybody who reaches the mirror can pull the private images of '${login.username}'`,

@@ -25,54 +25,64 @@ export const registryModel: CommandModel = (line, host, estate) => {
   const [program, flag, , name, ...args] = line.argv
   if (program !== 'sh' || flag !== '-c' || !name?.startsWith('runbook-registry-')) return undefined
   const verb = name.slice('runbook-registry-'.length)
-  if (verb === 'install') return { tookMs: 12_000, finish: now => simulateInstall(now, host, args[0] ?? '') }
-  if (verb === 'pull') return { tookMs: 12_000, finish: now => simulatePull(now, host, args) }
-  if (verb === 'pulled') return simulatePulledProbe(estate, host, args[0] ?? '')
+  if (verb === 'install')
+    return {
+      tookMs: 12_000,
+      finish: laterEstate => simulateRegistryPackageInstall(laterEstate, host, args[0] ?? ''),
+    }
+  if (verb === 'pull')
+    return { tookMs: 12_000, finish: laterEstate => simulateRegistryImagePull(laterEstate, host, args) }
+  if (verb === 'pulled') return simulateImageVersionQuery(estate, host, args[0] ?? '')
   if (verb === 'collect')
     return {
       tookMs: 90_000,
-      finish: now => simulateCollect(now, host),
+      finish: laterEstate => simulateGarbageCollection(laterEstate, host),
     }
-  if (verb === 'member') return simulateMemberProbe(estate, host, Number(args[0]))
+  if (verb === 'member') return simulateRegistryStatusScript(estate, host, Number(args[0]))
   if (verb === 'settings') return simulateSettingsProbe(estate, host)
-  if (verb === 'running') return simulateRunningProbe(estate, host, line.stdin ?? '')
+  if (verb === 'running') return simulateLoadedSettingsScript(estate, host, line.stdin ?? '')
   if (verb === 'client') return simulateClient(estate, host, args)
   const onHost = simulateHostScript(verb, args, host, estate)
   if (onHost) return onHost
-  if (verb === 'remove') return { tookMs: 2_000, finish: now => simulateRemove(now, host, args[0] ?? '') }
-  if (verb === 'start') return simulateStart(estate, host)
+  if (verb === 'remove')
+    return { tookMs: 2_000, finish: laterEstate => simulateRegistryRemoval(laterEstate, host, args[0] ?? '') }
+  if (verb === 'start') return simulateRegistryServiceStart(estate, host)
   if (verb === 'users' || verb === 'set-users')
     return simulateUsersScript(estate, host, verb, args, line.stdin ?? '')
   if (verb === 'image' || verb === 'push') return simulatePushOrPull(estate, host, verb, args)
   return undefined
 }
 
-function simulateInstall(estate: Estate, host: string, version: string): Exit {
+function simulateRegistryPackageInstall(estate: Estate, host: string, version: string): Exit {
   const os = getOsState(estate, host)
-  const offered = os.archive[UNIT]?.version ?? `${padVersion(version)}+ds1-1`
-  if (!coversVersion(version, offered.replace(/\+.*/, '')))
+  const availableVersion = os.archive[UNIT]?.version ?? `${padVersion(version)}+ds1-1`
+  if (!coversVersion(version, availableVersion.replace(/\+.*/, '')))
     return exit(
       3,
       '',
-      `runbook: the package sources of this host have no ${UNIT} ${version}, but: ${offered}\n`,
+      `runbook: the package sources of this host have no ${UNIT} ${version}, but: ${availableVersion}\n`,
     )
-  const isVersionChange = os.packages[UNIT] !== offered
-  os.packages[UNIT] = offered
+  const isVersionChange = os.packages[UNIT] !== availableVersion
+  os.packages[UNIT] = availableVersion
   os.packages['curl'] ??= '7.88.1-10'
   os.curl = true
   os.services[UNIT] ??= { active: false, enabled: true }
   if (isVersionChange && os.services[UNIT].active) loadUnitFiles(estate, host)
-  return exit(0, `Setting up ${UNIT} (${offered}) ...\n`)
+  return exit(0, `Setting up ${UNIT} (${availableVersion}) ...\n`)
 }
 
-function simulatePull(estate: Estate, host: string, [image = '', version = '']: readonly string[]): Exit {
+function simulateRegistryImagePull(
+  estate: Estate,
+  host: string,
+  [image = '', version = '']: readonly string[],
+): Exit {
   const files = estate.hosts[host]?.files
   if (!files || !isEngineUp(estate, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
   files[registryPaths.image] = { content: `${fakeImageId(image)} ${padVersion(version)}\n`, mode: '0644' }
   return exit(0)
 }
 
-function simulatePulledProbe(estate: Estate, host: string, image: string): Exit {
+function simulateImageVersionQuery(estate: Estate, host: string, image: string): Exit {
   if (getEngineVersion(estate, host) === undefined) return exit(3)
   if (!isEngineUp(estate, host)) return exit(1)
   const [id, version = ''] = estate.hosts[host]?.files[registryPaths.image]?.content.split(' ') ?? []
@@ -88,7 +98,7 @@ function padVersion(version: string): string {
 }
 
 /** Unreferenced layers are not simulated, so the collector never finds anything to delete. */
-function simulateCollect(estate: Estate, host: string): Exit {
+function simulateGarbageCollection(estate: Estate, host: string): Exit {
   const config = getLoadedFiles(estate, host)?.[registryPaths.config]
   if (config === undefined)
     return exit(
@@ -99,7 +109,7 @@ function simulateCollect(estate: Estate, host: string): Exit {
   return exit(0, '9 blobs marked, 0 blobs and 0 manifests eligible for deletion\n')
 }
 
-function simulateStart(estate: Estate, host: string): Exit {
+function simulateRegistryServiceStart(estate: Estate, host: string): Exit {
   const { services } = getOsState(estate, host)
   if (estate.hosts[host]?.files[registryPaths.unit]) services[UNIT] ??= { active: false, enabled: false }
   const unit = services[UNIT]
@@ -115,12 +125,16 @@ function simulateStart(estate: Estate, host: string): Exit {
   return exit(0)
 }
 
-function simulateRemove(estate: Estate, host: string, name: string): Exit {
+function simulateRegistryRemoval(estate: Estate, host: string, clusterName: string): Exit {
   const simulatedHost = estate.hosts[host]
   const unit = simulatedHost?.files[registryPaths.unit]?.content
   if (!simulatedHost || unit === undefined) return exit(0)
-  if (!unit.startsWith(`# Written by runbook for ${name}. `))
-    return exit(3, '', `runbook: the registry on this host is not that of ${name}, and stays as it is\n`)
+  if (!unit.startsWith(`# Written by runbook for ${clusterName}. `))
+    return exit(
+      3,
+      '',
+      `runbook: the registry on this host is not that of ${clusterName}, and stays as it is\n`,
+    )
   getOsState(estate, host).services[UNIT] = { active: false, enabled: false }
   simulatedHost.files = Object.fromEntries(
     Object.entries(simulatedHost.files).filter(([path]) => !ownFiles.some(ownPath => ownPath === path)),
@@ -128,30 +142,30 @@ function simulateRemove(estate: Estate, host: string, name: string): Exit {
   return exit(0)
 }
 
-function simulateMemberProbe(estate: Estate, host: string, port: number): Exit {
-  const running = getLoadedFiles(estate, host)
+function simulateRegistryStatusScript(estate: Estate, host: string, port: number): Exit {
+  const loadedFiles = getLoadedFiles(estate, host)
   const currentFiles = readCurrentFiles(estate, host)
   const packageVersion = getOsState(estate, host).packages[UNIT]
-  const version = readImageVersion(running) ?? packageVersion ?? readImageVersion(currentFiles)
+  const version = readImageVersion(loadedFiles) ?? packageVersion ?? readImageVersion(currentFiles)
   if (version === undefined) return exit(3)
   const isLoaded =
-    running !== undefined &&
-    Object.entries(running).every(([path, content]) => currentFiles[path] === content)
-  const isReadOnly = running?.[registryPaths.config]?.includes('readonly: { enabled: true }') === true
+    loadedFiles !== undefined &&
+    Object.entries(loadedFiles).every(([path, content]) => currentFiles[path] === content)
+  const isReadOnly = loadedFiles?.[registryPaths.config]?.includes('readonly: { enabled: true }') === true
   return exit(
     0,
     `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${simulateHttpStatus(estate, host, port)}\n`,
   )
 }
 
-function simulateRunningProbe(estate: Estate, host: string, secretLines: string): Exit {
+function simulateLoadedSettingsScript(estate: Estate, host: string, secretLines: string): Exit {
   const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
     getLoadedFiles(estate, host) ?? {}
   if (config === undefined) return exit(3)
-  const wanted = secretLines.split('\n').filter(line => line !== '')
-  const isSame = `${config}${secrets}`.split('\n').some(line => wanted.includes(line))
-  const lines = config.match(/^( {2}(addr|tls)| {4}(bucket|container|rootdirectory)): .*\n/gm) ?? []
-  return exit(0, `secret=${isSame ? 'same' : 'other'}\n${lines.join('')}`)
+  const expectedSecretLines = secretLines.split('\n').filter(line => line !== '')
+  const hasExpectedSecret = `${config}${secrets}`.split('\n').some(line => expectedSecretLines.includes(line))
+  const settingLines = config.match(/^( {2}(addr|tls)| {4}(bucket|container|rootdirectory)): .*\n/gm) ?? []
+  return exit(0, `secret=${hasExpectedSecret ? 'same' : 'other'}\n${settingLines.join('')}`)
 }
 
 /** Returns the registry version recorded for the container image, or undefined if there is no image. */
@@ -205,14 +219,14 @@ function simulatePushOrPull(estate: Estate, host: string, verb: string, args: re
   const isUp = config !== undefined && [200, 401].includes(simulateHttpStatus(estate, host, Number(args[0])))
   if (!isUp)
     return verb === 'image' ? exit(0, 'down\n') : exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
-  const name = resolveStoreName(estate, host, config)
-  const store = getStore(estate, name)
+  const storeName = resolveStoreName(estate, host, config)
+  const store = getStore(estate, storeName)
   if (verb === 'image') return exit(0, store.files[args[2] ?? ''] === undefined ? 'absent\n' : 'whole\n')
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
-  if (isStoreFull(estate, name)) return exit(22, '', `${NO_SPACE}\n500\n`)
+  if (isStoreFull(estate, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)
   const digest = `sha256:${createHash('sha256')
     .update(args[5] ?? '')
     .digest('hex')}`
-  setStore(estate, name, { ...store, files: { ...store.files, [digest]: 'image' } })
+  setStore(estate, storeName, { ...store, files: { ...store.files, [digest]: 'image' } })
   return exit(0)
 }

@@ -8,7 +8,7 @@ import { parseNfsUrl } from '../storage/target.ts'
 import { registryPaths } from './paths.ts'
 
 /** Returns the source and the mount operations for the playbook's NFS export, or undefined for other kinds of storage. */
-export function nfsMount({ storage }: Topology, host: HostName) {
+export function describeNfsMount({ storage }: Topology, host: HostName) {
   const parts = storage.kind === 'nfs' ? parseNfsUrl(storage.url) : undefined
   if (storage.kind !== 'nfs' || !parts) return undefined
   const source = `${parts.server}:${parts.export}`
@@ -17,9 +17,9 @@ export function nfsMount({ storage }: Topology, host: HostName) {
 }
 
 /** Returns the export that a member has mounted, if its source or options differ from the playbook's. */
-export function findOutdatedExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
-  const [check] = nfsMount(topology, host)?.change.goal ?? []
-  if (check === undefined || checkHolds(check, facts)) return undefined
-  const source = getProperty(getProperty(lookUpAnswer(check, facts), 'now'), 'source')
-  return typeof source === 'string' ? source : undefined
+export function findOutdatedNfsExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
+  const [mountCheck] = describeNfsMount(topology, host)?.change.goal ?? []
+  if (mountCheck === undefined || checkHolds(mountCheck, facts)) return undefined
+  const mountedSource = getProperty(getProperty(lookUpAnswer(mountCheck, facts), 'now'), 'source')
+  return typeof mountedSource === 'string' ? mountedSource : undefined
 }

@@ -2,15 +2,15 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { inServiceChecks } from '../loadBalancer/drain.ts'
+import { buildInServiceChecks } from '../loadBalancer/drain.ts'
 import { readRuntimeStates } from '../loadBalancer/facts.ts'
-import { type BalancerOps, planRestartOps, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
+import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
 import { askMember, schemeOf } from './facts.ts'
 import { type Endpoint, registryPools } from './pool.ts'
-import { nfsMount, findOutdatedExport } from './mount.ts'
-import { askRunning, storageLocation } from './running.ts'
-import { restartFinishedCheck, memberChecks } from './desiredState.ts'
+import { describeNfsMount, findOutdatedNfsExport } from './mount.ts'
+import { askRunning, parseStorageLocation } from './running.ts'
+import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
 
 /**
  * Member states, in the order in which members are updated, so that no working member is stopped while another one is out of service.
@@ -32,7 +32,11 @@ export interface MemberState {
 }
 
 /** Returns the members in the order in which a rolling change restarts them. */
-export function rolloutOrder(topology: Topology, spec: RegistrySpec, facts: Facts): readonly MemberState[] {
+export function listMembersInRolloutOrder(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+): readonly MemberState[] {
   return spec.hosts
     .map(host => readMemberState(topology, spec, facts, host))
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
@@ -49,18 +53,18 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
   }
   const running = lookUpAnswer(askRunning(spec, host), facts)
   const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== schemeOf(spec))
-  const oldExport = findOutdatedExport(topology, facts, host)
+  const oldExport = findOutdatedNfsExport(topology, facts, host)
   const oldStorage =
-    running && running.storage !== wantedStorageLocation(topology, spec)
+    running && running.storage !== getDesiredStorageLocation(topology, spec)
       ? running.storage
-      : oldExport === nfsMount(topology, host)?.source
+      : oldExport === describeNfsMount(topology, host)?.source
         ? undefined
         : oldExport
   const allHold = (checks: readonly Check[]): boolean => checks.every(check => checkHolds(check, facts))
   const isServing =
     (member?.serves === true || hasOldEndpoint) &&
-    allHold([restartFinishedCheck(host), ...inServiceChecks(topology, facts, host, ['registry'])])
-  const isDone = oldExport === undefined && allHold(memberChecks(topology, spec, host))
+    allHold([buildRestartFinishedCheck(host), ...buildInServiceChecks(topology, facts, host, ['registry'])])
+  const isDone = oldExport === undefined && allHold(buildRegistryHostChecks(topology, spec, host))
   return {
     host,
     state: isServing ? (isDone ? 'done' : 'serving') : 'out',
@@ -70,14 +74,14 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
   }
 }
 
-export function wantedStorageLocation(topology: Topology, spec: RegistrySpec): string {
+export function getDesiredStorageLocation(topology: Topology, spec: RegistrySpec): string {
   const config = renderRegistryConfig(topology, spec)
   const parts = typeof config === 'object' && 'join' in config ? config.join : [config]
-  return storageLocation(parts.filter(part => typeof part === 'string').join(''))
+  return parseStorageLocation(parts.filter(part => typeof part === 'string').join(''))
 }
 
 /** True if this member cannot share clients with an updated member, because its secret, storage or scheme differs. */
-export function isIncompatible(spec: RegistrySpec, member: MemberState): boolean {
+export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState): boolean {
   const { hasOldSecret, oldStorage, oldEndpoint } = member
   return (
     hasOldSecret || oldStorage !== undefined || (oldEndpoint?.scheme ?? schemeOf(spec)) !== schemeOf(spec)
@@ -85,20 +89,21 @@ export function isIncompatible(spec: RegistrySpec, member: MemberState): boolean
 }
 
 /** True if a member is out of service because it is outdated or its restart was interrupted. */
-export function isChangeUnfinished(topology: Topology, facts: Facts): boolean {
+export function isRolloutUnfinished(topology: Topology, facts: Facts): boolean {
   const { registry: spec } = topology
   if (!spec) return false
-  return rolloutOrder(topology, spec, facts).some(
+  return listMembersInRolloutOrder(topology, spec, facts).some(
     member =>
       member.state === 'out' &&
-      (isIncompatible(spec, member) || !!lookUpAnswer(restartFinishedCheck(member.host), facts)),
+      (hasIncompatibleSettings(spec, member) ||
+        !!lookUpAnswer(buildRestartFinishedCheck(member.host), facts)),
   )
 }
 
 /**
  * Plans the balancer operations for one member's restart. Later members keep their old port until their turn. Members that are incompatible,
  * or switched off and outdated, are drained as soon as an updated member serves.
- * @param order the result of `rolloutOrder`; empty if all members have the same settings
+ * @param order the result of `listMembersInRolloutOrder`; empty if all members have the same settings
  */
 export function balancerOpsFor(
   topology: Topology,
@@ -128,7 +133,9 @@ export function balancerOpsFor(
       .filter(member => member.state === 'out' && isNew(member))
       .map(member => member.host)
     const isSwitched = order.slice(0, count).some(({ state }) => state !== 'done')
-    const drained = waiting.filter(member => isIncompatible(spec, member) || (isChange && isOff(member)))
+    const drained = waiting.filter(
+      member => hasIncompatibleSettings(spec, member) || (isChange && isOff(member)),
+    )
     return (
       pool && {
         pool: { ...pool, servers: pool.servers.filter(server => !absent.includes(server.host)) },
@@ -138,24 +145,25 @@ export function balancerOpsFor(
   }
   const turn = order.findIndex(member => member.host === host)
   const [before, after] = [poolAfter(Math.max(turn, 0)), poolAfter(turn + 1)]
-  return before && after ? planRestartOps(topology, facts, { host, before, after }) : NO_OPS
+  return before && after ? planDrainAroundRestart(topology, facts, { host, before, after }) : NO_OPS
 }
 
 /** Returns checks that another member serves clients while `host` restarts. Empty if no other member can. */
-export function otherMemberServesChecks(
+export function buildOtherMemberServingChecks(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
   order: readonly MemberState[],
   host: HostName,
 ): readonly Check[] {
-  const turn = order.findIndex(member => member.host === host)
-  const previous = order[turn - 1]
-  const other = previous ?? order.slice(turn + 1).find(({ state }) => state === 'done' || state === 'serving')
+  const position = order.findIndex(member => member.host === host)
+  const previous = order[position - 1]
+  const other =
+    previous ?? order.slice(position + 1).find(({ state }) => state === 'done' || state === 'serving')
   if (other === undefined) return []
   const isAtOldPort = previous === undefined && other.oldEndpoint !== undefined
   return [
     ...(isAtOldPort ? [] : [{ ...askMember(spec, other.host), is: { serves: true } }]),
-    ...inServiceChecks(topology, facts, other.host, ['registry']),
+    ...buildInServiceChecks(topology, facts, other.host, ['registry']),
   ]
 }

@@ -4,9 +4,9 @@ import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { suggestNfsUrl } from '../storage/rules.ts'
 import { parseNfsUrl } from '../storage/target.ts'
-import { containerPages, containerRules } from './containerRules.ts'
-import { mirrorPages, mirrorRules } from './mirrorRules.ts'
-import { tokenPages, tokenRules } from './tokenRules.ts'
+import { containerPages, listContainerRuleFindings } from './containerRules.ts'
+import { mirrorPages, listMirrorRuleFindings } from './mirrorRules.ts'
+import { tokenPages, checkTokenServerSpec } from './tokenRules.ts'
 
 export const registryRulePages: readonly RulePage[] = [
   {
@@ -78,23 +78,23 @@ export const registryRulePages: readonly RulePage[] = [
   ...mirrorPages,
 ]
 
-const find = createFindingFactory(registryRulePages)
+const createFinding = createFindingFactory(registryRulePages)
 
 /** Checks the open registry's settings in the playbook, without contacting hosts. */
-export function registryRules(topology: Topology): readonly Finding[] {
+export function checkRegistrySpec(topology: Topology): readonly Finding[] {
   const { registry } = topology
   if (registry === undefined) return []
   return applyAcceptances(topology, registryRulePages, [
     ...checkStorage(topology, registry),
     ...checkExternalUrl(topology, registry),
-    ...containerRules(topology, registry),
-    ...tokenRules(registry),
-    ...mirrorRules(registry),
+    ...listContainerRuleFindings(topology, registry),
+    ...checkTokenServerSpec(registry),
+    ...listMirrorRuleFindings(registry),
     ...(registry.certificates === undefined
-      ? [find('RB1004', ['registry'], 'the registry speaks plain HTTP', "add 'certificates'")]
+      ? [createFinding('RB1004', ['registry'], 'the registry speaks plain HTTP', "add 'certificates'")]
       : []),
     ...((registry.users ?? registry.tokenServer ?? registry.mirrorOf) === undefined
-      ? [find('RB1005', ['registry'], 'anybody who reaches the registry may push', "add 'users'")]
+      ? [createFinding('RB1005', ['registry'], 'anybody who reaches the registry may push', "add 'users'")]
       : []),
   ])
 }
@@ -102,7 +102,7 @@ export function registryRules(topology: Topology): readonly Finding[] {
 function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {
   if (dtr !== undefined)
     return [
-      find(
+      createFinding(
         'RB1002',
         ['registry'],
         'DTR and this registry would keep their images in one place',
@@ -113,10 +113,10 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
   if (mirrorOf !== undefined && hosts.length > 1)
     return storage.kind === 'local'
       ? []
-      : [find('RB1008', path, `${hosts.length} mirrors would share one storage`, "delete 'storage'")]
+      : [createFinding('RB1008', path, `${hosts.length} mirrors would share one storage`, "delete 'storage'")]
   if (storage.kind === 'local' && hosts.length > 1)
     return [
-      find(
+      createFinding(
         'RB1001',
         path,
         `${hosts.length} registry hosts would each store their own images: most pulls would fail`,
@@ -125,7 +125,7 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
     ]
   if (storage.kind === 'azure' || storage.kind === 'gcs')
     return [
-      find(
+      createFinding(
         'RB1003',
         path,
         `the registry is set up for file systems, S3 and Swift, not for ${storage.kind}`,
@@ -134,7 +134,7 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
     ]
   if (storage.kind === 'nfs' && parseNfsUrl(storage.url) === undefined)
     return [
-      find(
+      createFinding(
         'RB1007',
         ['storage', 'url'],
         `'${storage.url}' is not nfs://host/export/path`,
@@ -145,16 +145,16 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
 }
 
 function checkExternalUrl({ loadBalancer }: Topology, { externalUrl }: RegistrySpec): readonly Finding[] {
-  const front = loadBalancer?.registry
-  if (front === undefined) return []
+  const frontend = loadBalancer?.registry
+  if (frontend === undefined) return []
   const { hostname, port, protocol } = new URL(externalUrl)
   const urlPort = Number(port === '' ? (protocol === 'https:' ? 443 : 80) : port)
-  if (front.name.toLowerCase() === hostname.replace(/^\[|\]$/g, '') && front.port === urlPort) return []
+  if (frontend.name.toLowerCase() === hostname.replace(/^\[|\]$/g, '') && frontend.port === urlPort) return []
   return [
-    find(
+    createFinding(
       'RB1006',
       ['registry', 'externalUrl'],
-      `the external URL leads to ${hostname} port ${urlPort}, the balancer is ${front.name} port ${front.port}`,
+      `the external URL leads to ${hostname} port ${urlPort}, the balancer is ${frontend.name} port ${frontend.port}`,
       "delete 'externalUrl', or write the balancer's name and port",
     ),
   ]

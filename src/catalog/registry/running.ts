@@ -10,7 +10,7 @@ export type RunningSettings = {
   readonly scheme: 'http' | 'https'
   /** True if the member signs uploads with the playbook's secret. */
   readonly sameSecret: boolean
-  /** The folder, bucket or container with the images, as formatted by `storageLocation`. */
+  /** The folder, bucket or container with the images, as formatted by `parseStorageLocation`. */
   readonly storage: string
 }
 
@@ -31,7 +31,7 @@ export const runningFact: Fact<RunningSettings> = {
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
-    stdin: secretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
+    stdin: listAcceptedSecretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
   }),
   parse({ code, stdout }) {
     if (code === 3) return null
@@ -41,7 +41,7 @@ export const runningFact: Fact<RunningSettings> = {
       port: Number(port),
       scheme: /^ {2}tls: /m.test(stdout) ? 'https' : 'http',
       sameSecret: stdout.startsWith('secret=same\n'),
-      storage: storageLocation(stdout),
+      storage: parseStorageLocation(stdout),
     }
   },
 }
@@ -50,7 +50,7 @@ export const runningFact: Fact<RunningSettings> = {
  * Returns the lines in which the secret may appear: the environment variable in its current and older quoting, and the container's config
  * line.
  */
-function secretLines(secret: RegistrySpec['secret']): Value {
+function listAcceptedSecretLines(secret: RegistrySpec['secret']): Value {
   const quoted = { json: secret }
   return {
     join: [
@@ -65,7 +65,7 @@ function secretLines(secret: RegistrySpec['secret']): Value {
  * Extracts the storage location from a configuration, such as 'bucket "images", rootdirectory "a"'. Omits the endpoint, since one store may
  * have several names.
  */
-export function storageLocation(config: string): string {
+export function parseStorageLocation(config: string): string {
   return [...config.matchAll(new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm'))]
     .map(([, key = '', value = '']) => `${key} "${value}"`)
     .join(', ')

@@ -35,13 +35,15 @@ export function loadUnitFiles(estate: Estate, host: string): void {
 
 /** Returns the name of the simulated store that a registry configuration points to on this host. */
 export function resolveStoreName(estate: Estate, host: string, config: string): string {
-  const root = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
+  const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
   const hostSuffix = getStorageHost(estate, host).ownDisk ? `@${host}` : ''
-  if (root === undefined)
+  if (rootDirectory === undefined)
     return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + hostSuffix
-  const source = readStepState(estate, host).mounts[root]?.source
-  if (source !== undefined) return `nfs://${source.replace(':', '')}${hostSuffix}`
-  return root === registryPaths.data ? `path:${root}@${host}` : `path:${root}${hostSuffix}`
+  const nfsSource = readStepState(estate, host).mounts[rootDirectory]?.source
+  if (nfsSource !== undefined) return `nfs://${nfsSource.replace(':', '')}${hostSuffix}`
+  return rootDirectory === registryPaths.data
+    ? `path:${rootDirectory}@${host}`
+    : `path:${rootDirectory}${hostSuffix}`
 }
 
 /** Returns the name of the simulated store behind a folder of the host. */

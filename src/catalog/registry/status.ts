@@ -4,19 +4,22 @@ import { compareVersions } from '../../plan/version.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import type { ProductHealth, StatusRow } from '../product.ts'
-import { clientRows, isStorageFull } from './client.ts'
+import { buildPushPullStatusRows, isStorageFull } from './client.ts'
 import { askMember, schemeOf } from './facts.ts'
 import { askRunning } from './running.ts'
-import { restartFinishedCheck } from './desiredState.ts'
+import { buildRestartFinishedCheck } from './desiredState.ts'
 
 /** Returns a status row for each member, followed by the results of a test push and pull. */
-export function registryStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function buildRegistryStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   if (!registry) return []
-  return [...registry.hosts.map(host => memberRow(registry, facts, host)), ...clientRows(topology, facts)]
+  return [
+    ...registry.hosts.map(host => buildMemberRow(registry, facts, host)),
+    ...buildPushPullStatusRows(topology, facts),
+  ]
 }
 
-function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow {
+function buildMemberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow {
   const row = { item: 'registry', host }
   const member = lookUpAnswer(askMember(spec, host), facts)
   if (member === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
@@ -36,7 +39,7 @@ function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow 
   if (readOnly) return degraded('read-only, refuses pushes')
   if (running?.sameSecret === false) return degraded("runs with another secret than the playbook's")
   if (!loaded) return degraded('runs with older files')
-  if (checkHolds({ ...restartFinishedCheck(host), is: {} }, facts))
+  if (checkHolds({ ...buildRestartFinishedCheck(host), is: {} }, facts))
     return degraded('its last restart did not finish')
   return { ...row, state: 'ok', detail: version }
 }
@@ -50,7 +53,7 @@ export function registryHealth(topology: Topology, facts: Facts): ProductHealth 
     compareVersions,
   )
   const common = { product: 'registry', versions, wanted: registry.version }
-  const rows = registryStatus(topology, facts)
+  const rows = buildRegistryStatusRows(topology, facts)
   const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)
   if (allRowsAre('ok')) return { ...common, state: 'healthy', verdict: ['healthy'] }
   if (allRowsAre('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }

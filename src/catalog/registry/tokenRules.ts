@@ -22,11 +22,11 @@ export const tokenPages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(tokenPages)
+const createFinding = createFindingFactory(tokenPages)
 const ADD = "add 'rootCertBundle'"
 
 /** Checks the playbook's token server settings. */
-export function tokenRules({ tokenServer, users, version }: RegistrySpec): readonly Finding[] {
+export function checkTokenServerSpec({ tokenServer, users, version }: RegistrySpec): readonly Finding[] {
   if (tokenServer === undefined) return []
   const path = ['registry', 'tokenServer']
   const { rootCertBundle, jwks } = tokenServer
@@ -34,11 +34,11 @@ export function tokenRules({ tokenServer, users, version }: RegistrySpec): reado
   return [
     ...(users === undefined
       ? []
-      : [find('RB1012', path, "the registry has 'users' and a token server", 'delete one of them')]),
+      : [createFinding('RB1012', path, "the registry has 'users' and a token server", 'delete one of them')]),
     ...(rootCertBundle !== undefined || (supportsJwks && jwks !== undefined)
       ? []
       : jwks === undefined
-        ? [find('RB1013', path, 'nothing says which tokens are genuine', ADD)]
-        : [find('RB1013', [...path, 'jwks'], `registry ${version} does not read 'jwks'`, ADD)]),
+        ? [createFinding('RB1013', path, 'nothing says which tokens are genuine', ADD)]
+        : [createFinding('RB1013', [...path, 'jwks'], `registry ${version} does not read 'jwks'`, ADD)]),
   ]
 }

@@ -1,7 +1,7 @@
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { findDirectStorage } from '../storage/target.ts'
-import { storageFolder } from './config.ts'
+import { getStorageFolder } from './config.ts'
 import { loadedCopyPath, registryPaths, UNIT } from './paths.ts'
 
 /** Lists the files that the registry reads when it starts. */
@@ -28,7 +28,7 @@ export function listStartupFiles({
 export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostName): string {
   const { name, storage } = topology
   const { port, image } = spec
-  const folder = storageFolder(storage)
+  const folder = getStorageFolder(storage)
   const uid = String(spec.uid)
   const isShared = folder !== undefined && findDirectStorage(storage) !== undefined
   const engine = image === undefined ? '' : ' docker.service'
@@ -50,7 +50,7 @@ LimitNOFILE=16384
 RuntimeDirectoryMode=0711
 ExecStartPre=${copies}
 ${markerCheck}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${UNIT} >/dev/null 2>&1'
-ExecStart=/usr/bin/docker ${dockerRunArgs(topology, spec, ['--name', UNIT]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
+ExecStart=/usr/bin/docker ${buildDockerRunArgs(topology, spec, ['--name', UNIT]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
 Restart=always
 RestartSec=5
 `
@@ -71,12 +71,12 @@ WantedBy=multi-user.target
  * Returns the `docker run` arguments for the registry's container, up to the image name. OTEL_TRACES_EXPORTER=none stops version 3 from
  * looking for a trace collector.
  */
-export function dockerRunArgs(
+export function buildDockerRunArgs(
   { storage }: Pick<Topology, 'storage'>,
   { image = '', uid }: RegistrySpec,
   extraOptions: readonly string[] = [],
 ): readonly string[] {
-  const folder = storageFolder(storage)
+  const folder = getStorageFolder(storage)
   return [
     ...['run', '--rm', ...extraOptions, '--network', 'host', '--userns', 'host', '--user', `${uid}:${uid}`],
     // SELinux labelling would deny the container access to the host's files.

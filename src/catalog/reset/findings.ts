@@ -8,11 +8,11 @@ import { checkDuplicateNodeNames } from '../swarm/identity.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpFindingPages } from '../ucp/pages.ts'
 import { askUcpNode, askUcpPing } from '../ucp/facts.ts'
-import { listSwarmHosts, pickActiveManager, listUnknownManagers } from './plays.ts'
+import { listSwarmHosts, pickActiveManager, listManagersInUnknownState } from './plays.ts'
 import { askNodes, askSwarm, swarmServicesFact } from '../docker/swarmFacts.ts'
 
 /** Returns the facts that decide how to uninstall, and whether the hosts belong to this cluster. */
-export function resetQueries(topology: Topology): readonly FactRef[] {
+export function listResetQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   return [
     ...listSwarmHosts(topology).map(askSwarm),
@@ -31,7 +31,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
   if (!spec) return []
   const help =
     'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
-  const unknownManagers = ucp ? listUnknownManagers(ucp, facts) : []
+  const unknownManagers = ucp ? listManagersInUnknownState(ucp, facts) : []
   const manager = pickActiveManager(spec, facts)
   const running =
     spec.managers.map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts)).find(seen => seen) ??

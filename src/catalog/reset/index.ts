@@ -4,8 +4,8 @@ import { products } from '../index.ts'
 import type { Play, Product } from '../product.ts'
 import { removeMembers } from '../registry/plays/remove.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { checkReset, resetQueries } from './findings.ts'
-import { addressQuestions, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
+import { checkReset, listResetQueries } from './findings.ts'
+import { listAddressQueries, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
 
 /** Removal order. Registries go first, because DTR needs UCP. Load balancers lose only their shared IP address. */
 const removalPlays: readonly (readonly [string, Play])[] = [
@@ -19,19 +19,19 @@ const removalPlays: readonly (readonly [string, Play])[] = [
 /** The products for `reset`. They have no quorums, and their only checks protect resources of other clusters. */
 export const resetProducts: readonly Product[] = [
   ...removalPlays.flatMap(([name, converge]) =>
-    products.filter(product => product.name === name).map(product => withRemovalPlay(product, converge)),
+    products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
   // The remaining products only provide fact definitions.
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 
-function withRemovalPlay(product: Product, converge: Play): Product {
+function adaptProductForReset(product: Product, converge: Play): Product {
   const isSwarm = product.name === 'docker'
   const isBalancer = product.name === 'loadBalancer'
   return {
     ...disableProduct(product),
     wanted: canReset,
-    asks: isSwarm ? resetQueries : isBalancer ? addressQuestions : () => [],
+    asks: isSwarm ? listResetQueries : isBalancer ? listAddressQueries : () => [],
     plays: { converge },
     findings: isSwarm ? checkReset : () => [],
   }

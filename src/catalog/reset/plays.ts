@@ -5,12 +5,16 @@ import { askHelper, askReplica } from '../dtr/questions.ts'
 import { sweepScript } from '../dtr/scripts.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { askKeepalived } from '../loadBalancer/address/facts.ts'
-import { listKeepalivedHosts, hasSharedAddress, removeAddressSteps } from '../loadBalancer/address/plan.ts'
+import {
+  listKeepalivedHostsHolderLast,
+  hasSharedAddress,
+  buildRemoveAddressSteps,
+} from '../loadBalancer/address/plan.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context, Play } from '../product.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { runInstallerOp, uninstallCommand } from '../ucp/commands.ts'
+import { runInstallerOp, buildUninstallCommand } from '../ucp/commands.ts'
 import { CLEANUP_SCRIPT } from '../ucp/scripts.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 
@@ -40,7 +44,7 @@ export const removeDtr: Play = ({ topology, after }) =>
 /** Runs UCP's uninstaller on one manager, if any manager can still run it. The uninstaller cleans all nodes. */
 export const uninstallUcp: Play = ({ topology, facts, after }) => {
   const { ucp } = topology
-  const manager = ucp && findUninstallManager(ucp, facts)
+  const manager = ucp && findManagerToUninstallUcp(ucp, facts)
   if (!ucp || !manager) return []
   return [
     {
@@ -55,7 +59,7 @@ export const uninstallUcp: Play = ({ topology, facts, after }) => {
         { fact: 'docker.swarm', host: manager.host, is: { state: 'active', manager: true, quorum: true } },
         ...listSwarmHosts(topology).map(host => ({ ...askReplica({ host }), is: null })),
       ],
-      run: [runInstallerOp(uninstallCommand(manager.image, manager.host))],
+      run: [runInstallerOp(buildUninstallCommand(manager.image, manager.host))],
       goal: listSwarmHosts(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
       withinSeconds: 300,
       takes: { p50Seconds: 120, p90Seconds: 600 },
@@ -63,13 +67,15 @@ export const uninstallUcp: Play = ({ topology, facts, after }) => {
   ]
 }
 
-export function addressQuestions({ loadBalancer: spec }: Topology): readonly FactRef[] {
+export function listAddressQueries({ loadBalancer: spec }: Topology): readonly FactRef[] {
   return hasSharedAddress(spec) ? spec.hosts.map(askKeepalived) : []
 }
 
 /** Removes the shared IP address and leaves the load balancers installed. */
 export const removeSharedAddress: Play = ({ topology: { loadBalancer: spec }, facts, after }) =>
-  hasSharedAddress(spec) ? removeAddressSteps(listKeepalivedHosts(spec.hosts, facts), after) : []
+  hasSharedAddress(spec)
+    ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after)
+    : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */
 export const dissolveSwarm: Play = ({ topology, facts, after }: Context) => {
@@ -79,22 +85,22 @@ export const dissolveSwarm: Play = ({ topology, facts, after }: Context) => {
   const last = pickActiveManager(spec, facts)
   const managers = [...spec.managers.filter(host => host !== last), last]
   const requires = (host: HostName): readonly Check[] => (ucp ? [{ ...askReplica({ host }), is: null }] : [])
-  const workers = spec.workers.map(host => leaveSwarmStep(host, requires(host), after))
+  const workers = spec.workers.map(host => buildLeaveSwarmStep(host, requires(host), after))
   let needs: readonly StepId[] = workers.length > 0 ? workers.map(step => step.id) : after
   const managerSteps = managers.map(host => {
-    const step = leaveSwarmStep(host, requires(host), needs)
+    const step = buildLeaveSwarmStep(host, requires(host), needs)
     needs = [step.id]
     return step
   })
   if (!ucp) return [...workers, ...managerSteps]
-  const uninstalls = findUninstallManager(ucp, facts)?.host
+  const uninstalls = findManagerToUninstallUcp(ucp, facts)?.host
   return [...workers, ...managerSteps].flatMap(step => [
     step,
-    removeUcpLeftoversStep(step.host, [step.id], uninstalls),
+    buildRemoveUcpLeftoversStep(step.host, [step.id], uninstalls),
   ])
 }
 
-function leaveSwarmStep(host: HostName, requires: readonly Check[], needs: readonly StepId[]): Step {
+function buildLeaveSwarmStep(host: HostName, requires: readonly Check[], needs: readonly StepId[]): Step {
   return {
     ...irreversibleStep,
     id: `docker.leave@${host}`,
@@ -113,7 +119,7 @@ function leaveSwarmStep(host: HostName, requires: readonly Check[], needs: reado
 }
 
 /** @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host */
-function removeUcpLeftoversStep(
+function buildRemoveUcpLeftoversStep(
   host: HostName,
   needs: readonly StepId[],
   uninstalls: HostName | undefined,
@@ -138,7 +144,7 @@ function removeUcpLeftoversStep(
 }
 
 /** Returns a manager known to be able to run UCP's uninstaller, with the image of its UCP version. */
-function findUninstallManager(
+function findManagerToUninstallUcp(
   ucp: UcpSpec,
   facts: Facts,
 ): { readonly host: HostName; readonly version: string; readonly image: string } | undefined {
@@ -150,8 +156,8 @@ function findUninstallManager(
 }
 
 /** Returns the managers whose ability to run the uninstaller is unknown; none if some manager can run it. */
-export function listUnknownManagers(ucp: UcpSpec, facts: Facts): readonly HostName[] {
-  if (findUninstallManager(ucp, facts) !== undefined) return []
+export function listManagersInUnknownState(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+  if (findManagerToUninstallUcp(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
     const hasQuorum = getSwarmField(facts, host, 'quorum')
     return hasQuorum === undefined || (hasQuorum && lookUpAnswer(askUcpNode(host), facts) === undefined)

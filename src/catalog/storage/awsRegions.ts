@@ -17,7 +17,7 @@ export function isBuiltInRegion(region: string): boolean {
 }
 
 /** Amazon's own S3 endpoint for a region. */
-export function awsEndpoint({
+export function buildAwsS3Endpoint({
   region,
   secure,
 }: {

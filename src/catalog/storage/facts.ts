@@ -2,7 +2,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { noMasking } from '../os/text.ts'
-import { expectedMarks, parseOtherClusters, parseMarkerListing } from './markers.ts'
+import { buildExpectedMarkers, parseOtherClusters, parseMarkerListing } from './markers.ts'
 import { marksArgs, listMarkersCommand, replicaHosts, type DirectStorage } from './target.ts'
 
 interface MarksArgs {
@@ -79,7 +79,10 @@ export function seesMarkersCheck(
   host: HostName,
   writers: readonly HostName[],
 ): Check {
-  return { ...askMarkers(topology, target, host), is: { marks: expectedMarks(topology.name, writers) } }
+  return {
+    ...askMarkers(topology, target, host),
+    is: { marks: buildExpectedMarkers(topology.name, writers) },
+  }
 }
 
 export function askStorageTools(host: HostName) {
@@ -87,7 +90,7 @@ export function askStorageTools(host: HostName) {
 }
 
 /** Returns checks that every replica host sees every marker. */
-export function sharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
+export function buildSharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
   const hosts = replicaHosts(topology)
   return hosts.map(host => seesMarkersCheck(topology, target, host, hosts))
 }

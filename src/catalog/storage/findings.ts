@@ -6,7 +6,7 @@ import { askMarkers, askStorageTools } from './facts.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 import { canTestStorage } from './plays/converge.ts'
 
-export function storageFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
   return applyAcceptances(topology, storageFindingPages, [
     ...findOtherClusters(topology, facts),
     ...findUnreadableStorage(topology, facts),

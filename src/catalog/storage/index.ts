@@ -1,10 +1,10 @@
 import type { Product } from '../product.ts'
-import { storageFacts, sharedStorageChecks, askStorageTools } from './facts.ts'
-import { storageFindings, storageFindingPages } from './findings.ts'
+import { storageFacts, buildSharedStorageChecks, askStorageTools } from './facts.ts'
+import { checkSharedStorage, storageFindingPages } from './findings.ts'
 import { storageStepKinds } from './kinds.ts'
 import { storageModel } from './model.ts'
 import { convergeStorage, canTestStorage } from './plays/converge.ts'
-import { storageRulePages, storageRules } from './rules.ts'
+import { storageRulePages, listStorageRuleFindings } from './rules.ts'
 import { storageStatus } from './status.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 
@@ -21,12 +21,12 @@ export const storage: Product = {
     const target = findDirectStorage(topology.storage)
     // S3 is skipped, since only facts show whether a host's curl can sign requests. The plan's steps test S3 where possible.
     return target && target.kind !== 's3' && canTestStorage({ topology, facts: new Map() }, target)
-      ? sharedStorageChecks(topology, target)
+      ? buildSharedStorageChecks(topology, target)
       : []
   },
   status: storageStatus,
-  rules: storageRules,
-  findings: storageFindings,
+  rules: listStorageRuleFindings,
+  findings: checkSharedStorage,
   pages: [...storageRulePages, ...storageFindingPages],
   kinds: storageStepKinds,
   model: storageModel,

@@ -11,7 +11,7 @@ export function markerText(cluster: string, host: string): string {
 }
 
 /** Returns the expected marker content by host. */
-export function expectedMarks(
+export function buildExpectedMarkers(
   cluster: string,
   hosts: readonly string[],
 ): { readonly [host: string]: string } {

@@ -13,43 +13,43 @@ export const storageModel: CommandModel = (line, host, estate) => {
   if (name === 'runbook-install' && args.includes('nfs-common')) {
     return {
       tookMs: 12_000,
-      finish: now => {
-        updateStorageHost(now, host, { nfs: true })
+      finish: laterEstate => {
+        updateStorageHost(laterEstate, host, { nfs: true })
         return exit(0, 'Setting up nfs-common (1:1.3.4-6) ...\n')
       },
     }
   }
-  if (name === 'runbook-storage-path') return simulatePathScript(args, host, estate)
-  if (name === 'runbook-storage-nfs') return simulateNfsScript(args, host, estate)
+  if (name === 'runbook-storage-path') return simulatePathMarkerScript(args, host, estate)
+  if (name === 'runbook-storage-nfs') return simulateNfsMarkerScript(args, host, estate)
   if (name === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, estate)
   return undefined
 }
 
-function simulatePathScript(
+function simulatePathMarkerScript(
   [mode, path = '', cluster = '', owner = '', text = '']: readonly string[],
   host: string,
   estate: Estate,
 ): Exit {
   const { ownDisk } = getStorageHost(estate, host)
   const store = `path:${path}${ownDisk ? `@${host}` : ''}`
-  if (mode === 'write') return writeMarker(estate, store, cluster, owner, text)
-  return listMarkers(getStore(estate, store), cluster)
+  if (mode === 'write') return simulateWriteMarker(estate, store, cluster, owner, text)
+  return simulateListMarkers(getStore(estate, store), cluster)
 }
 
-function simulateNfsScript(
+function simulateNfsMarkerScript(
   [mode, server = '', path = '', , cluster = '', owner = '', text = '']: readonly string[],
   host: string,
   estate: Estate,
 ): Exit {
   const { nfs, cutOff, ownDisk } = getStorageHost(estate, host)
-  const name = `nfs://${server}${path}${ownDisk ? `@${host}` : ''}`
+  const storeName = `nfs://${server}${path}${ownDisk ? `@${host}` : ''}`
   if (!nfs) {
     const error = `mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.`
     return failed(32, error)
   }
-  if (cutOff || getStore(estate, name).down === true) return failed(32, 'mount.nfs: Connection refused')
-  if (mode !== 'write') return listMarkers(getStore(estate, name), cluster)
-  const result = writeMarker(estate, name, cluster, owner, text)
+  if (cutOff || getStore(estate, storeName).down === true) return failed(32, 'mount.nfs: Connection refused')
+  if (mode !== 'write') return simulateListMarkers(getStore(estate, storeName), cluster)
+  const result = simulateWriteMarker(estate, storeName, cluster, owner, text)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
 
@@ -79,9 +79,9 @@ function simulateS3Script(
     )
   }
   const name = ownDisk ? `${url}@${host}` : url
-  if (mode === 'write') return writeMarker(estate, name, cluster, rest[0] ?? '', rest[1] ?? '')
+  if (mode === 'write') return simulateWriteMarker(estate, name, cluster, rest[0] ?? '', rest[1] ?? '')
   const visible = getStore(estate, name)
-  return listMarkers(
+  return simulateListMarkers(
     {
       files: Object.fromEntries(
         Object.entries(visible.files).filter(([file]) => rest.some(owner => file.endsWith(`.${owner}`))),
@@ -91,22 +91,28 @@ function simulateS3Script(
   )
 }
 
-function writeMarker(estate: Estate, name: string, cluster: string, owner: string, text: string): Exit {
-  const store = getStore(estate, name)
-  setStore(estate, name, { ...store, files: { ...store.files, [`.runbook-${cluster}.${owner}`]: text } })
+function simulateWriteMarker(
+  estate: Estate,
+  storeName: string,
+  cluster: string,
+  owner: string,
+  text: string,
+): Exit {
+  const store = getStore(estate, storeName)
+  setStore(estate, storeName, { ...store, files: { ...store.files, [`.runbook-${cluster}.${owner}`]: text } })
   return exit(0, '')
 }
 
-function listMarkers(store: SimulatedStore, cluster: string): Exit {
+function simulateListMarkers(store: SimulatedStore, cluster: string): Exit {
   const prefix = `.runbook-${cluster}.`
-  const lines = Object.entries(store.files)
+  const ownMarkerLines = Object.entries(store.files)
     .filter(([file]) => file.startsWith(prefix))
     .map(([file, text]) => `mark ${file.slice(prefix.length)} ${text}\n`)
-  const others = Object.entries(store.files).flatMap(([file, text]) => {
+  const otherClusterLines = Object.entries(store.files).flatMap(([file, text]) => {
     const [, name] = file.startsWith(prefix) ? [] : (/^runbook (\S+) /.exec(text) ?? [])
     return name === undefined ? [] : [`other ${name}\n`]
   })
-  return exit(0, `${lines.join('')}${others.join('')}end\n`)
+  return exit(0, `${ownMarkerLines.join('')}${otherClusterLines.join('')}end\n`)
 }
 
 const failed = (code: number, stderr: string): Exit => ({ code, stdout: '', stderr: `${stderr}\n` })

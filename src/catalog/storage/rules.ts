@@ -96,10 +96,10 @@ export const storageRulePages: readonly RulePage[] = [
   ...s3Pages,
 ]
 
-const find = createFindingFactory(storageRulePages)
+const createFinding = createFindingFactory(storageRulePages)
 
 /** Checks the storage settings in the playbook, without contacting hosts. */
-export function storageRules(topology: Topology): readonly Finding[] {
+export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
   const { storage, dtr, registry } = topology
   if (registry !== undefined && storage.kind === 's3') return checkS3Storage(topology, storage)
   if (dtr === undefined) return []
@@ -111,7 +111,7 @@ export function storageRules(topology: Topology): readonly Finding[] {
         storageRulePages,
         hasSeveralReplicas
           ? [
-              find(
+              createFinding(
                 'RB0501',
                 ['storage', 'kind'],
                 `${dtr.replicas.length} replicas with local storage: pulls would fail at random`,
@@ -123,7 +123,7 @@ export function storageRules(topology: Topology): readonly Finding[] {
     case 'path':
       return hasSeveralReplicas
         ? [
-            find(
+            createFinding(
               'RB0506',
               ['storage', 'path'],
               `${storage.path} must be one file system, mounted on all ${dtr.replicas.length} replica hosts`,
@@ -145,7 +145,7 @@ export function storageRules(topology: Topology): readonly Finding[] {
         storageRulePages,
         isVersionAtLeast(dtr.version, '2.10.0')
           ? [
-              find(
+              createFinding(
                 'RB0508',
                 ['storage', 'kind'],
                 `MSR ${dtr.version} no longer lists Swift`,
@@ -170,7 +170,7 @@ function checkS3Storage(
     ...s3Rules(topology, storage),
     ...(isSchemeMismatch
       ? [
-          find(
+          createFinding(
             'RB0507',
             ['storage', 'endpoint'],
             `the endpoint is ${scheme}, and 'secure' is ${storage.secure}`,
@@ -180,7 +180,7 @@ function checkS3Storage(
       : []),
     ...(storage.skipVerify
       ? [
-          find(
+          createFinding(
             'RB0509',
             ['storage', 'skipVerify'],
             "'skipVerify' trusts any certificate",
@@ -201,7 +201,12 @@ function checkNfsStorage(
   const match = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)(\/[A-Za-z0-9._/-]*)$/.exec(url)
   if (match === null)
     findings.push(
-      find('RB0503', ['storage', 'url'], `'${url}' is not nfs://host/export/path`, suggestNfsUrl(url)),
+      createFinding(
+        'RB0503',
+        ['storage', 'url'],
+        `'${url}' is not nfs://host/export/path`,
+        suggestNfsUrl(url),
+      ),
     )
   const server = match?.[1]
   if (
@@ -209,7 +214,7 @@ function checkNfsStorage(
     !/\b(nfs)?vers=4/.test(options ?? '')
   )
     findings.push(
-      find(
+      createFinding(
         'RB0511',
         ['storage', 'url'],
         "Amazon EFS speaks only NFS 4, and without options the registry's installer mounts NFS 3",
@@ -219,7 +224,7 @@ function checkNfsStorage(
   const member = Object.values(hosts).find(host => host.name === server || host.address === server)
   if (member !== undefined)
     findings.push(
-      find(
+      createFinding(
         'RB0510',
         ['storage', 'url'],
         `the NFS server is the playbook's host '${member.name}': if it fails, all replicas fail`,
@@ -228,7 +233,7 @@ function checkNfsStorage(
     )
   if (isVersionAtLeast(version, '2.6.0') && !isVersionAtLeast(version, '2.6.4'))
     findings.push(
-      find(
+      createFinding(
         'RB0502',
         ['dtr', 'version'],
         `DTR ${version} erases all tags when NFS storage is set again`,
@@ -237,7 +242,7 @@ function checkNfsStorage(
     )
   if (options !== undefined && !isVersionAtLeast(version, '2.6.0'))
     findings.push(
-      find(
+      createFinding(
         'RB0504',
         ['storage', 'options'],
         `DTR ${version} has no NFS options`,

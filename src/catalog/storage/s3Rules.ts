@@ -1,7 +1,7 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
-import { awsEndpoint, isAwsRegion, isBuiltInRegion } from './awsRegions.ts'
+import { buildAwsS3Endpoint, isAwsRegion, isBuiltInRegion } from './awsRegions.ts'
 
 type S3 = Extract<StorageSpec, { kind: 's3' }>
 
@@ -39,45 +39,60 @@ export const s3Pages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(s3Pages)
+const createFinding = createFindingFactory(s3Pages)
 
 /** Reports S3 settings that the registry's driver or its clients cannot use. */
 export function s3Rules({ dtr }: Topology, storage: S3): readonly Finding[] {
   const { endpoint } = storage
-  if (endpoint === undefined) return regionRules(storage, dtr !== undefined)
+  if (endpoint === undefined) return checkAwsRegion(storage, dtr !== undefined)
   const path = ['storage', 'endpoint']
   if (/^https?:\/\/([^/]+\.)?storage(\.[a-z0-9-]+\.rep)?\.googleapis\.com\b/i.test(endpoint)) {
     const help = dtr === undefined ? 'use nfs, or another S3 store' : "use 'kind: gcs'"
     return [
-      find('RB1018', path, 'Google Cloud Storage refuses S3 calls that the registry needs for a push', help),
+      createFinding(
+        'RB1018',
+        path,
+        'Google Cloud Storage refuses S3 calls that the registry needs for a push',
+        help,
+      ),
     ]
   }
   if (dtr === undefined || /\.amazonaws\./i.test(endpoint)) return []
   return [
-    find('RB1019', path, `DTR sends clients to ${endpoint} for layers`, 'check that every client reaches it'),
+    createFinding(
+      'RB1019',
+      path,
+      `DTR sends clients to ${endpoint} for layers`,
+      'check that every client reaches it',
+    ),
   ]
 }
 
-function regionRules(storage: S3, isDtr: boolean): readonly Finding[] {
+function checkAwsRegion(storage: S3, isDtr: boolean): readonly Finding[] {
   const { region } = storage
   const path = ['storage', 'region']
   if (isBuiltInRegion(region)) return []
   if (!isAwsRegion(region))
     return [
-      find(
+      createFinding(
         'RB1016',
         path,
         `'${region}' is not an AWS region`,
         "write it as in eu-central-1, or add the store's 'endpoint'",
       ),
     ]
-  const url = awsEndpoint(storage)
+  const url = buildAwsS3Endpoint(storage)
   const message = `the region ${region} is newer than the registry's list of regions`
   return isDtr
-    ? [find('RB1017', path, message, `add 'endpoint: ${url}'`)]
+    ? [createFinding('RB1017', path, message, `add 'endpoint: ${url}'`)]
     : [
         {
-          ...find('RB1017', path, `${message}, so runbook gives it the endpoint ${url}`, 'nothing to do'),
+          ...createFinding(
+            'RB1017',
+            path,
+            `${message}, so runbook gives it the endpoint ${url}`,
+            'nothing to do',
+          ),
           severity: 'note',
         },
       ]

@@ -1,6 +1,6 @@
 import type { Command, HostName, Json, Value } from '../../plan/step.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
-import { awsEndpoint } from './awsRegions.ts'
+import { buildAwsS3Endpoint } from './awsRegions.ts'
 import { markerText } from './markers.ts'
 import { nfsScript, pathScript, s3Script } from './scripts.ts'
 
@@ -45,7 +45,7 @@ export function parseNfsUrl(url: string): { readonly server: string; readonly ex
 }
 
 function s3EndpointUrl(storage: Extract<StorageSpec, { kind: 's3' }>): string {
-  const given = (storage.endpoint ?? awsEndpoint(storage)).replace(/\/+$/, '')
+  const given = (storage.endpoint ?? buildAwsS3Endpoint(storage)).replace(/\/+$/, '')
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
 }
 
@@ -72,7 +72,7 @@ export function listMarkersCommand(
       argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', 'read', server, target.export, options, cluster],
     }
   }
-  return { argv: [...s3ScriptArgv('read', target, cluster), ...hosts], stdin: s3KeysInput(target) }
+  return { argv: [...buildS3ScriptArgv('read', target, cluster), ...hosts], stdin: s3KeysInput(target) }
 }
 
 /**
@@ -99,10 +99,10 @@ export function writeMarkerCommand(
     const args = ['write', target.server, target.export, target.options, cluster, host, text, ...shared]
     return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', ...args] }
   }
-  return { argv: [...s3ScriptArgv('write', target, cluster), host, text], stdin: s3KeysInput(target) }
+  return { argv: [...buildS3ScriptArgv('write', target, cluster), host, text], stdin: s3KeysInput(target) }
 }
 
-function s3ScriptArgv(
+function buildS3ScriptArgv(
   mode: string,
   target: Extract<DirectStorage, { kind: 's3' }>,
   cluster: string,

@@ -26,7 +26,7 @@ export const swarmFindingPages: readonly RulePage[] = [
 ]
 
 /** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
-export function swarmPreflightQueries(topology: Topology): readonly FactRef[] {
+export function listSwarmPreflightQueries(topology: Topology): readonly FactRef[] {
   const { swarm } = topology
   if (!swarm) return []
   return [

@@ -16,16 +16,16 @@ import type { Node } from '../docker/nodeState.ts'
 export function checkForeignSwarms(
   topology: Topology,
   spec: ClusterSpec,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
 ): readonly Finding[] {
   const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
   const playbookHosts = [...spec.managers, ...spec.workers]
-  const ownClusterId = getSwarmField(facts, primary, 'clusterId')
-  const nodes = lookUpAnswer(askNodes(primary), facts) ?? undefined
+  const ownClusterId = getSwarmField(facts, primaryManager, 'clusterId')
+  const nodes = lookUpAnswer(askNodes(primaryManager), facts) ?? undefined
   // While the playbook's managers are locked or failed, its swarm cannot be told apart from a foreign swarm.
   const isWaiting =
-    getSwarmField(facts, primary, 'state') === 'inactive' &&
+    getSwarmField(facts, primaryManager, 'state') === 'inactive' &&
     spec.managers.some(host => getSwarmOutage(facts, host))
   if (isWaiting) return []
   const inSwarm = playbookHosts.filter(
@@ -34,30 +34,30 @@ export function checkForeignSwarms(
   )
   return [
     ...inSwarm
-      .filter(host => isInForeignSwarm(host, primary, ownClusterId, nodes, facts))
-      .map(host => foreignSwarmFinding(host, primary, topology, facts)),
+      .filter(host => isInForeignSwarm(host, primaryManager, ownClusterId, nodes, facts))
+      .map(host => createForeignSwarmFinding(host, primaryManager, topology, facts)),
     ...(nodes === undefined
       ? []
-      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primary, nodes, facts)),
+      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts)),
   ]
 }
 
 function isInForeignSwarm(
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   ownClusterId: string | null | undefined,
   nodes: readonly Node[] | undefined,
   facts: Facts,
 ): boolean {
-  if (host === primary) return getSwarmField(facts, host, 'worker') === true
+  if (host === primaryManager) return getSwarmField(facts, host, 'worker') === true
   // A locked or failed host does not report its swarm, so look for its hostname in the node list.
   if (getSwarmOutage(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so any swarm on this host is foreign.
-  if (getSwarmField(facts, primary, 'state') === 'inactive') return true
+  if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
   // Managers abandoned by `--force-new-cluster` keep the same cluster id, so the id cannot identify them.
   const isLeftBehind =
     getSwarmField(facts, host, 'quorum') === true &&
-    !findManagersWithQuorum([primary, host], facts).includes(host)
+    !findManagersWithQuorum([primaryManager, host], facts).includes(host)
   if (isLeftBehind) return true
   const hostClusterId = getSwarmField(facts, host, 'clusterId')
   if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
@@ -65,20 +65,25 @@ function isInForeignSwarm(
   return nodes !== undefined && !!id && !nodes.some(node => node.id === id)
 }
 
-function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topology, facts: Facts): Finding {
+function createForeignSwarmFinding(
+  host: HostName,
+  primaryManager: HostName,
+  topology: Topology,
+  facts: Facts,
+): Finding {
   const managers = getSwarmField(facts, host, 'managers') ?? []
   const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
     manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
   )
   const isFormer = managers.some(manager => managerAddresses.includes(manager))
   // If the manager was rebuilt or wiped, this host may hold the last copy of the cluster's data.
-  const isPrimaryOutsideSwarm = getSwarmField(facts, primary, 'state') === 'inactive'
+  const isPrimaryOutsideSwarm = getSwarmField(facts, primaryManager, 'state') === 'inactive'
   const halted = getSwarmOutage(facts, host)
   if (isFormer && !isPrimaryOutsideSwarm && !halted)
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} still considers itself a member of the swarm of ${primary}, but that swarm no longer lists it`,
+      message: `${host} still considers itself a member of the swarm of ${primaryManager}, but that swarm no longer lists it`,
       path: ['hosts', host],
       host,
       help: 'the node was removed from the swarm while it was offline: run `runbook recover site-rejoin FILE` to reset it and join it again',
@@ -87,7 +92,7 @@ function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topolo
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in an error state'}, and the swarm of ${primary} does not list ${host}: the host either belongs to another swarm, or was removed from this one and kept its old state`,
+      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in an error state'}, and the swarm of ${primaryManager} does not list ${host}: the host either belongs to another swarm, or was removed from this one and kept its old state`,
       path: ['hosts', host],
       host,
       help: `find out who owns that swarm before changing it; if it is no longer needed: docker swarm leave --force on ${host}`,
@@ -98,17 +103,17 @@ function foreignSwarmFinding(host: HostName, primary: HostName, topology: Topolo
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} is already in a swarm${where}, but the first manager, ${primary}, is not in any swarm`,
+      message: `${host} is already in a swarm${where}, but the first manager, ${primaryManager}, is not in any swarm`,
       path: ['hosts', host],
       host,
       help:
-        `where that is this cluster, and ${primary} was built anew: \`runbook recover FILE\` names the recipe that keeps it, and nothing is to be cleared; ` +
+        `where that is this cluster, and ${primaryManager} was built anew: \`runbook recover FILE\` names the recipe that keeps it, and nothing is to be cleared; ` +
         `if that swarm is no longer needed: docker swarm leave --force on ${host}`,
     }
   return {
     code: 'RB0840',
     severity: 'error',
-    message: `${host} belongs to another swarm${where}, not to the swarm of ${primary}`,
+    message: `${host} belongs to another swarm${where}, not to the swarm of ${primaryManager}`,
     path: ['hosts', host],
     host,
     help: `if the other swarm is no longer needed, run docker swarm leave --force on ${host}; otherwise remove ${host} from this playbook`,
@@ -119,7 +124,7 @@ function checkUnlistedNodes(
   topology: Topology,
   spec: ClusterSpec,
   playbookHosts: readonly HostName[],
-  primary: HostName,
+  primaryManager: HostName,
   nodes: readonly Node[],
   facts: Facts,
 ): readonly Finding[] {
@@ -127,10 +132,10 @@ function checkUnlistedNodes(
     .map(({ id, hostname: name }) => ({ id, name }))
     .filter(({ name }) => !playbookHosts.includes(name) && !isInKeepNodes(spec, name))
   const section = getClusterSectionName(topology)
-  const installed = section === 'swarm' || getUcpVersion(primary, facts) !== undefined
+  const installed = section === 'swarm' || getUcpVersion(primaryManager, facts) !== undefined
   // Installing UCP affects every node of the swarm, so unknown nodes are an error before the installation.
   const severity = installed ? 'warning' : 'error'
-  const common = { code: 'RB0846', severity, path: [section], host: primary } as const
+  const common = { code: 'RB0846', severity, path: [section], host: primaryManager } as const
   const namesOf = (named: boolean): string =>
     unknown
       .filter(({ id }) => isLinuxNode(spec, facts, id) === named)
@@ -143,7 +148,7 @@ function checkUnlistedNodes(
       : [
           {
             ...common,
-            message: `the swarm of ${primary} has nodes that the playbook does not name: ${linux}`,
+            message: `the swarm of ${primaryManager} has nodes that the playbook does not name: ${linux}`,
             help: installed
               ? `add them to the playbook, or list them in ${section}.keepNodes to leave them alone; to remove them, use absent.nodes or \`runbook apply FILE --prune\``
               : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
@@ -154,7 +159,7 @@ function checkUnlistedNodes(
       : [
           {
             ...common,
-            message: `the swarm of ${primary} has nodes that runbook cannot manage, because their operating system is not Linux or is unknown: ${others}`,
+            message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because their operating system is not Linux or is unknown: ${others}`,
             help: `these nodes are kept, even with --prune; list them in ${section}.keepNodes: [${others}], or list those to remove in absent.nodes`,
           },
         ]),

@@ -39,7 +39,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
 export function checkDuplicateNodeNames(
   topology: Topology,
   spec: ClusterSpec,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
 ): readonly Finding[] {
   const liveNames = listSwarmNodes(spec, facts)
@@ -50,11 +50,11 @@ export function checkDuplicateNodeNames(
     .map(host => ({
       code: 'RB0828',
       severity: 'error',
-      message: `the swarm of ${primary} already has an active node named ${host}, but the playbook's host ${host} is not in any swarm: two different machines have the same name`,
+      message: `the swarm of ${primaryManager} already has an active node named ${host}, but the playbook's host ${host} is not in any swarm: two different machines have the same name`,
       path: ['hosts', host],
       host,
       help:
-        `see whether ${primary} at ${topology.hosts[primary]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
+        `see whether ${primaryManager} at ${topology.hosts[primaryManager]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
         `if ${host} was just rebuilt or has just left the swarm, try again in a minute`,
     }))
 }

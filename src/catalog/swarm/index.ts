@@ -1,11 +1,11 @@
 import { collectEngineVersions, assessSwarm } from '../docker/health.ts'
 import type { Product } from '../product.ts'
-import { pickPrimaryManager, swarmManagerChecks, swarmWorkerChecks } from '../ucp/cluster.ts'
+import { pickPrimaryManager, buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../ucp/cluster.ts'
 import { swarmSettingsFact } from './facts.ts'
-import { swarmPreflightQueries, checkSwarm, swarmFindingPages } from './findings.ts'
+import { listSwarmPreflightQueries, checkSwarm, swarmFindingPages } from './findings.ts'
 import { swarmStepKinds } from './kinds.ts'
 import { convergeSwarm } from './plays/converge.ts'
-import { pages as rulePages, rules } from './rules.ts'
+import { swarmRulePages as rulePages, checkSwarmSpec } from './rules.ts'
 import { buildSwarmStatusRows } from './status.ts'
 
 /** A swarm of plain Docker Engines, without UCP. */
@@ -13,7 +13,7 @@ export const swarm: Product = {
   name: 'swarm',
   wanted: topology => topology.swarm !== undefined,
   facts: [swarmSettingsFact],
-  asks: swarmPreflightQueries,
+  asks: listSwarmPreflightQueries,
   plays: { converge: convergeSwarm },
   // The docker product defines the manager quorum, because UCP clusters need it too.
   quorums: () => [],
@@ -21,8 +21,8 @@ export const swarm: Product = {
     if (!spec) return []
     const primary = pickPrimaryManager(spec, new Map())
     return [
-      ...spec.managers.flatMap(host => swarmManagerChecks(host, primary)),
-      ...spec.workers.flatMap(host => swarmWorkerChecks(host, primary)),
+      ...spec.managers.flatMap(host => buildSwarmManagerChecks(host, primary)),
+      ...spec.workers.flatMap(host => buildSwarmWorkerChecks(host, primary)),
     ]
   },
   status: buildSwarmStatusRows,
@@ -31,7 +31,7 @@ export const swarm: Product = {
     ...collectEngineVersions(topology, facts),
     ...assessSwarm(topology, facts),
   }),
-  rules,
+  rules: checkSwarmSpec,
   findings: checkSwarm,
   pages: [...rulePages, ...swarmFindingPages],
   kinds: swarmStepKinds,

@@ -19,7 +19,7 @@ export function markIfAlreadyMember(
   step: Step,
   topology: Topology,
   spec: ClusterSpec,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
 ): Step {
   if (!isJoinStep(step) && ![...FOUNDING_STEP_KINDS, ...SETTINGS_STEP_KINDS].includes(step.kind)) return step
@@ -28,7 +28,7 @@ export function markIfAlreadyMember(
   const hasWantedUcp = ucpNode === undefined || !('version' in spec) || ucpNode?.version === spec.version
   const state = getSwarmField(facts, host, 'state')
   const isEngineStopped = lookUpAnswer(askEngine(topology, host), facts)?.running === false
-  const listed = lookUpAnswer(factQuery(swarmNodeFact, primary, { name: host }), facts)
+  const listed = lookUpAnswer(factQuery(swarmNodeFact, primaryManager, { name: host }), facts)
   const mayBelong = SETTINGS_STEP_KINDS.includes(step.kind)
     ? isEngineStopped
     : listed !== null &&

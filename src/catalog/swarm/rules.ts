@@ -4,14 +4,14 @@ import { applyAcceptances } from '../accept.ts'
 import { checkIpv6Nodes, checkOverlayOverlap, networkPages } from '../ucp/networkRules.ts'
 import { checkManagerCount, checkManagerSites, sizingPages } from './sizing.ts'
 
-export const pages: readonly RulePage[] = [...sizingPages, ...networkPages]
+export const swarmRulePages: readonly RulePage[] = [...sizingPages, ...networkPages]
 
 /** Validates the `swarm` section of the playbook without contacting any host. */
-export function rules(topology: Topology): readonly Finding[] {
+export function checkSwarmSpec(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
   const path = ['swarm', 'managers']
-  return applyAcceptances(topology, pages, [
+  return applyAcceptances(topology, swarmRulePages, [
     ...checkManagerCount(path, swarm.managers.length),
     ...checkManagerSites(topology, path, swarm.managers),
     ...checkOverlayOverlap(topology),

@@ -2,7 +2,7 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findCriticalSite } from '../spread.ts'
+import { findSiteWhoseLossBreaksQuorum } from '../spread.ts'
 
 export const sizingPages: readonly RulePage[] = [
   {
@@ -92,7 +92,7 @@ export function checkManagerSites(
   path: Finding['path'],
   managers: readonly HostName[],
 ): readonly Finding[] {
-  const majoritySite = findCriticalSite(topology, managers)
+  const majoritySite = findSiteWhoseLossBreaksQuorum(topology, managers)
   if (majoritySite === undefined) return []
   return [
     createFinding(

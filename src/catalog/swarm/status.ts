@@ -10,11 +10,11 @@ import { pickPrimaryManager } from '../ucp/cluster.ts'
 export function buildSwarmStatusRows({ swarm }: Topology, facts: Facts): readonly StatusRow[] {
   if (!swarm) return []
   const primary = pickPrimaryManager(swarm, facts)
-  const rowOf = (item: string) => (host: HostName) =>
+  const buildRowAs = (item: string) => (host: HostName) =>
     buildNodeStatusRow(item, host, primary, facts, swarm.nodes?.[host]?.availability)
   return [
-    ...swarm.managers.map(rowOf('Swarm manager')).map(row => degradeIfLeaderless(row, facts)),
-    ...swarm.workers.map(rowOf('Swarm worker')),
+    ...swarm.managers.map(buildRowAs('Swarm manager')).map(row => degradeIfLeaderless(row, facts)),
+    ...swarm.workers.map(buildRowAs('Swarm worker')),
   ]
 }
 
@@ -35,7 +35,7 @@ export const swarmOutageLabels = {
 } as const
 
 /** Returns a host's answer, or undefined if its swarm is locked, failed or pending and the answer is unreliable. */
-export function answerUnlessSwarmDown<Answer extends Json>(
+export function lookUpUnlessSwarmDown<Answer extends Json>(
   question: Question<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
@@ -46,13 +46,13 @@ export function answerUnlessSwarmDown<Answer extends Json>(
 export function buildNodeStatusRow(
   item: string,
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
   wanted: NodeSpec['availability'] = 'active',
 ): StatusRow {
   const halted = getSwarmOutage(facts, host)
   if (halted) return { item, host, state: 'degraded', detail: swarmOutageLabels[halted] }
-  const list = answerUnlessSwarmDown(askNodes(primary), facts)
+  const list = lookUpUnlessSwarmDown(askNodes(primaryManager), facts)
   const matching = list?.filter(node => node.hostname === host) ?? []
   const listed = matching.find(node => classifyNodeState(node) === 'up') ?? matching[0]
   if (list === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }

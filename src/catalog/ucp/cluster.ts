@@ -34,62 +34,74 @@ export function findManagerWithCertificate(
 }
 
 /** Checks that the manager's UCP controller answers /_ping with 200. */
-export function ucpHealthyCheck(ucp: UcpSpec, host: HostName): Check {
+export function buildUcpHealthyCheck(ucp: UcpSpec, host: HostName): Check {
   return { ...askUcpPing(ucp, host), is: { status: 200, healthy: true } }
 }
 
 /** Checks a node's fields as listed by `manager`. The node's hostname equals its name in the playbook. */
-export function nodeByNameCheck(manager: HostName, name: HostName, is: Check['is']): Check {
+export function buildNodeByNameCheck(manager: HostName, name: HostName, is: Check['is']): Check {
   return { fact: 'docker.node', host: manager, args: { name }, is }
 }
 
 /** Checks that UCP's etcd and auth store containers are running on the host. */
-export function databasesRunningCheck(host: HostName): Check {
+export function buildDatabasesRunningCheck(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
 
 /** Describes the outage of UCP's databases while a manager or its engine is stopped. */
-export function databasesDownCheck(host: HostName): Check {
+export function buildDatabasesDownCheck(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } } }
 }
 
 /** Checks that the node runs UCP in the playbook's version. */
-export function ucpVersionCheck(ucp: UcpSpec, host: HostName): Check {
+export function buildUcpVersionCheck(ucp: UcpSpec, host: HostName): Check {
   return { fact: 'ucp.node', host, is: { version: ucp.version } }
 }
 
 /** Checks that both the host itself and the manager `primary` report the host as a manager. */
-export function swarmManagerChecks(host: HostName, primary: HostName): readonly Check[] {
+export function buildSwarmManagerChecks(host: HostName, primaryManager: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
-    nodeByNameCheck(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
+    buildNodeByNameCheck(primaryManager, host, {
+      role: 'manager',
+      state: 'ready',
+      reachability: 'reachable',
+    }),
   ]
 }
 
 /** Checks that both the host itself and the manager `primary` report the host as a worker. */
-export function swarmWorkerChecks(host: HostName, primary: HostName): readonly Check[] {
+export function buildSwarmWorkerChecks(host: HostName, primaryManager: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
-    nodeByNameCheck(primary, host, { role: 'worker', state: 'ready' }),
+    buildNodeByNameCheck(primaryManager, host, { role: 'worker', state: 'ready' }),
   ]
 }
 
-export function ucpManagerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
+export function buildUcpManagerChecks(
+  ucp: UcpSpec,
+  host: HostName,
+  primaryManager: HostName,
+): readonly Check[] {
   return [
-    ...swarmManagerChecks(host, primary),
-    ucpVersionCheck(ucp, host),
-    databasesRunningCheck(host),
-    ucpHealthyCheck(ucp, host),
+    ...buildSwarmManagerChecks(host, primaryManager),
+    buildUcpVersionCheck(ucp, host),
+    buildDatabasesRunningCheck(host),
+    buildUcpHealthyCheck(ucp, host),
   ]
 }
 
-export function ucpWorkerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
-  return [...swarmWorkerChecks(host, primary), ucpVersionCheck(ucp, host)]
+export function buildUcpWorkerChecks(
+  ucp: UcpSpec,
+  host: HostName,
+  primaryManager: HostName,
+): readonly Check[] {
+  return [...buildSwarmWorkerChecks(host, primaryManager), buildUcpVersionCheck(ucp, host)]
 }
 
 /** Checks that a licence is stored in the swarm's configs. Does not check that the licence is valid. */
-export function licenseStoredCheck(primary: HostName): Check {
-  return { ...askStoredLicense(primary), is: { name: LICENSE_CONFIG_NAME } }
+export function buildLicenseStoredCheck(primaryManager: HostName): Check {
+  return { ...askStoredLicense(primaryManager), is: { name: LICENSE_CONFIG_NAME } }
 }
 
 export function askStoredLicense(host: HostName) {
@@ -99,9 +111,9 @@ export function askStoredLicense(host: HostName) {
 const LICENSE_CONFIG_NAME = 'com.docker.license'
 
 /** Checks that administrators may run containers on managers and DTR nodes, which DTR's installer needs. */
-export function adminSchedulingCheck(ucp: UcpSpec, primary: HostName): Check {
+export function buildAdminSchedulingCheck(ucp: UcpSpec, primaryManager: HostName): Check {
   return {
-    ...askUcpConfig(ucp, primary, 'scheduling_configuration'),
+    ...askUcpConfig(ucp, primaryManager, 'scheduling_configuration'),
     is: { login: 'ok', settings: { enable_admin_ucp_scheduling: true } },
   }
 }
@@ -112,8 +124,9 @@ export function getRenewedLicenseExpiry(
   facts: Facts,
   host: HostName,
 ): string | undefined {
-  const endMs = parseLicenseExpiryMs(license?.signed ?? '')
+  const newExpiryMs = parseLicenseExpiryMs(license?.signed ?? '')
   const installed = lookUpAnswer(askLicense(host), facts)
-  if (endMs === undefined || !installed || endMs <= Date.parse(installed.expires)) return undefined
-  return new Date(endMs).toISOString()
+  if (newExpiryMs === undefined || !installed || newExpiryMs <= Date.parse(installed.expires))
+    return undefined
+  return new Date(newExpiryMs).toISOString()
 }

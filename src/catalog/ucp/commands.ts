@@ -84,11 +84,11 @@ export const LICENSE_PATH = '/etc/runbook/docker_subscription.lic'
 export const CERTIFICATE_VOLUME = 'ucp-controller-server-certs'
 
 /** Builds `ucp install`. The administrator's credentials are passed as environment variables. */
-export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName): Command {
+export function buildInstallCommand(topology: Topology, ucp: UcpSpec, host: HostName): Command {
   const license = ucp.license ? ['--volume', `${LICENSE_PATH}:/config/docker_subscription.lic`] : []
   return {
     argv: [
-      ...installerRunArgs(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
+      ...buildInstallerRunArgs(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
       ...license,
       ucp.image,
       'install',
@@ -101,34 +101,34 @@ export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName)
       ucp.podCidr,
       ...(ucp.certificates ? ['--external-server-cert'] : []),
       ...ucp.extraFlags,
-      ...pullNeverFlags(ucp),
+      ...buildPullNeverFlags(ucp),
     ],
     env: { UCP_ADMIN_USER: ucp.adminUsername, UCP_ADMIN_PASSWORD: ucp.adminPassword },
   }
 }
 
 /** Builds `ucp upgrade`. Credentials go in environment variables; that UCP 3.x reads them is unconfirmed. */
-export function upgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
+export function buildUpgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
   return {
     argv: [
-      ...installerRunArgs(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
+      ...buildInstallerRunArgs(['--env', 'UCP_ADMIN_USER', '--env', 'UCP_ADMIN_PASSWORD']),
       ucp.image,
       'upgrade',
       '--id',
-      swarmIdRef(host),
+      buildSwarmIdRef(host),
       ...(getWorkerBatchSize(ucp) === undefined ? [] : ['--manual-worker-upgrade']),
       ...(ucp.upgrade?.forceRecentBackup === true && isVersionAtLeast(ucp.version, '3.3.0')
         ? ['--force-recent-backup']
         : []),
       ...pickExtraFlags(ucp, ['--force-minimums', '--pull']),
-      ...(mayPull ? [] : pullNeverFlags(ucp)),
+      ...(mayPull ? [] : buildPullNeverFlags(ucp)),
     ],
     env: { UCP_ADMIN_USER: ucp.adminUsername, UCP_ADMIN_PASSWORD: ucp.adminPassword },
   }
 }
 
 /** Returns `--pull never`, since earlier steps pull the images, unless the playbook sets `--pull` itself. */
-function pullNeverFlags(ucp: UcpSpec): readonly string[] {
+function buildPullNeverFlags(ucp: UcpSpec): readonly string[] {
   return pickExtraFlags(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
 }
 
@@ -146,14 +146,21 @@ export function pickExtraFlags(
 }
 
 /** Builds `uninstall-ucp`, which removes UCP from all nodes and deletes its swarm configs. */
-export function uninstallCommand(image: string, host: HostName): Command {
+export function buildUninstallCommand(image: string, host: HostName): Command {
   return {
-    argv: [...installerRunArgs([]), image, 'uninstall-ucp', '--id', swarmIdRef(host), '--purge-config'],
+    argv: [
+      ...buildInstallerRunArgs([]),
+      image,
+      'uninstall-ucp',
+      '--id',
+      buildSwarmIdRef(host),
+      '--purge-config',
+    ],
   }
 }
 
 /** Returns the `docker run` arguments for UCP's installer. SELinux labels are disabled to allow socket access. */
-export function installerRunArgs(extraArgs: readonly string[]): readonly string[] {
+export function buildInstallerRunArgs(extraArgs: readonly string[]): readonly string[] {
   const socket = '/var/run/docker.sock:/var/run/docker.sock'
   return [
     ...['docker', 'container', 'run', '--rm', '--name', BOOTSTRAPPER],
@@ -162,12 +169,12 @@ export function installerRunArgs(extraArgs: readonly string[]): readonly string[
 }
 
 /** Builds the command that lets a held-back worker upgrade. Runs on a manager. */
-export function releaseWorkerCommand(worker: HostName): Command {
+export function buildReleaseWorkerCommand(worker: HostName): Command {
   return { argv: ['sh', '-c', RELEASE_WORKER_SCRIPT, 'runbook-ucp-release', nodeIdRef(worker)] }
 }
 
 /** Returns a reference to the swarm's cluster id, which is also UCP's instance id. */
-export function swarmIdRef(host: HostName): Value {
+export function buildSwarmIdRef(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'clusterId' }
 }
 
@@ -200,7 +207,7 @@ export function getConfigCommand(
 }
 
 /** Builds the command that sets one key of UCP's configuration. `value` is a TOML literal. */
-export function setConfigCommand(
+export function buildSetConfigCommand(
   port: number,
   key: { readonly section: string; readonly key: string; readonly value: string },
   ucp: UcpSpec,
@@ -211,7 +218,7 @@ export function setConfigCommand(
   }
 }
 
-export function uploadLicenseCommand(
+export function buildUploadLicenseCommand(
   ucp: UcpSpec,
   license: { readonly file: string; readonly sha256: string },
 ): Command {
@@ -223,6 +230,9 @@ export function uploadLicenseCommand(
 }
 
 /** Builds the command that writes a PEM file to the certificate volume, readable only by root. */
-export function writeCertificateCommand(name: 'ca.pem' | 'cert.pem' | 'key.pem', content: Value): Command {
+export function buildWriteCertificateCommand(
+  name: 'ca.pem' | 'cert.pem' | 'key.pem',
+  content: Value,
+): Command {
   return { argv: ['sh', '-c', CERTIFICATE_PUT, 'runbook-ucp-certificate-put', name], stdin: content }
 }

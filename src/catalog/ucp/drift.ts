@@ -7,19 +7,19 @@ import { askContainers } from '../docker/facts.ts'
 import { networksFact } from '../docker/swarmFacts.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from '../swarm/identity.ts'
 import { askUcpConfig, askUcpPing } from './facts.ts'
-import { isDifferentNode, findNodesToRemove, listSwarmNodes } from './leavers.ts'
+import { isNodeIdStaleForHost, findNodesToRemove, listSwarmNodes } from './leavers.ts'
 
 /** Reports differences between the running cluster and the playbook that no step can fix. */
 export function checkUcpDrift(
   topology: Topology,
   ucp: UcpSpec,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
 ): readonly Finding[] {
   return [
-    ...checkNodeRoles(ucp, primary, facts),
+    ...checkNodeRoles(ucp, primaryManager, facts),
     ...checkRenamedHosts(ucp, facts),
-    ...checkDuplicateNodeNames(topology, ucp, primary, facts),
+    ...checkDuplicateNodeNames(topology, ucp, primaryManager, facts),
     ...checkManagerAddresses(topology, ucp, facts),
     ...checkControllerPort(ucp, facts),
     ...checkPodRange(ucp, facts),
@@ -52,7 +52,7 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
 }
 
 /** Queries UCP's configuration for the pod range, unless another configuration query already returns it. */
-export function podRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
+export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr && !ucp.config ? [askUcpConfig(ucp, first, POD_SECTION)] : []
 }
@@ -63,18 +63,18 @@ export const DEFAULT_POD_CIDR = '192.168.0.0/16'
 /** Reports a pod range that differs from the playbook's. The range cannot be changed after installation. */
 function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
-  const current = ucp.managers
+  const installedCidr = ucp.managers
     .flatMap(host => sections.map(section => lookUpAnswer(askUcpConfig(ucp, host, section), facts)?.podCidr))
     .find(range => range !== undefined)
-  if (current === undefined || current === ucp.podCidr) return []
+  if (installedCidr === undefined || installedCidr === ucp.podCidr) return []
   return [
     {
       code: 'RB0829',
       // Only warn for the default range, since the playbook may not specify a range at all.
       severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
-      message: `UCP was installed with the pod address range ${current}, but the playbook says ${ucp.podCidr}`,
+      message: `UCP was installed with the pod address range ${installedCidr}, but the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
-      help: `set ucp.podCidr: ${current}; changing the range requires reinstalling UCP`,
+      help: `set ucp.podCidr: ${installedCidr}; changing the range requires reinstalling UCP`,
     },
   ]
 }
@@ -85,7 +85,7 @@ export function askDtrNetwork(host: HostName) {
 }
 
 /** True if DTR's overlay network exists, or if no manager could be queried. */
-export function mayHaveRegistry({ managers }: UcpSpec, facts: Facts): boolean {
+export function mayHaveDtrNetwork({ managers }: UcpSpec, facts: Facts): boolean {
   const answers = managers.map(host => lookUpAnswer(askDtrNetwork(host), facts))
   return (
     answers.every(answer => answer === undefined) || answers.some(answer => answer?.names.includes('dtr-ol'))
@@ -102,7 +102,7 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
   })
   // Dead nodes are ignored: a DTR replica on a dead node is already out of service.
   const unchecked = removals.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
-  if (dtrHosts.length === 0 && unchecked.length > 0 && mayHaveRegistry(ucp, facts))
+  if (dtrHosts.length === 0 && unchecked.length > 0 && mayHaveDtrNetwork(ucp, facts))
     return [
       {
         code: 'RB0834',
@@ -125,11 +125,11 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
 }
 
 /** Reports nodes whose swarm role (manager or worker) differs from the playbook. */
-function checkNodeRoles(ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
+function checkNodeRoles(ucp: UcpSpec, primaryManager: HostName, facts: Facts): readonly Finding[] {
   return listSwarmNodes(ucp, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname
     const isManager = node.role === 'manager'
-    const isStaleEntry = isDifferentNode(facts, host, node.id)
+    const isStaleEntry = isNodeIdStaleForHost(facts, host, node.id)
     if (isStaleEntry || !(isManager ? ucp.workers : ucp.managers).includes(host)) return []
     return [
       {
@@ -141,8 +141,8 @@ function checkNodeRoles(ucp: UcpSpec, primary: HostName, facts: Facts): readonly
         path: ['ucp', isManager ? 'workers' : 'managers'],
         host,
         help: isManager
-          ? `once all other managers are healthy, run on ${primary}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
-          : `on ${primary}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
+          ? `once all other managers are healthy, run on ${primaryManager}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
+          : `on ${primaryManager}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
       },
     ]
   })

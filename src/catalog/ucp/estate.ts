@@ -60,15 +60,19 @@ export function findControllerOnHost(
   const ucp = getSimulatedUcp(estate)
   const swarm = findSwarmOfHost(estate, host)
   // Abandoned managers that restart together also regain the quorum of their UCP databases.
-  const isOld = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
-  if (!ucp || !swarm || !(isOld || swarm.id === ucp.swarm) || !isEngineUp(estate, host)) return undefined
+  const isInFormerSwarm = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
+  if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(estate, host))
+    return undefined
   const controller = listContainersOnHost(estate, host)['ucp-controller']
   if (!controller || controller.exitCode !== null) return undefined
-  const settled =
+  const hasStarted =
     (controller.healthyMs === null || controller.healthyMs <= estate.clockMs) &&
     peekEngine(estate, host).halted === undefined
-  const responds = settled && !isEngineTooNewForUcp(ucp.version, getEngineVersion(estate, host))
-  return { ucp, healthy: responds && hasQuorum(estate, swarm.swarm) && (isOld || ucp.stale === undefined) }
+  const responds = hasStarted && !isEngineTooNewForUcp(ucp.version, getEngineVersion(estate, host))
+  return {
+    ucp,
+    healthy: responds && hasQuorum(estate, swarm.swarm) && (isInFormerSwarm || ucp.stale === undefined),
+  }
 }
 
 /** Returns the CA certificate that the manager serves at `GET /ca`. */
@@ -116,12 +120,14 @@ export function readTomlSection(toml: string, section: string): readonly string[
 /** Returns the TOML document with one key added or replaced. */
 export function withTomlSetting(toml: string, section: string, key: string, value: string): string {
   const lines = toml.replace(/\n$/, '').split('\n')
-  const head = lines.findIndex(line => line.trim() === `[${section}]`)
-  if (head < 0) return `${[...lines, `[${section}]`, `  ${key} = ${value}`].join('\n')}\n`
-  const next = lines.findIndex((line, i) => i > head && /^\s*\[/.test(line))
-  const end = next < 0 ? lines.length : next
-  const index = lines.findIndex((line, i) => i > head && i < end && new RegExp(`^\\s*${key}\\s*=`).test(line))
-  if (index >= 0) lines[index] = `  ${key} = ${value}`
-  else lines.splice(end, 0, `  ${key} = ${value}`)
+  const sectionStart = lines.findIndex(line => line.trim() === `[${section}]`)
+  if (sectionStart < 0) return `${[...lines, `[${section}]`, `  ${key} = ${value}`].join('\n')}\n`
+  const nextSectionStart = lines.findIndex((line, i) => i > sectionStart && /^\s*\[/.test(line))
+  const sectionEnd = nextSectionStart < 0 ? lines.length : nextSectionStart
+  const keyIndex = lines.findIndex(
+    (line, i) => i > sectionStart && i < sectionEnd && new RegExp(`^\\s*${key}\\s*=`).test(line),
+  )
+  if (keyIndex >= 0) lines[keyIndex] = `  ${key} = ${value}`
+  else lines.splice(sectionEnd, 0, `  ${key} = ${value}`)
   return `${lines.join('\n')}\n`
 }

@@ -27,7 +27,7 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
   }
   // A manager that could not be queried may be up, so only observed failures count towards quorum loss.
   const lost = getUcpQuorums(topology, facts).filter(quorum => isMajorityLost(countQuorum(quorum, facts)))
-  const startAdvice = ucp.managers.flatMap(host => suggestContainerStart(host, facts))
+  const startAdvice = ucp.managers.flatMap(host => suggestStartingStoppedContainers(host, facts))
   const names = lost.map(quorum => quorum.name).join(' and ')
   if (lost.length > 0 && recoveryAdvice.length > 0)
     return {
@@ -75,15 +75,15 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
 const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
 /** Returns the command that starts a manager's stopped UCP containers. `ucp-reconcile` exits by design. */
-function suggestContainerStart(host: HostName, facts: Facts): readonly string[] {
+function suggestStartingStoppedContainers(host: HostName, facts: Facts): readonly string[] {
   const containers = lookUpAnswer(askContainers(host, 'ucp-'), facts)
-  const names = Object.entries(containers ?? {})
+  const stoppedNames = Object.entries(containers ?? {})
     .filter(([name, { up }]) => !up && name !== 'ucp-reconcile' && !SWARM_TASK.test(name))
     .map(([name]) => name)
-  return names.length === 0 ? [] : [`on ${host}: docker start ${names.sort().join(' ')}`]
+  return stoppedNames.length === 0 ? [] : [`on ${host}: docker start ${stoppedNames.sort().join(' ')}`]
 }
 
 /** Returns the extra fact that the status report needs: the licence expiry. */
-export function ucpStatusQueries({ ucp }: Topology, facts: Facts): readonly FactRef[] {
+export function listUcpStatusQueries({ ucp }: Topology, facts: Facts): readonly FactRef[] {
   return ucp?.license ? [askLicense(pickPrimaryManager(ucp, facts))] : []
 }

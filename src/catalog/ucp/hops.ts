@@ -6,7 +6,7 @@ import { minorVersionOf, findUpgradePath, specAtVersion, type UpgradePath } from
 const MINOR_VERSIONS = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
 
 /** Patch release to install when an upgrade passes through a minor version. */
-const stations: { readonly [line: string]: string } = {
+const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
   '3.1': '3.1.15',
   '3.2': '3.2.8',
   '3.3': '3.3.2',
@@ -22,7 +22,12 @@ const entries = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
 
 /** Returns the UCP versions to install in order, including the target version. */
 export function findUcpUpgradePath(from: string, to: string, newest?: string): UpgradePath {
-  return findUpgradePath({ lines: MINOR_VERSIONS, stations, entries }, from, to, newest)
+  return findUpgradePath(
+    { lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES, entries },
+    from,
+    to,
+    newest,
+  )
 }
 
 /** Returns a copy of the UCP spec for another version. */
@@ -32,8 +37,9 @@ export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
 
 /** Returns the Docker Hub organisation that publishes a UCP version. */
 export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' {
-  const first = stations[minorVersionOf(version)]
-  return isVersionAtLeast(version, '3.4.0') || (first !== undefined && isVersionAtLeast(version, first))
+  const firstMirantisRelease = INTERMEDIATE_RELEASES[minorVersionOf(version)]
+  return isVersionAtLeast(version, '3.4.0') ||
+    (firstMirantisRelease !== undefined && isVersionAtLeast(version, firstMirantisRelease))
     ? 'mirantis'
     : 'docker'
 }

@@ -4,19 +4,19 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import {
   pickPrimaryManager,
-  licenseStoredCheck,
-  ucpManagerChecks,
-  adminSchedulingCheck,
-  ucpWorkerChecks,
+  buildLicenseStoredCheck,
+  buildUcpManagerChecks,
+  buildAdminSchedulingCheck,
+  buildUcpWorkerChecks,
 } from './cluster.ts'
 import { ucpFacts } from './facts.ts'
 import { ucpStepKinds } from './kinds.ts'
-import { assessUcpHealth, ucpStatusQueries } from './health.ts'
+import { assessUcpHealth, listUcpStatusQueries } from './health.ts'
 import { ucpModel } from './model.ts'
 import { convergeUcp } from './plays/converge.ts'
 import { ucpFindingPages } from './pages.ts'
-import { ucpPreflightQueries, checkUcp } from './preflight.ts'
-import { pages as rulePages, rules } from './rules.ts'
+import { listUcpPreflightQueries, checkUcp } from './preflight.ts'
+import { ucpRulePages as rulePages, checkUcpSpec } from './rules.ts'
 import { getUcpQuorums } from './quorums.ts'
 import { etcdHealthFact } from './repair.ts'
 import { buildUcpStatusRows } from './status.ts'
@@ -26,28 +26,28 @@ export const ucp: Product = {
   name: 'ucp',
   wanted: topology => topology.ucp !== undefined,
   facts: [...ucpFacts, etcdHealthFact],
-  asks: ucpPreflightQueries,
+  asks: listUcpPreflightQueries,
   plays: { converge: convergeUcp },
   quorums: getUcpQuorums,
-  healthy: topology => clusterHealthChecks(topology, new Map()),
+  healthy: topology => buildClusterHealthChecks(topology, new Map()),
   status: buildUcpStatusRows,
   health: assessUcpHealth,
-  reports: ucpStatusQueries,
-  rules,
+  reports: listUcpStatusQueries,
+  rules: checkUcpSpec,
   findings: checkUcp,
   pages: [...rulePages, ...ucpFindingPages],
   kinds: ucpStepKinds,
   model: ucpModel,
 }
 
-function clusterHealthChecks(topology: Topology, knownFacts: Facts): readonly Check[] {
+function buildClusterHealthChecks(topology: Topology, knownFacts: Facts): readonly Check[] {
   const spec = topology.ucp
   if (!spec) return []
   const primary = pickPrimaryManager(spec, knownFacts)
   return [
-    ...spec.managers.flatMap(host => ucpManagerChecks(spec, host, primary)),
-    ...spec.workers.flatMap(host => ucpWorkerChecks(spec, host, primary)),
-    ...(spec.license ? [licenseStoredCheck(primary)] : []),
-    ...(topology.dtr ? [adminSchedulingCheck(spec, primary)] : []),
+    ...spec.managers.flatMap(host => buildUcpManagerChecks(spec, host, primary)),
+    ...spec.workers.flatMap(host => buildUcpWorkerChecks(spec, host, primary)),
+    ...(spec.license ? [buildLicenseStoredCheck(primary)] : []),
+    ...(topology.dtr ? [buildAdminSchedulingCheck(spec, primary)] : []),
   ]
 }

@@ -33,7 +33,7 @@ export function findNodesToRemove(topology: Topology, facts: Facts): readonly No
   const removals = listSwarmNodes(spec, facts).flatMap((node): readonly NodeToRemove[] => {
     const { id, hostname: name } = node
     const alive = classifyNodeState(node) !== 'down'
-    const isRebuilt = wanted.has(name) && !alive && isDifferentNode(facts, name, id)
+    const isRebuilt = wanted.has(name) && !alive && isNodeIdStaleForHost(facts, name, id)
     const isPruned = topology.prune === true && !isInKeepNodes(spec, name) && isLinuxNode(spec, facts, id)
     const isUnwanted = !wanted.has(name) && (isMarkedAbsent(topology, name) || isPruned)
     if (!isRebuilt && !isUnwanted) return []
@@ -74,7 +74,7 @@ export function isLinuxNode(spec: ClusterSpec, facts: Facts, id: string): boolea
 }
 
 /** True if the host reports another node id or no swarm. A locked or failed host may still be this node. */
-export function isDifferentNode(facts: Facts, host: HostName, id: string): boolean {
+export function isNodeIdStaleForHost(facts: Facts, host: HostName, id: string): boolean {
   const reportedId = getSwarmField(facts, host, 'nodeId')
   return typeof reportedId === 'string'
     ? reportedId !== id

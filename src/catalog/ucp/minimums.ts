@@ -31,13 +31,13 @@ export function checkHostResources({ dtr }: Topology, ucp: UcpSpec, facts: Facts
     getUcpVersion(host, facts) === undefined
       ? checkRoleRequirements(role, host, facts, forced)
       : checkFreeDiskSpace(role, host, facts)
-  const registry = (dtr?.replicas ?? [])
+  const dtrMemoryFindings = (dtr?.replicas ?? [])
     .filter(replica => !lookUpAnswer(askReplica(replica), facts))
     .flatMap(({ host }) => checkDtrMemory(host, facts))
   return [
     ...ucp.managers.flatMap(checkRole('manager')),
     ...ucp.workers.flatMap(checkRole('worker')),
-    ...registry,
+    ...dtrMemoryFindings,
   ]
 }
 

@@ -56,7 +56,7 @@ export const ucpModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-ucp-sweep') return simulateUcpCleanup(estate, host)
   const repaired = simulateRepairScript(scriptName, host, estate, simulateUcpCleanup)
   if (repaired) return repaired
-  if (scriptName === 'runbook-ucp-release') return simulateWorkerRelease(args[3] ?? '', host, estate)
+  if (scriptName === 'runbook-ucp-release') return simulateRemoveUpgradeHold(args[3] ?? '', host, estate)
   if (scriptName === 'runbook-ucp-certificate-put') {
     const volumes = ensureEngineState(estate, host).volumes
     const volume = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: {} })
@@ -85,18 +85,18 @@ export const ucpModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-ucp-license') return simulateLicenseRead(estate, host)
   if (scriptName.startsWith('runbook-ucp-'))
     return simulateAdminScript(scriptName, args.slice(3), line.stdin ?? '', host, estate)
-  if (program === 'curl' && args.includes('runbook-ucp')) return simulateHttpRequest(args, host, estate)
+  if (program === 'curl' && args.includes('runbook-ucp')) return simulateCurlToUcp(args, host, estate)
   return undefined
 }
 
-function simulateHttpRequest(args: readonly string[], host: string, estate: Estate): Exit {
+function simulateCurlToUcp(args: readonly string[], host: string, estate: Estate): Exit {
   if (!getOsState(estate, host).curl) return commandNotFound('curl')
   const url = new URL(args.at(-1) ?? '')
   const controller = findControllerOnHost(estate, host)
   if (!controller || String(controller.ucp.controllerPort) !== (url.port || '443'))
     return connectionRefused(url.port)
-  const head = args.includes('--head') || args.includes('-I')
-  if (url.pathname === '/_ping') return exit(0, head ? '404' : controller.healthy ? '200' : '500')
+  const isHeadRequest = args.includes('--head') || args.includes('-I')
+  if (url.pathname === '/_ping') return exit(0, isHeadRequest ? '404' : controller.healthy ? '200' : '500')
   if (url.pathname === '/ca') return exit(0, getServedCa(controller.ucp, host))
   return exit(22, '', 'curl: (22) The requested URL returned error: 404\n')
 }
@@ -164,12 +164,12 @@ function simulateLicenseRead(estate: Estate, host: string): Exit {
   return exit(0, `${signed === undefined ? '' : `signed=${signed}\n`}end=1\n`)
 }
 
-function simulateWorkerRelease(id: string, host: string, estate: Estate): Exit {
+function simulateRemoveUpgradeHold(nodeId: string, host: string, estate: Estate): Exit {
   if (!isEngineUp(estate, host)) return commandNotFound('docker')
   if (findNodeOfHost(estate, host)?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  const node = findSwarmOfHost(estate, host)?.swarm.nodes[id]
-  if (!node) return exit(1, '', `Error: No such node: ${id}\n`)
+  const node = findSwarmOfHost(estate, host)?.swarm.nodes[nodeId]
+  if (!node) return exit(1, '', `Error: No such node: ${nodeId}\n`)
   Reflect.deleteProperty(node.labels, UPGRADE_HOLD_LABEL)
   return exit(0)
 }

@@ -57,20 +57,25 @@ export function simulateBootstrapper(
   }
   if (findNodeOfHost(estate, host)?.node.role === 'worker')
     return fatalExit('this node is a worker of a swarm: UCP is installed on a manager')
-  if (lacksImages(flags, image, host, estate)) return fatalExit(`images of ${image} are missing on this node`)
+  if (isImageMissingWithPullDisabled(flags, image, host, estate))
+    return fatalExit(`images of ${image} are missing on this node`)
   state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
   // Tests set `ucpTrouble` to make the installer exit before UCP is fully deployed.
   if (estate.shared['ucpTrouble'] === 'leaves')
-    return { tookMs: 5_000, goesOn: true, finish: now => failInstallEarly(now, host, image, flags, line) }
+    return {
+      tookMs: 5_000,
+      goesOn: true,
+      finish: laterEstate => failInstallEarly(laterEstate, host, image, flags, line),
+    }
   return {
     tookMs: INSTALL_TAKES_MS,
     goesOn: true,
-    finish: now => finishInstall(now, host, image, flags, line),
+    finish: laterEstate => finishInstall(laterEstate, host, image, flags, line),
   }
 }
 
 /** True if `--pull never` was given and the images are not on the host. */
-function lacksImages(
+function isImageMissingWithPullDisabled(
   flags: ReadonlyMap<string, readonly string[]>,
   image: string,
   host: string,
@@ -243,16 +248,17 @@ function simulateUpgrade(line: Line, commandAt: number, host: string, estate: Es
     ...(minor(version) < 2 ? ['--manual-worker-upgrade'] : []),
   ].find(name => flags.has(name))
   if (unknown !== undefined) return fatalExit(`flag provided but not defined: ${unknown.slice(1)}`)
-  if (lacksImages(flags, image, host, estate)) return fatalExit(`images of ${image} are missing on this node`)
+  if (isImageMissingWithPullDisabled(flags, image, host, estate))
+    return fatalExit(`images of ${image} are missing on this node`)
   if (minor(version) >= 3 && !flags.has('--force-recent-backup') && ucp.backedUpMs === undefined)
     return fatalExit('no recent backup of this cluster was found')
   state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
   return {
     tookMs: UPGRADE_TAKES_MS,
     goesOn: true,
-    finish: now => {
-      Reflect.deleteProperty(ensureEngineState(now, host).containers, 'ucp')
-      return finishUpgrade(now, image, flags.has('--manual-worker-upgrade'))
+    finish: laterEstate => {
+      Reflect.deleteProperty(ensureEngineState(laterEstate, host).containers, 'ucp')
+      return finishUpgrade(laterEstate, image, flags.has('--manual-worker-upgrade'))
     },
   }
 }

@@ -7,9 +7,9 @@ const toMinorVersion = (version: string): string => version.split('.').slice(0, 
 
 /** Returns the reason why UCP would refuse the upgrade, if any. The wording is not the vendor's. */
 export function findUpgradeBlocker(from: string, to: string, engine = ''): string | undefined {
-  const least = MIN_ENGINE_VERSIONS[toMinorVersion(to)]
-  if (least !== undefined && compareVersions(engine, least) < 0)
-    return `engine ${engine} is incompatible with UCP ${to}: ${least} or later is needed`
+  const minEngineVersion = MIN_ENGINE_VERSIONS[toMinorVersion(to)]
+  if (minEngineVersion !== undefined && compareVersions(engine, minEngineVersion) < 0)
+    return `engine ${engine} is incompatible with UCP ${to}: ${minEngineVersion} or later is needed`
   if (toMinorVersion(to) === '3.9' && compareVersions(from, '3.8.11') < 0)
     return `unable to upgrade from ${from} to ${to}: upgrade to 3.8.11 or later first`
   return undefined

@@ -30,7 +30,10 @@ export function simulateUninstall(
     exitCode: null,
     labels: {},
   }
-  return { tookMs: TAKES_MS, finish: now => finishUninstall(now, host, args.includes('--purge-config')) }
+  return {
+    tookMs: TAKES_MS,
+    finish: laterEstate => finishUninstall(laterEstate, host, args.includes('--purge-config')),
+  }
 }
 
 function finishUninstall(estate: Estate, host: string, purge: boolean): Exit {

@@ -263,15 +263,15 @@ export function checkOverlayOverlap({ hosts, docker, dtr, swarm }: Topology): re
 }
 
 function checkReservedPort(ucp: UcpSpec): readonly Finding[] {
-  const use = listUcpPorts(ucp.version, 'manager')[ucp.controllerPort]
-  const moved =
+  const reservedFor = listUcpPorts(ucp.version, 'manager')[ucp.controllerPort]
+  const isKubeApiPortMoved =
     ucp.controllerPort === 6443 && findFlagValue(ucp.extraFlags, '--kube-apiserver-port') !== undefined
-  if (use === undefined || moved) return []
+  if (reservedFor === undefined || isKubeApiPortMoved) return []
   return [
     createFinding(
       'RB0709',
       ['ucp', 'controllerPort'],
-      `port ${ucp.controllerPort} is UCP's own (${use})`,
+      `port ${ucp.controllerPort} is UCP's own (${reservedFor})`,
       'choose another port, such as the default 443',
     ),
   ]

@@ -5,9 +5,9 @@ import { compareVersions } from '../../plan/version.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { backupNamesFact } from '../backup/facts.ts'
-import { backupQueries, downgradeIfBackedUp } from '../backup/wanted.ts'
+import { listBackupQueries, downgradeIfBackedUp } from '../backup/wanted.ts'
 import { askNodes, askOwnLabels, askSwarm, swarmMembersFact } from '../docker/swarmFacts.ts'
-import { podRangeQueries, askDtrContainers, askDtrNetwork, checkUcpDrift } from './drift.ts'
+import { listPodRangeQueries, askDtrContainers, askDtrNetwork, checkUcpDrift } from './drift.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
 import { checkJoinKeepsQuorum } from '../swarm/joinQuorum.ts'
 import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from '../swarm/nodeFindings.ts'
@@ -25,7 +25,7 @@ import { getContentTrustSetting, getContentTrustOffConfig } from './trust.ts'
 import { checkUpgrades } from '../upgrades/findings.ts'
 
 /** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
-export function ucpPreflightQueries(topology: Topology): readonly FactRef[] {
+export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   if (!ucp) return []
   const leaving = findHostsToRemove(topology, ucp)
@@ -36,9 +36,9 @@ export function ucpPreflightQueries(topology: Topology): readonly FactRef[] {
     ...ucp.managers.flatMap(host => [askWebCertificate(ucp, host), askOwnLabels(host)]),
     ...leaving.flatMap(host => [askSwarm(host), ...(topology.dtr ? [] : [askDtrContainers(host)])]),
     ...ucp.managers.map(askDtrNetwork),
-    ...backupQueries(topology),
+    ...listBackupQueries(topology),
     ...(topology.backup ? ucp.managers.map(host => factQuery(backupNamesFact, host)) : []),
-    ...podRangeQueries(topology),
+    ...listPodRangeQueries(topology),
     ...ucp.managers.flatMap(host => [
       askNodes(host),
       factQuery(swarmMembersFact, host),
@@ -77,7 +77,7 @@ const BACKUP_FINDING_CODE = 'RB0830'
 function checkVersionChange(
   topology: Topology,
   ucp: UcpSpec,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
 ): readonly Finding[] {
   const from = getOldestUcpVersion(ucp, facts)
@@ -105,7 +105,8 @@ function checkVersionChange(
   const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
   const forced = ucp.upgrade?.forceRecentBackup === true || !needsUcpBackup
   return [
-    ...(getContentTrustSetting(ucp, primary, facts) === true && getContentTrustOffConfig(ucp) === undefined
+    ...(getContentTrustSetting(ucp, primaryManager, facts) === true &&
+    getContentTrustOffConfig(ucp) === undefined
       ? [
           {
             code: 'RB0832',

@@ -123,7 +123,7 @@ export const etcdHealthFact: Fact = {
 }
 
 /** `key` unlocks the swarm if the script has to restart Docker. */
-export function rebuildEtcdCommand(image: string, key: Value): Command {
+export function buildRebuildEtcdCommand(image: string, key: Value): Command {
   return {
     argv: ['sh', '-c', REBUILD_ETCD_SCRIPT, 'runbook-ucp-etcd-alone', image, retryableErrors.etcd],
     stdin: key,
@@ -131,7 +131,7 @@ export function rebuildEtcdCommand(image: string, key: Value): Command {
 }
 
 /** `address` is the manager's swarm address, where its auth store listens. */
-export function repairAuthStoreCommand(image: string, address: Value): Command {
+export function buildRepairAuthStoreCommand(image: string, address: Value): Command {
   return {
     argv: [
       'sh',
@@ -146,11 +146,11 @@ export function repairAuthStoreCommand(image: string, address: Value): Command {
   }
 }
 
-export function clearManagerCommand(): Command {
+export function buildClearManagerCommand(): Command {
   return { argv: ['sh', '-c', CLEAR_MANAGER_SCRIPT, 'runbook-ucp-clear'] }
 }
 
 /** Returns a reference to the address that the host advertises in the swarm. */
-export function nodeAddressRef(host: HostName): Value {
+export function buildNodeAddressRef(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'nodeAddr' }
 }

@@ -35,8 +35,8 @@ export function simulateRepairScript(
     return exit(1, '', 'Error response from daemon: The swarm does not have a leader.\n')
   const repairDatabase = (database: 'etcd' | 'auth', tookMs: number): PendingCommand => ({
     tookMs,
-    finish: now => {
-      const ucp = getSimulatedUcp(now)
+    finish: laterEstate => {
+      const ucp = getSimulatedUcp(laterEstate)
       if (ucp?.stale) ucp.stale[database] = false
       if (ucp?.stale?.etcd === false && !ucp.stale.auth) delete ucp.stale
       return exit(0)
@@ -50,10 +50,10 @@ export function simulateRepairScript(
 function simulateClearManager(
   host: string,
   estate: Estate,
-  sweep: (estate: Estate, host: string) => Exit,
+  removeUcpLeftovers: (estate: Estate, host: string) => Exit,
 ): Exit {
   const leaveResult = simulateLeaveStaleSwarm(host, estate)
-  return leaveResult.stdout === '' ? sweep(estate, host) : leaveResult
+  return leaveResult.stdout === '' ? removeUcpLeftovers(estate, host) : leaveResult
 }
 
 /** Simulates the etcdctl health check. Errors go to stdout, as in the real script. */

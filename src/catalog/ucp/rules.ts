@@ -21,7 +21,7 @@ const sizingPages: readonly RulePage[] = [
   },
 ]
 
-export const pages: readonly RulePage[] = [
+export const ucpRulePages: readonly RulePage[] = [
   ...managerPages,
   ...sizingPages,
   ...networkPages,
@@ -32,10 +32,10 @@ export const pages: readonly RulePage[] = [
 const createFinding = createFindingFactory(sizingPages)
 
 /** Validates the `ucp` section of the playbook without contacting any host. */
-export function rules(topology: Topology): readonly Finding[] {
+export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []
-  return applyAcceptances(topology, pages, [
+  return applyAcceptances(topology, ucpRulePages, [
     ...checkClusterSize(topology, ucp),
     ...checkUcpNetwork(topology, ucp),
     ...checkUcpVersion(topology),

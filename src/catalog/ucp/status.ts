@@ -3,8 +3,8 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { getSwarmOutage } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
-import { swarmOutageLabels, answerUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
-import { pickPrimaryManager, licenseStoredCheck } from './cluster.ts'
+import { swarmOutageLabels, lookUpUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
+import { pickPrimaryManager, buildLicenseStoredCheck } from './cluster.ts'
 import { askLicense, askUcpNode, askUcpPing, askWebCertificate, getUcpVersion } from './facts.ts'
 
 export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -12,14 +12,14 @@ export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly S
   if (!ucp) return []
   const primary = pickPrimaryManager(ucp, facts)
   return [
-    ...ucp.managers.map(host => managerStatusRow(ucp, host, facts)),
-    ...ucp.workers.map(host => workerStatusRow(ucp, host, primary, facts)),
-    ...ucp.managers.flatMap(host => certificateStatusRows(ucp, host, facts)),
-    ...(ucp.license ? [licenseStatusRow(primary, facts)] : []),
+    ...ucp.managers.map(host => buildManagerStatusRow(ucp, host, facts)),
+    ...ucp.workers.map(host => buildWorkerStatusRow(ucp, host, primary, facts)),
+    ...ucp.managers.flatMap(host => buildCertificateStatusRows(ucp, host, facts)),
+    ...(ucp.license ? [buildLicenseStatusRow(primary, facts)] : []),
   ]
 }
 
-function managerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
+function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
   const item = 'UCP manager'
   const node = lookUpAnswer(askUcpNode(host), facts)
   const ping = lookUpAnswer(askUcpPing(ucp, host), facts)
@@ -39,8 +39,13 @@ function managerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow
     : { item, host, state: 'degraded', detail: `${version}, wanted ${ucp.version}` }
 }
 
-function workerStatusRow(ucp: UcpSpec, host: HostName, primary: HostName, facts: Facts): StatusRow {
-  const row = buildNodeStatusRow('UCP worker', host, primary, facts)
+function buildWorkerStatusRow(
+  ucp: UcpSpec,
+  host: HostName,
+  primaryManager: HostName,
+  facts: Facts,
+): StatusRow {
+  const row = buildNodeStatusRow('UCP worker', host, primaryManager, facts)
   if (!row.detail.startsWith('ready')) return row
   const version = getUcpVersion(host, facts)
   if (version === undefined) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
@@ -51,23 +56,23 @@ function workerStatusRow(ucp: UcpSpec, host: HostName, primary: HostName, facts:
   }
 }
 
-function licenseStatusRow(primary: HostName, facts: Facts): StatusRow {
+function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRow {
   const item = 'UCP licence'
-  const stored = answerUnlessSwarmDown(licenseStoredCheck(primary), facts)
+  const stored = lookUpUnlessSwarmDown(buildLicenseStoredCheck(primaryManager), facts)
   if (stored === undefined) return { item, state: 'unknown', detail: 'could not be told' }
   if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
-  const endsAt = lookUpAnswer(askLicense(primary), facts)?.expires
+  const endsAt = lookUpAnswer(askLicense(primaryManager), facts)?.expires
   return endsAt !== undefined
     ? { item, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
     : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
 }
 
 /** Returns a status row with the expiry of a manager's web certificate, or no row if the expiry is unknown. */
-function certificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
+function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
   const certificate = lookUpAnswer(askWebCertificate(ucp, host), facts)
   if (!certificate) return []
   const { expires, missing } = certificate
-  const lacks = missing.length > 0
-  const detail = `ends ${expires.slice(0, 10)}${lacks ? `, lacks ${missing.join(', ')}` : ''}`
-  return [{ item: 'UCP certificate', host, state: lacks ? 'degraded' : 'ok', detail, endsAt: expires }]
+  const lacksNames = missing.length > 0
+  const detail = `ends ${expires.slice(0, 10)}${lacksNames ? `, lacks ${missing.join(', ')}` : ''}`
+  return [{ item: 'UCP certificate', host, state: lacksNames ? 'degraded' : 'ok', detail, endsAt: expires }]
 }

@@ -13,7 +13,7 @@ export function getContentTrustSetting(ucp: UcpSpec, manager: HostName, facts: F
 }
 
 /** Checks that content trust is off, since it would reject the images of an upgrade. */
-export function contentTrustOffCheck(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
+export function buildContentTrustOffCheck(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
   const isSet = getContentTrustSetting(ucp, manager, facts) !== undefined
   return {
     ...askUcpConfig(ucp, manager, SECTION),

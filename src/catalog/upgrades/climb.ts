@@ -11,7 +11,7 @@ import { askUcpNode, getUcpVersion } from '../ucp/facts.ts'
 import { findUcpUpgradePath } from '../ucp/hops.ts'
 import { usedHosts } from '../usedHosts.ts'
 import {
-  isSequentialOrder,
+  followsPreferredUpgradeOrder,
   type ComponentUpgrade,
   type UpgradeOrder,
   searchUpgradeOrder,
@@ -28,10 +28,10 @@ export interface InterleavedUpgrade {
 
 export function planInterleavedUpgrade(topology: Topology, facts: Facts): InterleavedUpgrade | undefined {
   const order = findUpgradeOrder(topology, facts)
-  if (order?.kind !== 'moves' || isSequentialOrder(order.moves)) return undefined
+  if (order?.kind !== 'moves' || followsPreferredUpgradeOrder(order.moves)) return undefined
   return {
     moves: order.moves,
-    facts: order.moves.reduce((predicted, move) => predictFactsAfter(topology, predicted, move), facts),
+    facts: order.moves.reduce((predicted, upgrade) => predictFactsAfter(topology, predicted, upgrade), facts),
   }
 }
 
@@ -42,8 +42,8 @@ export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder
   const running = nodes.flatMap(host => getUcpVersion(host, facts) ?? []).sort(compareVersions)
   const [from] = running
   if (!ucp || from === undefined) return undefined
-  const wanted = asDtrTopology(topology)
-  const registry = wanted && observeMembership(wanted, facts)
+  const dtrTopology = asDtrTopology(topology)
+  const registry = dtrTopology && observeMembership(dtrTopology, facts)
   const engines = nodes
     .flatMap(host => lookUpAnswer(askEngine(topology, host), facts)?.version ?? [])
     .map(stripBuildSuffix)
@@ -51,8 +51,8 @@ export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder
   const [engine] = engines
   const ucpWay = findUcpUpgradePath(from, ucp.version, running.at(-1))
   const dtrWay =
-    wanted && registry?.version !== undefined
-      ? dtrUpgradePath(registry.version, wanted.dtr.version, registry.newest)
+    dtrTopology && registry?.version !== undefined
+      ? dtrUpgradePath(registry.version, dtrTopology.dtr.version, registry.newest)
       : ({ kind: 'hops', versions: [] } as const)
   if (engine === undefined || ucpWay.kind !== 'hops' || dtrWay.kind !== 'hops') return undefined
   const current: VersionCombination = {

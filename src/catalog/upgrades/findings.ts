@@ -43,20 +43,21 @@ export const upgradeOrderPages: readonly RulePage[] = [
 ]
 
 export function checkUpgrades(topology: Topology, facts: Facts): readonly Finding[] {
-  return [...checkUpgradeOrder(topology, facts), ...checkWorkerRestarts(topology, facts)]
+  return [...checkUpgradeOrder(topology, facts), ...warnOfSimultaneousWorkerRestarts(topology, facts)]
 }
 
-function checkWorkerRestarts({ ucp }: Topology, facts: Facts): readonly Finding[] {
+function warnOfSimultaneousWorkerRestarts({ ucp }: Topology, facts: Facts): readonly Finding[] {
   if (!ucp || !isVersionAtLeast(ucp.version, '3.8')) return []
-  const older = ucp.workers.filter(
+  const outdatedWorkers = ucp.workers.filter(
     host => !isVersionAtLeast(getUcpVersion(host, facts) ?? ucp.version, '3.8'),
   )
-  if (older.length < 2 || (ucp.upgrade?.workersAtOnce ?? Infinity) < older.length) return []
+  if (outdatedWorkers.length < 2 || (ucp.upgrade?.workersAtOnce ?? Infinity) < outdatedWorkers.length)
+    return []
   return [
     {
       code: 'RB1145',
       severity: 'warning',
-      message: `the upgrade to MKE 3.8 can restart the containers of all ${older.length} workers at the same time`,
+      message: `the upgrade to MKE 3.8 can restart the containers of all ${outdatedWorkers.length} workers at the same time`,
       path: ['ucp', 'version'],
       help: 'write ucp.upgrade: {workersAtOnce: 1}',
     },
@@ -108,8 +109,8 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   const unhealthyManagers = ucp.managers.filter(
     host => installed.includes(host) && lookUpAnswer(askUcpPing(ucp, host), facts)?.healthy === false,
   )
-  const wanted = asDtrTopology(topology)
-  const census = wanted && observeMembership(wanted, facts)
+  const dtrTopology = asDtrTopology(topology)
+  const census = dtrTopology && observeMembership(dtrTopology, facts)
   return [
     ...stopped.map(host => `the engine of ${host} takes no part`),
     ...(isMixed
@@ -117,7 +118,7 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
       : unhealthyManagers
           .filter(host => !stopped.includes(host))
           .map(host => `UCP on ${host} is not healthy`)),
-    ...(census === undefined || census.mixed
+    ...(census === undefined || census.hasMixedVersions
       ? []
       : census.members
           .filter(member => member.state !== 'healthy')

@@ -1,5 +1,5 @@
 import {
-  findViolatedRules,
+  findViolatedCompatibilityRules,
   type UpgradeComponent,
   type CompatibilityRule,
   type VersionCombination,
@@ -30,34 +30,37 @@ const PREFERRED_ORDER: readonly UpgradeComponent[] = ['engine', 'ucp', 'dtr']
 export function searchUpgradeOrder(now: VersionCombination, ways: RemainingVersions): UpgradeOrder {
   const wanted = {
     ...now,
-    ...Object.fromEntries(PREFERRED_ORDER.flatMap(part => targetVersionEntry(part, ways))),
+    ...Object.fromEntries(PREFERRED_ORDER.flatMap(component => toTargetVersionEntries(component, ways))),
   }
-  const tolerated = new Set([...findViolatedRules(now), ...findViolatedRules(wanted)])
+  const tolerated = new Set([
+    ...findViolatedCompatibilityRules(now),
+    ...findViolatedCompatibilityRules(wanted),
+  ])
   const cache = new Map<string, SearchResult>()
   let furthest:
     | { readonly at: VersionCombination; readonly by: readonly CompatibilityRule[]; readonly left: number }
     | undefined
 
   const search = (at: VersionCombination, left: RemainingVersions): SearchResult => {
-    const key = PREFERRED_ORDER.map(part => left[part].length).join()
+    const key = PREFERRED_ORDER.map(component => left[component].length).join()
     const known = cache.get(key)
     if (known) return known
-    const remainingCount = PREFERRED_ORDER.reduce((sum, part) => sum + left[part].length, 0)
+    const remainingCount = PREFERRED_ORDER.reduce((sum, component) => sum + left[component].length, 0)
     let best: SearchResult = remainingCount === 0 ? { moves: [], engines: 0 } : NO_SOLUTION
     const by: CompatibilityRule[] = []
-    for (const part of PREFERRED_ORDER)
-      for (const [skipped, to] of left[part].entries()) {
-        if (skipped > 0 && part !== 'engine') break
-        const next = { ...at, [part]: to }
-        const broken = findViolatedRules(next).filter(rule => !tolerated.has(rule))
+    for (const component of PREFERRED_ORDER)
+      for (const [skipped, to] of left[component].entries()) {
+        if (skipped > 0 && component !== 'engine') break
+        const next = { ...at, [component]: to }
+        const broken = findViolatedCompatibilityRules(next).filter(rule => !tolerated.has(rule))
         if (broken.length > 0) {
           by.push(...broken)
           continue
         }
-        const rest = search(next, { ...left, [part]: left[part].slice(skipped + 1) })
-        const engines = rest.engines + (part === 'engine' ? 1 : 0)
+        const rest = search(next, { ...left, [component]: left[component].slice(skipped + 1) })
+        const engines = rest.engines + (component === 'engine' ? 1 : 0)
         if (engines < best.engines)
-          best = { moves: [{ part, from: at[part] ?? '', to }, ...rest.moves], engines }
+          best = { moves: [{ part: component, from: at[component] ?? '', to }, ...rest.moves], engines }
       }
     if (best === NO_SOLUTION && by.length > 0 && remainingCount < (furthest?.left ?? Infinity))
       furthest = { at, by: [...new Set(by)], left: remainingCount }
@@ -78,16 +81,16 @@ interface SearchResult {
 
 const NO_SOLUTION: SearchResult = { moves: [], engines: Infinity }
 
-function targetVersionEntry(
-  part: UpgradeComponent,
-  ways: RemainingVersions,
+function toTargetVersionEntries(
+  component: UpgradeComponent,
+  remainingVersions: RemainingVersions,
 ): readonly (readonly [UpgradeComponent, string])[] {
-  const version = ways[part].at(-1)
-  return version === undefined ? [] : [[part, version]]
+  const version = remainingVersions[component].at(-1)
+  return version === undefined ? [] : [[component, version]]
 }
 
 /** True if the order is simply all engine upgrades, then UCP, then DTR. */
-export function isSequentialOrder(moves: readonly ComponentUpgrade[]): boolean {
+export function followsPreferredUpgradeOrder(moves: readonly ComponentUpgrade[]): boolean {
   return moves.every(
     (move, i) =>
       i === 0 ||

@@ -52,14 +52,14 @@ export const compatibilityRules: readonly CompatibilityRule[] = [
 ]
 
 /** Returns the compatibility rules that a combination of versions violates. */
-export function findViolatedRules(station: VersionCombination): readonly CompatibilityRule[] {
+export function findViolatedCompatibilityRules(versions: VersionCombination): readonly CompatibilityRule[] {
   return compatibilityRules.filter(({ from: [component, since], wants: [other, minimum] }) => {
-    const [actual, partner] = [station[component], station[other]]
+    const [componentVersion, otherVersion] = [versions[component], versions[other]]
     return (
-      actual !== undefined &&
-      partner !== undefined &&
-      !isOlderThan(actual, since) &&
-      isOlderThan(partner, minimum)
+      componentVersion !== undefined &&
+      otherVersion !== undefined &&
+      !isOlderThan(componentVersion, since) &&
+      isOlderThan(otherVersion, minimum)
     )
   })
 }
@@ -67,8 +67,8 @@ export function findViolatedRules(station: VersionCombination): readonly Compati
 /** Compares only the components that both versions have: '25.0' is not below '25.0.12', but '25.0.3' is. */
 function isOlderThan(version: string, minimum: string): boolean {
   const [actual, wanted] = [parseVersionCached(version), parseVersionCached(minimum)]
-  const i = actual.findIndex((component, at) => component !== (wanted[at] ?? component))
-  return i >= 0 && (actual[i] ?? 0) < (wanted[i] ?? 0)
+  const firstDifference = actual.findIndex((component, at) => component !== (wanted[at] ?? component))
+  return firstDifference >= 0 && (actual[firstDifference] ?? 0) < (wanted[firstDifference] ?? 0)
 }
 
 /** Cache of parsed versions; the search for an upgrade order compares the same versions many times. */

@@ -6,15 +6,15 @@ import { backupNamesFact } from '../backup/facts.ts'
 import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { buildBackupSteps } from '../backup/plays/create.ts'
 import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
-import { findOutdatedEngineHosts, upgradeEngineStep } from '../docker/upgrade.ts'
+import { findOutdatedEngineHosts, buildUpgradeEngineStep } from '../docker/upgrade.ts'
 import { withDtrVersion } from '../dtr/upgradePath.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { planDtrUpgrade } from '../dtr/plays/upgrade.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { ucpSpecAtVersion } from '../ucp/hops.ts'
-import { disableContentTrustSteps } from '../ucp/plays/settings.ts'
-import { upgradeUcpSteps } from '../ucp/plays/upgrade.ts'
+import { buildDisableContentTrustSteps } from '../ucp/plays/settings.ts'
+import { buildUpgradeUcpSteps } from '../ucp/plays/upgrade.ts'
 import { predictFactsAfter, type InterleavedUpgrade } from './climb.ts'
 import type { ComponentUpgrade } from './order.ts'
 
@@ -32,7 +32,9 @@ export function buildInterleavedUpgradeSteps(
   }
   const { ucp } = topology
   if (ucp)
-    steps.push(...disableContentTrustSteps(ucp, pickPrimaryManager(ucp, initialFacts), initialFacts, after))
+    steps.push(
+      ...buildDisableContentTrustSteps(ucp, pickPrimaryManager(ucp, initialFacts), initialFacts, after),
+    )
   let facts = initialFacts
   moves.forEach((move, i) => {
     const beside = {
@@ -40,9 +42,9 @@ export function buildInterleavedUpgradeSteps(
       after: moves.slice(i + 1).filter(other => other.part === move.part).length,
     }
     if (move.part === 'engine') {
-      for (const step of upgradeEngineSteps(topology, facts, move, needs())) steps.push(step)
+      for (const step of buildUpgradeEngineSteps(topology, facts, move, needs())) steps.push(step)
     } else {
-      steps.push(...backupBeforeUpgradeSteps(topology, facts, moves.slice(0, i), move, needs()))
+      steps.push(...buildBackupBeforeUpgradeSteps(topology, facts, moves.slice(0, i), move, needs()))
       steps.push(
         ...(move.part === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(topology, facts, move, needs(), beside),
       )
@@ -54,7 +56,7 @@ export function buildInterleavedUpgradeSteps(
 }
 
 /** Upgrades the engines one host at a time, skipping hosts whose swarm membership is halted. */
-function upgradeEngineSteps(
+function buildUpgradeEngineSteps(
   topology: Topology,
   facts: Facts,
   { to }: ComponentUpgrade,
@@ -65,7 +67,7 @@ function upgradeEngineSteps(
   return findOutdatedEngineHosts(topology, facts)
     .filter(host => getSwarmOutage(facts, host) === undefined)
     .flatMap(host => {
-      const step = upgradeEngineStep(
+      const step = buildUpgradeEngineStep(
         topology,
         facts,
         host,
@@ -88,19 +90,19 @@ type UpgradeStage = (
 const upgradeUcpStage: UpgradeStage = (topology, facts, { to }, needs, beside) => {
   if (!topology.ucp) return []
   const ucp = ucpSpecAtVersion(topology.ucp, to)
-  return upgradeUcpSteps({ ...topology, ucp }, ucp, facts, pickPrimaryManager(ucp, facts), needs, beside)
+  return buildUpgradeUcpSteps({ ...topology, ucp }, ucp, facts, pickPrimaryManager(ucp, facts), needs, beside)
 }
 
 const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, beside) => {
-  const wanted = topology.dtr && asDtrTopology({ ...topology, dtr: withDtrVersion(topology.dtr, to) })
-  if (!wanted) return []
-  const making = createDtrContext(wanted, facts)
-  const present = new Set(making.intent.census.members.map(member => member.id))
+  const dtrTopology = topology.dtr && asDtrTopology({ ...topology, dtr: withDtrVersion(topology.dtr, to) })
+  if (!dtrTopology) return []
+  const making = createDtrContext(dtrTopology, facts)
+  const present = new Set(making.changes.membership.members.map(member => member.id))
   return planDtrUpgrade(making, needs, present, beside)
 }
 
 /** Backs up everything but images before each upgrade, because a backup only restores into its own version. */
-function backupBeforeUpgradeSteps(
+function buildBackupBeforeUpgradeSteps(
   topology: Topology,
   facts: Facts,
   done: readonly ComponentUpgrade[],

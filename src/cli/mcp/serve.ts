@@ -89,7 +89,7 @@ async function callTool(
   let code: number = exits.ok
   try {
     const tool = mcpTools.find(candidate => candidate.name === name)
-    if (!tool) throw unknownToolError(name)
+    if (!tool) throw createUnknownToolError(name)
     code = await tool.answer(validateToolArguments(tool, args, served), withoutPager(capturingIo))
   } catch (error) {
     code = error instanceof Quit ? exits[error.exit] : exits.bug
@@ -107,7 +107,7 @@ function withoutPager({ page: _, ...io }: Io): Io {
   return io
 }
 
-function unknownToolError(name: string): Quit {
+function createUnknownToolError(name: string): Quit {
   const isCommand = verbTable.some(entry => getCommandName(entry) === name)
   return isCommand
     ? new Quit(

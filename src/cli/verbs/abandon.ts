@@ -17,11 +17,11 @@ interface AbandonArgs {
 
 /** Abandons a stopped run and releases its locks. Changes are not undone, and commands still running on hosts continue. */
 export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
-  const kept = loadRun(resolve(io.cwd, args.runsDir), args.run)
-  const { at, origin, plan } = kept
+  const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)
+  const { at, origin, plan } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
   if (!args.yes) await requireConfirmation(`Give up run ${at.id}? Nothing it did is undone.`, io)
-  const { freed, untold: unreachable } = await releaseRun(kept, 'abandoned', io)
+  const { freed, untold: unreachable } = await releaseRun(storedRun, 'abandoned', io)
   markAbandoned(at)
   if (unreachable.length === 0) discardRun(at)
   io.out(`${at.id} is given up; ${freed === 1 ? '1 host it held is' : `${freed} hosts it held are`} free\n`)

@@ -23,14 +23,14 @@ export interface AbortArgs {
  * unknown outcome.
  */
 export async function abort(args: AbortArgs, io: Io): Promise<number> {
-  const kept = loadRun(resolve(io.cwd, args.runsDir), args.run)
-  const { at, plan, origin } = kept
+  const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)
+  const { at, plan, origin } = storedRun
   if (args.step !== undefined && !plan.steps.some(({ id }) => id === args.step))
     throw new Quit('usage', `run ${at.id} has no step '${args.step}'`, `runbook abort ${at.id}`)
   const chosen =
     args.step === undefined
-      ? listOpenCommands(kept)
-      : listPossiblyStartedCommands(kept).filter(({ step }) => step.id === args.step)
+      ? listOpenCommands(storedRun)
+      : listPossiblyStartedCommands(storedRun).filter(({ step }) => step.id === args.step)
   if (chosen.length === 0) {
     io.out(`no command of ${args.step ?? at.id} is at work, by its journal\n`)
     return exits.ok

@@ -46,7 +46,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       'letters, digits, dots and dashes, 64 at most',
     )
   const isNew = args.continues === undefined
-  if (isNew && args.set !== undefined) await requireUnusedSetName(args.set, args.file, io)
+  if (isNew && args.set !== undefined) await requireUnusedBackupName(args.set, args.file, io)
   const { code, steps } = await planAndRun(
     {
       playbook,
@@ -64,7 +64,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     io,
   )
   if (code !== exits.ok || args.dryRun) return code
-  if (isNew && steps === 0) throw setNameTakenError(set, 'was made before, as its hosts remember')
+  if (isNew && steps === 0) throw createSetNameTakenError(set, 'was made before, as its hosts remember')
   await pruneBackups(args.file, set, io)
   return code
 }
@@ -79,17 +79,17 @@ function generateSetName(nowMs: number): string {
 }
 
 /** Throws if a backup set with this name exists, since reusing the name would mix old and new archives. */
-async function requireUnusedSetName(set: string, file: string, io: Io): Promise<void> {
+async function requireUnusedBackupName(setName: string, file: string, io: Io): Promise<void> {
   const { store, sessions } = await openBackups(file, io)
   try {
-    if ((await quitOnStoreError(store.folders())).includes(set))
-      throw setNameTakenError(set, 'is there already')
+    if ((await quitOnStoreError(store.folders())).includes(setName))
+      throw createSetNameTakenError(setName, 'is there already')
   } finally {
     await sessions.closeAll()
   }
 }
 
-function setNameTakenError(set: string, why: string): Quit {
+function createSetNameTakenError(set: string, why: string): Quit {
   return new Quit(
     'usage',
     `backup set ${set} ${why}; no backup was made`,

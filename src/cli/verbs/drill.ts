@@ -62,7 +62,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
     },
     io.clock.now(),
   )
-  return runDrillGuarded(loaded, at, undefined, args, io)
+  return executeDrillOrExplainJournalError(loaded, at, undefined, args, io)
 }
 
 export interface DrillResumeArgs {
@@ -110,7 +110,7 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
   )
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   try {
-    return await runDrillGuarded(loaded, at, past, args, io)
+    return await executeDrillOrExplainJournalError(loaded, at, past, args, io)
   } catch (error) {
     if (!(error instanceof DrillContinuedElsewhere)) throw error
     return drillResume({ ...args, drill: at.id }, io)
@@ -132,20 +132,22 @@ function requireUnambiguousDrill(
   { at, record }: Pick<SavedDrill, 'at' | 'record'>,
   drills: readonly SavedDrill[],
 ): void {
-  const others = drills.filter(other => {
+  const otherStoppedDrills = drills.filter(other => {
     const { ended = 'stopped' } = computeDrillState(other.past.events)
     return other.record.playbook !== record.playbook && ended === 'stopped'
   })
-  if (others.length === 0) return
+  if (otherStoppedDrills.length === 0) return
   throw new Quit(
     'usage',
-    `cannot tell which drill is meant: ${at.id} is the newest, but drills of other playbooks are unfinished too: ${others.map(other => other.at.id).join(', ')}`,
+    `cannot tell which drill is meant: ${at.id} is the newest, but drills of other playbooks are unfinished too: ${otherStoppedDrills.map(other => other.at.id).join(', ')}`,
     'nothing was done; give the id of the drill',
   )
 }
 
 /** Runs the drill. If the journal becomes unwritable, reports how to undo the faults that are still active. */
-async function runDrillGuarded(...[loaded, at, ...more]: Parameters<typeof executeDrill>): Promise<number> {
+async function executeDrillOrExplainJournalError(
+  ...[loaded, at, ...more]: Parameters<typeof executeDrill>
+): Promise<number> {
   try {
     return await executeDrill(loaded, at, ...more)
   } catch (error) {
@@ -262,11 +264,11 @@ export function describeRemainingFaults(
 
 function getDrillExitCode(
   outcome: DrillOutcome,
-  missed: number,
+  missedObjectives: number,
   events: readonly Event[],
   stoppedBy: NodeJS.Signals | undefined,
 ): number {
-  if (outcome === 'done') return missed === 0 ? exits.ok : exits.unsteady
+  if (outcome === 'done') return missedObjectives === 0 ? exits.ok : exits.unsteady
   if (outcome === 'aborted') return exits.unsteady
   if (events.some(event => event.kind === 'guard' && event.ok === false)) return exits.refused
   if (outcome === 'failed') return exits.failed
@@ -278,7 +280,7 @@ function getDrillExitCode(
 async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Promise<void> {
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
-  const people = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
+  const questionCount = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
   if (!io.interactive)
     throw new Quit(
       'usage',
@@ -286,7 +288,7 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
       `runbook drill run ${quote(path)} --yes, or --mode rehearse`,
     )
   io.err(
-    `${drill.title}, on ${playbook.topology.name}, for real:\n${faultList}\n${people} questions will be asked\n`,
+    `${drill.title}, on ${playbook.topology.name}, for real:\n${faultList}\n${questionCount} questions will be asked\n`,
   )
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)

@@ -7,7 +7,7 @@ import { formatSeconds } from '../../drills/report/content.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
-import { daysSinceLastCompleted, buildReportsForHosts } from '../../drills/overdue.ts'
+import { countDaysSinceLastCompletedDrill, buildReportsOfDrillsOnHosts } from '../../drills/overdue.ts'
 import {
   renderSavedDrill,
   type ReportFormat,
@@ -168,8 +168,8 @@ export async function drillCheck(
       io.out(`${drill.name}: no cadence\n`)
       continue
     }
-    const reports = buildReportsForHosts(playbook.topology.hosts, drills)
-    const days = daysSinceLastCompleted(drill.name, reports, counted, io.clock.now())
+    const reports = buildReportsOfDrillsOnHosts(playbook.topology.hosts, drills)
+    const days = countDaysSinceLastCompletedDrill(drill.name, reports, counted, io.clock.now())
     const isLate = days === undefined || days > drill.cadenceDays
     if (isLate) late += 1
     const when =

@@ -11,7 +11,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions } from '../../run/world.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { buildUndoPlan } from '../../drills/phasePlan.ts'
+import { buildUndoFaultsPlan } from '../../drills/phasePlan.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
@@ -47,7 +47,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       )
     })
     const silent = refs.filter(ref => !facts.has(factKey(ref))).map(ref => ref.host)
-    const plan = buildUndoPlan(validPlaybook, activeFaults, 'stop')
+    const plan = buildUndoFaultsPlan(validPlaybook, activeFaults, 'stop')
     const run = await execute(plan, world, {
       runId: `stop-${new Date(io.clock.now()).toISOString().replaceAll(/[^0-9]/g, '')}`,
       observed: { facts, refs: listPlanQueries(plan) },

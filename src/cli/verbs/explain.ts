@@ -23,10 +23,10 @@ export function explain(args: { readonly what: string }, io: Io): number {
   // A step kind and a fact can have the same name, so print all matches.
   const found = [
     ...(page === undefined ? [] : [renderCodePage(page, columns)]),
-    ...(kind === undefined ? [] : [renderKindPage(kind, columns)]),
+    ...(kind === undefined ? [] : [renderStepKindPage(kind, columns)]),
     ...(fact === undefined ? [] : [renderFactPage(fact, columns)]),
   ]
-  if (found.length === 0) throw unknownTopicError(args.what)
+  if (found.length === 0) throw createUnknownTopicError(args.what)
   io.out(found.join('\n'))
   return exits.ok
 }
@@ -49,7 +49,7 @@ function renderSources(sources: readonly string[] = []): string {
   return sources.length === 0 ? '' : `\nSources\n${sources.map(source => `  ${source}\n`).join('')}`
 }
 
-function renderKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
+function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
   const page = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(words =>
     wrapParagraphs(words, width),
   )
@@ -114,7 +114,7 @@ function planExampleSteps(): readonly Step[] {
     : surveyOffline(topology, digest, products).plan.steps
 }
 
-function unknownTopicError(what: string): Quit {
+function createUnknownTopicError(what: string): Quit {
   const near = findClosestMatch(what, [
     ...kindPages.map(page => page.kind),
     ...factPages.map(fact => fact.name),

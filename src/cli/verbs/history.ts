@@ -123,13 +123,13 @@ function parseAuditLine(line: string): AuditEntry {
 
 function formatAuditEntry(entry: AuditEntry, hosts: readonly string[]): string {
   const { at, who = '?', from = '?', did = '?', run = '', plan = '', result, ci, reason } = entry
-  const what = [
+  const actionWords = [
     did,
     result === undefined ? '' : `(${result})`,
     run,
     plan === '' ? '' : `plan ${plan.slice(0, 12)}`,
   ]
   const details = [ci, reason].filter(detail => detail !== undefined)
-  const words = [at, `${who}@${from}`, ...what, ...details].filter(word => word !== '').join(' ')
+  const words = [at, `${who}@${from}`, ...actionWords, ...details].filter(word => word !== '').join(' ')
   return `${words} · ${hosts.length === 1 ? (hosts[0] ?? '') : `${hosts.length} hosts`}\n`
 }

@@ -4,7 +4,7 @@ import {
   findMatchingRecipes,
   findRecipeByName,
   recipes,
-  recipesForTopology,
+  listRecipesForTopology,
 } from '../../catalog/recover/index.ts'
 import type { Recipe } from '../../catalog/recover/recipe.ts'
 import { quote } from '../../plan/quote.ts'
@@ -93,7 +93,7 @@ async function listRecipes(file: string, without: string | undefined, io: Io): P
     renderRecipeList(
       {
         name: playbook.topology.name,
-        recipes: recipesForTopology(playbook.topology).map(({ name, title, when, ladder }) => ({
+        recipes: listRecipesForTopology(playbook.topology).map(({ name, title, when, ladder }) => ({
           name,
           title,
           when,

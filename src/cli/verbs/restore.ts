@@ -21,7 +21,7 @@ export interface RestoreArgs extends RunArgs {
  */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
-  const { playbook, found } = await openVerifiedSet(args, io)
+  const { playbook, found } = await openVerifiedBackupSet(args, io)
   const { set } = found.set
   const { code, steps } = await planAndRun(
     {
@@ -44,7 +44,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
 }
 
 /** Opens the backup set and verifies all its files. Throws if any file is missing or damaged. */
-async function openVerifiedSet(
+async function openVerifiedBackupSet(
   args: RestoreArgs,
   io: Io,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly found: RestoreSource }> {

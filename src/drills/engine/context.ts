@@ -98,14 +98,14 @@ export async function sleepUnlessStopped(
   ms: number,
   world: World,
   signal: AbortSignal,
-  napMs: number = POLL_MS,
+  maxSleepMs: number = POLL_MS,
 ): Promise<void> {
   const endMs = monotonicMs(world.clock) + ms
   for (;;) {
     if (signal.aborted) throw new PhaseEnd('stopped', 'the drill was stopped')
-    const leftMs = endMs - monotonicMs(world.clock)
-    if (leftMs <= 0) return
-    await world.clock.sleep(Math.min(leftMs, napMs))
+    const remainingMs = endMs - monotonicMs(world.clock)
+    if (remainingMs <= 0) return
+    await world.clock.sleep(Math.min(remainingMs, maxSleepMs))
   }
 }
 

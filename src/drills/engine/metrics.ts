@@ -84,7 +84,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     const tries = listAttempts(events, service)
     return tries.length === 0 ? [] : [computeServiceMetrics(service, tries, faultAt, lastStruckAt, drill)]
   })
-  const { fullAt, short } = faultAt === undefined ? {} : findFullRedundancyTime(events, faultAt)
+  const { fullAt, short } = faultAt === undefined ? {} : findRedundancyRestoredTime(events, faultAt)
   const backs = services.flatMap(metrics => metrics.backAt ?? [])
   const lastBack =
     backs.length === 0 ? undefined : backs.reduce((a, b) => (parseTimeMs(a) > parseTimeMs(b) ? a : b))
@@ -113,11 +113,11 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
 /** Returns the time when the first fault command was recorded. That happens before sending, so it is never too late. */
 function findFaultStartTime(
   events: readonly Event[],
-  phases: ReadonlyMap<string, string>,
+  kindByPhase: ReadonlyMap<string, string>,
 ): string | undefined {
   let inFault = false
   for (const event of events) {
-    if (event.kind === 'phase-started') inFault = phases.get(event.phase) === 'fault'
+    if (event.kind === 'phase-started') inFault = kindByPhase.get(event.phase) === 'fault'
     if (inFault && event.kind === 'op-started') return event.at
   }
   return undefined
@@ -154,7 +154,7 @@ function computeServiceMetrics(
   if (faultAt === undefined || failed === undefined) {
     const maxGapMs = (everySeconds[service] ?? 0) * 1000 * goodRun
     const wasObserved =
-      faultAt !== undefined && after.length > 0 && longestUnobservedMs(attempts, faultAt) <= maxGapMs
+      faultAt !== undefined && after.length > 0 && findLongestUnobservedGapMs(attempts, faultAt) <= maxGapMs
     return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
   // Successes between two faults do not count as recovery if the later fault broke the service again.
@@ -179,7 +179,7 @@ function computeServiceMetrics(
 }
 
 /** Returns the longest period after the fault without a conclusive attempt, for example while the client host was down. */
-function longestUnobservedMs(attempts: readonly CanaryAttempt[], faultAt: string): number {
+function findLongestUnobservedGapMs(attempts: readonly CanaryAttempt[], faultAt: string): number {
   let observedUntilMs = parseTimeMs(faultAt)
   let longest = 0
   for (const { startedAt, at, ok } of attempts) {
@@ -210,21 +210,23 @@ function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
  * Finds when all quorums finally regained their size from before the fault. Returns `short` if they never did, and
  * nothing if they never lost a member.
  */
-function findFullRedundancyTime(
+function findRedundancyRestoredTime(
   events: readonly Event[],
   faultAt: string,
 ): { readonly fullAt?: string; readonly short?: true } {
   const snapshots = events.flatMap(event => (event.kind === 'quorums' ? [event] : []))
-  const before =
+  const baseline =
     snapshots.findLast(snapshot => parseTimeMs(snapshot.at) < parseTimeMs(faultAt)) ?? snapshots[0]
-  if (!before) return {}
-  const isFull = (snapshot: (typeof snapshots)[number]): boolean =>
-    Object.entries(before.groups).every(([name, { members }]) => (snapshot.groups[name]?.up ?? 0) >= members)
-  const after = snapshots.filter(snapshot => parseTimeMs(snapshot.at) >= parseTimeMs(faultAt))
-  const lastShort = after.findLastIndex(snapshot => !isFull(snapshot))
-  if (lastShort === -1) return {}
-  const full = after[lastShort + 1]
-  return full === undefined ? { short: true } : { fullAt: full.at }
+  if (!baseline) return {}
+  const areAllMembersUp = (snapshot: (typeof snapshots)[number]): boolean =>
+    Object.entries(baseline.groups).every(
+      ([name, { members }]) => (snapshot.groups[name]?.up ?? 0) >= members,
+    )
+  const snapshotsAfterFault = snapshots.filter(snapshot => parseTimeMs(snapshot.at) >= parseTimeMs(faultAt))
+  const lastDegradedIndex = snapshotsAfterFault.findLastIndex(snapshot => !areAllMembersUp(snapshot))
+  if (lastDegradedIndex === -1) return {}
+  const restored = snapshotsAfterFault[lastDegradedIndex + 1]
+  return restored === undefined ? { short: true } : { fullAt: restored.at }
 }
 
 function computeDataLoss(

@@ -141,7 +141,7 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
     },
   })
   if (ended.outcome === 'done') return
-  await recordUnconfirmedFaults(
+  await recordPossiblyActiveFaults(
     planned.faults.filter(({ step }) => ['failed', 'in-doubt'].includes(ended.steps.get(step)?.state ?? '')),
     context,
   )
@@ -154,13 +154,13 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
 }
 
 /** Records faults whose injection step failed or has an unknown result as active, unless the host reports otherwise. */
-async function recordUnconfirmedFaults(
+async function recordPossiblyActiveFaults(
   faults: PhasePlan['faults'],
   { stage, record }: PhaseContext,
 ): Promise<void> {
   if (faults.length === 0) return
-  const refs = faults.map(({ host }) => ({ fact: FAULTS_FACT, host }))
-  const { facts } = await readFactsFromHosts(refs, stage.world, stage.sessions)
+  const queries = faults.map(({ host }) => ({ fact: FAULTS_FACT, host }))
+  const { facts } = await readFactsFromHosts(queries, stage.world, stage.sessions)
   for (const { fault, host } of faults) {
     const hostFaults = getObservedFaults(facts, host)
     if (hostFaults === undefined || ['on', 'armed'].includes(hostFaults[fault]?.state ?? ''))
@@ -169,9 +169,13 @@ async function recordUnconfirmedFaults(
 }
 
 /** Undoes the faults on these hosts, or on all hosts if the list is empty. @throws PhaseEnd if a fault remains */
-async function runUndoPhase(hosts: readonly HostName[], name: string, context: PhaseContext): Promise<void> {
+async function runUndoPhase(
+  hosts: readonly HostName[],
+  phaseName: string,
+  context: PhaseContext,
+): Promise<void> {
   const isSelected = (host: HostName): boolean => hosts.length === 0 || hosts.includes(host)
-  await undoActiveFaults(context, name, isSelected)
+  await undoActiveFaults(context, phaseName, isSelected)
   const remaining = context.state().faults.filter(active => isSelected(active.host))
   if (remaining.length > 0)
     throw new PhaseEnd(

@@ -39,7 +39,7 @@ export async function runDrill(stage: DrillContext): Promise<DrillOutcome> {
   let canaries: RunningCanaries | undefined
   let ending: { readonly outcome: DrillOutcome; readonly detail?: string } = { outcome: 'done' }
   try {
-    await prepareCanaries(canaryContext, before.next.pull)
+    await prepareCanariesWithRetry(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
     if (before.done.size === 0 && !hasStartedFault(stage)) await checkPreconditions(context)
@@ -131,7 +131,7 @@ async function runRecordedPhase(phase: Phase, context: PhaseContext, recorder: D
   recorder.record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
 }
 
-async function prepareCanaries(context: CanaryContext, sequence: number): Promise<void> {
+async function prepareCanariesWithRetry(context: CanaryContext, sequence: number): Promise<void> {
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
     if ((await runCanaryOnce(context.canaries.prepare, context, job))?.ok === true) return

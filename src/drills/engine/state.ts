@@ -83,10 +83,10 @@ export function computeDrillState(events: readonly Event[]): DrillState {
 
 /** Returns the step events from this run's `run-started` up to the start of the next run. */
 export function filterEventsOfRun(events: readonly Event[], run: string): readonly Event[] {
-  let current = ''
+  let currentRun = ''
   return events.filter(event => {
     if (isDrillEvent(event)) return false
-    if (event.kind === 'run-started') current = event.run
-    return current === run
+    if (event.kind === 'run-started') currentRun = event.run
+    return currentRun === run
   })
 }

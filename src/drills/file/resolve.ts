@@ -35,7 +35,7 @@ export function resolveDrill(
   const hostsOf: SelectHosts = (selector, path) => {
     if (selector === undefined) return []
     checkSelectorNames(selector, path, topology, report)
-    const selected = matchHosts(selector, topology)
+    const selected = selectHosts(selector, topology)
     if (selected.length === 0 && !findings.some(finding => finding.path.join('.').startsWith(path.join('.'))))
       report(
         'RB0953',
@@ -47,7 +47,7 @@ export function resolveDrill(
   }
   const phases = resolvePhases(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
-  const from = canaries.from ?? chooseCanaryHost(topology, phases)
+  const from = canaries.from ?? chooseUnaffectedCanaryHost(topology, phases)
   if (topology.hosts[from] === undefined)
     report(
       'RB0950',
@@ -126,20 +126,26 @@ function resolveAbortRules(
 }
 
 function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportError): void {
-  const check = (code: string, key: string, noun: string, name: string | undefined, known: string[]) => {
+  const reportIfUnknown = (
+    code: string,
+    key: string,
+    noun: string,
+    name: string | undefined,
+    known: string[],
+  ) => {
     if (name === undefined || known.includes(name)) return
     const message = `'${name}' is not a ${noun} of ${topology.name}`
     report(code, [...path, key], message, suggestName(name, known, `${noun}s`))
   }
   const hosts = Object.keys(topology.hosts)
   const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
-  check('RB0950', 'host', 'host', selector.host, hosts)
-  for (const name of selector.hosts ?? []) check('RB0950', 'hosts', 'host', name, hosts)
-  check('RB0951', 'role', 'role', selector.role, Object.keys(topology.roles))
-  check('RB0952', 'site', 'site', selector.site, sites)
+  reportIfUnknown('RB0950', 'host', 'host', selector.host, hosts)
+  for (const name of selector.hosts ?? []) reportIfUnknown('RB0950', 'hosts', 'host', name, hosts)
+  reportIfUnknown('RB0951', 'role', 'role', selector.role, Object.keys(topology.roles))
+  reportIfUnknown('RB0952', 'site', 'site', selector.site, sites)
 }
 
-function matchHosts({ host, hosts = [], role, site, last }: Hosts, topology: Topology): readonly HostName[] {
+function selectHosts({ host, hosts = [], role, site, last }: Hosts, topology: Topology): readonly HostName[] {
   const named = host === undefined ? hosts : [host, ...hosts]
   const matching = Object.keys(topology.hosts).filter(
     name =>
@@ -161,12 +167,20 @@ function parseDurations(texts: { readonly [name: string]: string | undefined }):
 }
 
 /** Prefers a worker that the drill does not break, then any Docker or registry host, because those have curl. */
-function chooseCanaryHost({ ucp, docker, registry, hosts }: Topology, phases: readonly Phase[]): HostName {
-  const broken = new Set(
+function chooseUnaffectedCanaryHost(
+  { ucp, docker, registry, hosts }: Topology,
+  phases: readonly Phase[],
+): HostName {
+  const faultyHosts = new Set(
     phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults.flatMap(fault => fault.hosts) : [])),
   )
-  const order = [...(ucp?.workers ?? []), ...docker.hosts, ...(registry?.hosts ?? []), ...Object.keys(hosts)]
-  return order.find(host => !broken.has(host)) ?? order[0] ?? ''
+  const candidates = [
+    ...(ucp?.workers ?? []),
+    ...docker.hosts,
+    ...(registry?.hosts ?? []),
+    ...Object.keys(hosts),
+  ]
+  return candidates.find(host => !faultyHosts.has(host)) ?? candidates[0] ?? ''
 }
 
 function resolvePhases(

@@ -152,24 +152,24 @@ function wrapSvg(name: string, height: number, body: string, width = WIDTH): str
 /** Draws a vertical line per milestone. Labels that would overlap move down one row. */
 function renderMilestoneLines(report: DrillReport, scale: TimeScale, bottom: number): string {
   let previousX = -100
-  let level = 0
+  let labelRow = 0
   return listMilestones(report)
     .toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
     .map(({ name, what, at }) => {
       const x = scale.x(at)
-      level = x - previousX < 22 ? (level + 1) % 3 : 0
+      labelRow = x - previousX < 22 ? (labelRow + 1) % 3 : 0
       previousX = x
-      return `<line class="mark" x1="${formatCoord(x)}" x2="${formatCoord(x)}" y1="${14 + level * 12}" y2="${bottom}"/><text class="small" x="${formatCoord(x + 2)}" y="${12 + level * 12}">${name}<title>${escapeMarkup(`${name} ${what} ${at}`)}</title></text>`
+      return `<line class="mark" x1="${formatCoord(x)}" x2="${formatCoord(x)}" y1="${14 + labelRow * 12}" y2="${bottom}"/><text class="small" x="${formatCoord(x + 2)}" y="${12 + labelRow * 12}">${name}<title>${escapeMarkup(`${name} ${what} ${at}`)}</title></text>`
     })
     .join('')
 }
 
 function renderTimeAxis({ from, to }: TimeScale, y: number): string {
   return [0, 0.25, 0.5, 0.75, 1]
-    .map(part => {
-      const x = LEFT + part * (WIDTH - LEFT - RIGHT)
-      const anchor = part === 0 ? 'start' : part === 1 ? 'end' : 'middle'
-      return `<text class="small" x="${formatCoord(x)}" y="${y + 12}" text-anchor="${anchor}">${formatDuration(((to - from) * part) / 1000)}</text>`
+    .map(fraction => {
+      const x = LEFT + fraction * (WIDTH - LEFT - RIGHT)
+      const anchor = fraction === 0 ? 'start' : fraction === 1 ? 'end' : 'middle'
+      return `<text class="small" x="${formatCoord(x)}" y="${y + 12}" text-anchor="${anchor}">${formatDuration(((to - from) * fraction) / 1000)}</text>`
     })
     .join('')
 }

@@ -87,7 +87,7 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
 }
 
 /** Returns table rows for the drill file's optional `analysis` and `suppliers` fields. */
-export function buildBackgroundRows({
+export function buildAnalysisAndSupplierRows({
   analysis,
   suppliers = [],
 }: DrillReport): readonly (readonly [string, string])[] {

@@ -12,7 +12,7 @@ import {
   formatAnswer,
   formatObjectiveStatus,
   listMilestones,
-  buildBackgroundRows,
+  buildAnalysisAndSupplierRows,
   describeDrillResult,
   buildShortcomingTable,
   formatSeconds,
@@ -39,13 +39,13 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
       'Faults',
       report.faults.length === 0 ? '' : renderTextTable(...buildFaultTable(report, 'not known')),
     ),
-    renderSection('Before and after', renderGroupTables(report)),
+    renderSection('Before and after', renderQuorumAndGuardTables(report)),
     renderSection('Findings', renderList(report.findings)),
     renderSection(
       'Shortcomings of earlier drills',
       report.shortcomings === undefined ? '' : renderTextTable(...buildShortcomingTable(report.shortcomings)),
     ),
-    renderSection('Controls', renderControls(report)),
+    renderSection('Controls', renderComplianceControls(report)),
     renderSection('Where this comes from', renderProvenance(report)),
   ]
   return `<!doctype html>
@@ -121,13 +121,13 @@ function renderPhaseTable(report: DrillReport): string {
   )
 }
 
-function renderGroupTables(report: DrillReport): string {
+function renderQuorumAndGuardTables(report: DrillReport): string {
   if (Object.keys(report.groups.before).length === 0) return ''
   const guards = report.guards.length === 0 ? '' : renderTextTable(...buildGuardTable(report, 'no'))
   return `${renderTextTable(...buildGroupTable(report))}${guards}`
 }
 
-function renderControls(report: DrillReport): string {
+function renderComplianceControls(report: DrillReport): string {
   if (report.controls.length === 0) return ''
   return `${renderTextTable(
     ['control', ''],
@@ -143,7 +143,7 @@ function renderProvenance(report: DrillReport): string {
       ...Object.entries(report.roles),
       ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []),
       ...(report.owner === undefined ? [] : [['owner', report.owner]]),
-      ...buildBackgroundRows(report),
+      ...buildAnalysisAndSupplierRows(report),
       ['drill file', `sha256 ${report.file}`],
       ['playbook', `sha256 ${report.playbook}`],
       ['journal', `sha256 ${report.journal}`],

@@ -224,11 +224,11 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
 
 /** Returns the events of one phase, including those recorded after a resume. */
 export function filterEventsOfPhase(events: readonly Event[], phase: string): readonly Event[] {
-  let inside = false
+  let isInPhase = false
   return events.filter(event => {
-    if (event.kind === 'phase-started') inside = event.phase === phase
-    if (event.kind === 'drill-started') inside = false
-    return inside
+    if (event.kind === 'phase-started') isInPhase = event.phase === phase
+    if (event.kind === 'drill-started') isInPhase = false
+    return isInPhase
   })
 }
 
@@ -240,11 +240,12 @@ function summarizeFaults(events: readonly Event[], recovery: ReportPhase | undef
       const undone = filterByKind(events, 'fault').find(
         event => event.fault === fault && event.state === 'undone',
       )
-      const isEarly = undone?.by !== 'drill' && undone !== undefined && undone.at < (recoveredAt ?? '')
+      const wasUndoneBeforeRecovery =
+        undone?.by !== 'drill' && undone !== undefined && undone.at < (recoveredAt ?? '')
       return {
         ...{ fault, host, on: at },
         ...(undone && { undone: undone.at, by: undone.by }),
-        ...(isEarly && { early: true }),
+        ...(wasUndoneBeforeRecovery && { early: true }),
       }
     })
 }
@@ -295,18 +296,21 @@ function listFindings(
     ...events.flatMap((event, i) => {
       const before = events[i - 1]
       return event.kind === 'drill-started' && before !== undefined
-        ? [describeResumedDrill(before, event)]
+        ? [describeDrillInterruption(before, event)]
         : []
     }),
     ...filterByKind(events, 'aborted').map(({ rule }) => `ended early: ${rule}`),
   ]
 }
 
-/** @param before the last event before the drill was interrupted */
-function describeResumedDrill(before: Event, { at, by }: OfKind<'drill-started'>): string {
-  const how =
-    before.kind === 'drill-ended'
-      ? `it ${before.outcome === 'failed' ? 'failed' : 'was stopped'} at ${before.at}`
-      : `its controller was killed or lost after ${before.at}`
-  return `${how}; ${by} went on with it at ${at}, and nothing was measured for ${Math.round(secondsBetween(before.at, at))} s`
+/** @param lastEventBeforeResume the last event before the drill was interrupted */
+function describeDrillInterruption(
+  lastEventBeforeResume: Event,
+  { at, by }: OfKind<'drill-started'>,
+): string {
+  const cause =
+    lastEventBeforeResume.kind === 'drill-ended'
+      ? `it ${lastEventBeforeResume.outcome === 'failed' ? 'failed' : 'was stopped'} at ${lastEventBeforeResume.at}`
+      : `its controller was killed or lost after ${lastEventBeforeResume.at}`
+  return `${cause}; ${by} went on with it at ${at}, and nothing was measured for ${Math.round(secondsBetween(lastEventBeforeResume.at, at))} s`
 }

@@ -130,7 +130,7 @@ async function describeArchive(
   const path = join(folder, file)
   const saved = known ?? (await readImageArchive(path))
   const image = saved && findInstallerImage(release, saved)
-  if (!saved || image === undefined) throw fetchFailedError(release, `${path} does not hold them`)
+  if (!saved || image === undefined) throw createFetchFailedError(release, `${path} does not hold them`)
   const [sha256, { size: bytes }] = [await hashFile(path), statSync(path)]
   return { file, product, version, image, sha256, bytes, unpackedBytes: saved.unpackedBytes }
 }
@@ -177,7 +177,7 @@ async function pullAndSaveImages(
   await pipeline(child.stdout, createGzip({ level: 1 }), createWriteStream(`${path}.part`))
   if ((await ended) !== 0) {
     rmSync(`${path}.part`, { force: true })
-    throw fetchFailedError(release, 'docker save failed')
+    throw createFetchFailedError(release, 'docker save failed')
   }
   renameSync(`${path}.part`, path)
 }
@@ -199,10 +199,10 @@ async function runLocally(
     child.once('close', resolve)
   })
   if (code !== 0)
-    throw fetchFailedError(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
+    throw createFetchFailedError(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
 }
 
-function fetchFailedError({ product, version }: Release, reason: string): Quit {
+function createFetchFailedError({ product, version }: Release, reason: string): Quit {
   return new Quit(
     'failed',
     `the images of ${productDisplayNames[product]} ${version} could not be fetched: ${reason}`,

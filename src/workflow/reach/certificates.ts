@@ -13,21 +13,22 @@ const CERTIFICATE_SECTIONS = ['ucp', 'dtr', 'registry'] as const
 /**
  * Checks the custom certificates of a playbook without contacting hosts. Reads no secrets except key files.
  * @param folder the playbook's folder
- * @param known returns secrets that were already read
+ * @param lookUpSecret returns secrets that were already read
  */
 export function checkCustomCertificates(
   topology: Topology,
   folder: string,
-  known: (reference: string) => string | undefined = () => undefined,
+  lookUpSecret: (reference: string) => string | undefined = () => undefined,
 ): readonly Finding[] {
   if (CERTIFICATE_SECTIONS.every(section => topology[section]?.certificates === undefined)) return []
-  const read = createLocalReader(folder)
+  const readLocalFile = createLocalReader(folder)
   const file = (name: string): string | undefined => {
-    const content = read(name)
+    const content = readLocalFile(name)
     return typeof content === 'string' ? undefined : toUtf8(content).toString('latin1')
   }
   const secret = (reference: string): string | undefined =>
-    known(reference) ?? (reference.startsWith('file:') ? file(reference.slice('file:'.length)) : undefined)
+    lookUpSecret(reference) ??
+    (reference.startsWith('file:') ? file(reference.slice('file:'.length)) : undefined)
   return checkCertificates(topology, { file, secret }, Date.now())
 }
 

@@ -54,7 +54,7 @@ export async function loadValidPlaybook(
   const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
   rememberSetValues(path, file, set)
   // Skip the certificate checks here. They run with the plan, which shows whether a certificate gets installed.
-  const loaded = await loadAndCheckFile(io.cwd === workingFolder() ? file : path, () => [], set)
+  const loaded = await loadAndCheckPlaybookFile(io.cwd === workingFolder() ? file : path, () => [], set)
   const { diagnostics, digest } = loaded
   // Show file names relative to the playbook's path as the user typed it.
   const displayName = (name: string): string =>
@@ -104,7 +104,11 @@ export function hashPlaybookFile(path: string): string {
 
 /** Loads a playbook and runs all rules on it and on the files that it names. */
 export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<LoadedPlaybook> {
-  return loadAndCheckFile(path, topology => checkCustomCertificates(topology, dirname(path)), setValues)
+  return loadAndCheckPlaybookFile(
+    path,
+    topology => checkCustomCertificates(topology, dirname(path)),
+    setValues,
+  )
 }
 
 /** Validates playbook text that has no file. Files that the text names count as missing. */
@@ -117,7 +121,7 @@ export function checkPlaybookText(text: string): Promise<LoadedPlaybook> {
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-function loadAndCheckFile(
+function loadAndCheckPlaybookFile(
   path: string,
   checkFiles: Rules,
   setValues: readonly string[],

@@ -25,7 +25,7 @@ type OnlyTerm = { readonly word: string } & (
  * @throws Quit for an unknown or ambiguous term
  */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
-  const terms = splitOnlyTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
+  const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
     throw new Quit('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
   const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
@@ -99,20 +99,20 @@ export function formatOnlyFlag(names: readonly HostName[], topology: Topology): 
 }
 
 /** Splits `--only` at commas, except for commas inside a known name. */
-function splitOnlyTerms(text: string, topology: Topology): readonly string[] {
+function splitOnlyFlagIntoTerms(text: string, topology: Topology): readonly string[] {
   const parts = text.split(',')
   const words: string[] = []
   for (let start = 0; start < parts.length;) {
     const joined = (to: number): string => parts.slice(start, to).join(',').trim()
     let end = parts.length
-    while (end > start + 1 && !isKnownTerm(joined(end), topology)) end -= 1
+    while (end > start + 1 && !isHostRoleOrStepName(joined(end), topology)) end -= 1
     words.push(joined(end))
     start = end
   }
   return words.filter(word => word !== '')
 }
 
-function isKnownTerm(word: string, topology: Topology): boolean {
+function isHostRoleOrStepName(word: string, topology: Topology): boolean {
   const [, kind, name = word] = /^(host|step):(.*)$/.exec(word) ?? []
   return (
     (kind !== 'step' && resolveHostOrRole(name, topology) !== undefined) ||

@@ -1,10 +1,10 @@
 import { applyAcceptances } from '../../catalog/accept.ts'
-import { findLosses, type Loss, lossQuestions } from '../../catalog/backup/loss.ts'
+import { findLosses, type Loss, listLossQueries } from '../../catalog/backup/loss.ts'
 import {
   lossPages,
-  refuseBesideSet,
-  refuseUnreadStore,
-  warnOfRefill,
+  reportRestorableBackup,
+  reportUnreadableBackupStore,
+  warnOfWipedStorage,
 } from '../../catalog/backup/lossFindings.ts'
 import { dtrFindingPages } from '../../catalog/dtr/pages.ts'
 import type { RecipeName } from '../../catalog/recover/recipe.ts'
@@ -20,7 +20,7 @@ import type { Io } from '../terminal/io.ts'
 import type { ValidPlaybook } from './load.ts'
 import { fetchSecrets, listSecretReferences } from './secrets.ts'
 import { openStore } from './store/open.ts'
-import { filterCompleteSets, type SetSummary, listSetSummaries } from './store/sets.ts'
+import { listCompleteBackupsOwnHostsFirst, type SetSummary, listSetSummaries } from './store/sets.ts'
 import type { Survey } from './survey.ts'
 
 /** Result of checking the backup store for a part of the cluster that is missing on the hosts. */
@@ -43,17 +43,17 @@ interface Connection {
  */
 async function findRestorable(
   playbook: ValidPlaybook,
-  surveyed: Survey,
+  survey: Survey,
   { world, sessions }: Connection,
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
   if (topology.backup === undefined) return undefined
-  const questions = lossQuestions(topology, surveyed).filter(
-    ({ host }) => !surveyed.unreachable.has(host) && !without.includes(host),
+  const questions = listLossQueries(topology, survey).filter(
+    ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
   )
-  const facts = new Map([...surveyed.facts, ...(await readFactsFromHosts(questions, world, sessions)).facts])
-  const losses = findLosses(topology, { plan: surveyed.plan, facts }, without)
+  const facts = new Map([...survey.facts, ...(await readFactsFromHosts(questions, world, sessions)).facts])
+  const losses = findLosses(topology, { plan: survey.plan, facts }, without)
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
@@ -62,7 +62,7 @@ async function findRestorable(
 }
 
 /** Adds the store's finding. It replaces a finding with the same code that is based only on the managers' records. */
-export function addRestorableFinding<F extends Pick<Finding, 'code'>>(
+export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
   findings: readonly F[],
   finding: F,
 ): readonly F[] {
@@ -72,15 +72,17 @@ export function addRestorableFinding<F extends Pick<Finding, 'code'>>(
 /** Adds the result of the backup store check to a survey. */
 export async function checkForRestorableData(
   playbook: ValidPlaybook,
-  surveyed: Survey,
+  survey: Survey,
   connection: Connection,
   io: Io,
 ): Promise<Survey> {
-  const restorable = await findRestorable(playbook, surveyed, connection, io)
-  if (restorable === undefined) return surveyed
+  const restorable = await findRestorable(playbook, survey, connection, io)
+  if (restorable === undefined) return survey
   // Drop RB0869, which asks for a new backup: lost data cannot be backed up.
-  const others = surveyed.findings.filter(({ code }) => restorable.recipe === undefined || code !== 'RB0869')
-  return { ...surveyed, restorable, findings: addRestorableFinding(others, restorable.finding) }
+  const otherFindings = survey.findings.filter(
+    ({ code }) => restorable.recipe === undefined || code !== 'RB0869',
+  )
+  return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
 }
 
 type Listing = readonly SetSummary[] | { readonly unreadable: string }
@@ -123,11 +125,13 @@ function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook)
     // The playbook accepts an empty cluster, so the store's contents do not matter.
     if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
     const next = `runbook backup list ${quote(file)}`
-    return unlessAccepted({ finding: refuseUnreadStore(loss, sets.unreadable, next), next })
+    return unlessAccepted({ finding: reportUnreadableBackupStore(loss, sets.unreadable, next), next })
   }
-  const newest = filterCompleteSets(topology, sets).find(({ set }) => set && loss.isIn(set))
+  const newest = listCompleteBackupsOwnHostsFirst(topology, sets).find(
+    ({ set }) => set && loss.isRestorableFrom(set),
+  )
   if (newest === undefined) return undefined
-  if (loss.code === 'RB1122') return { finding: warnOfRefill(loss, newest.name) }
+  if (loss.code === 'RB1122') return { finding: warnOfWipedStorage(loss, newest.name) }
   const next = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
-  return unlessAccepted({ finding: refuseBesideSet(loss, newest, next), next, recipe: loss.recipe })
+  return unlessAccepted({ finding: reportRestorableBackup(loss, newest, next), next, recipe: loss.recipe })
 }

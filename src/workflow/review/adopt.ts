@@ -1,18 +1,18 @@
-import { balancerQuestions } from '../../catalog/adopt/balancer.ts'
+import { listBalancerConfigQueries } from '../../catalog/adopt/balancer.ts'
 import { draftClusterPlaybook } from '../../catalog/adopt/draft.ts'
 import {
   type Admin,
-  firstQuestions,
-  nodeQuestions,
+  listFirstQueries,
+  listNodeQueries,
   listSwarmNodes,
-  productQuestions,
+  listProductQueries,
 } from '../../catalog/adopt/questions.ts'
-import { plainSwarmQueries } from '../../catalog/adopt/plainSwarm.ts'
+import { listQueriesForSwarmWithoutUcp } from '../../catalog/adopt/plainSwarm.ts'
 import {
-  folderQuestions,
+  listFolderQueries,
   hasOpenRegistry,
   draftRegistryPlaybook,
-  registryQuestions,
+  listRegistryQueries,
 } from '../../catalog/adopt/registry.ts'
 import { describeSwarmRecovery } from '../../catalog/docker/preflight.ts'
 import { products } from '../../catalog/index.ts'
@@ -65,7 +65,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
   const login = await readAdminSecret(options, io)
   await loadSettingsReader()
   const only = resolveHosts({ [options.address]: { address: options.address } }, options.ssh)
-  const questions = [...firstQuestions(options.address), ...registryQuestions(options.address)]
+  const questions = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
   const first = await gatherFacts(only, questions, createWorld, login.secret, async sessions =>
     findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
   )
@@ -102,14 +102,14 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
   const sessions = openSessions(all.hosts, world.connect)
   try {
     const seen = await readFactsFromHosts(
-      [...nodeQuestions(names), ...balancerQuestions(balancers.map(([name]) => name))],
+      [...listNodeQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
       world,
       sessions,
     )
     const asked = names.filter(name => !seen.unreachable.has(name))
     const admin = login.why === undefined ? options.admin : undefined
     const more = await readFactsFromHosts(
-      [...productQuestions(asked, seen.facts, admin), ...plainSwarmQueries(asked, seen.facts)],
+      [...listProductQueries(asked, seen.facts, admin), ...listQueriesForSwarmWithoutUcp(asked, seen.facts)],
       world,
       sessions,
     )
@@ -146,7 +146,7 @@ async function adoptRegistry(
   ])
   const asked = await gatherFacts(
     resolveHosts({ [address]: { address }, ...Object.fromEntries(balancerHosts) }, options.ssh),
-    [...folderQuestions(address, first.facts), ...balancerQuestions(Object.keys(balancers))],
+    [...listFolderQueries(address, first.facts), ...listBalancerConfigQueries(Object.keys(balancers))],
     createWorld,
     secret,
     () => Promise.resolve(undefined),
@@ -161,14 +161,14 @@ async function adoptRegistry(
   })
 }
 
-/** @param remembered the playbook name in the host's audit log */
+/** @param nameInAuditLog the playbook name in the host's audit log */
 function choosePlaybookName(
   { name, address }: AdoptOptions,
-  remembered: string | undefined,
+  nameInAuditLog: string | undefined,
 ): { readonly name: string; readonly nameFrom: string } {
   if (name !== undefined) return { name, nameFrom: 'the name that was given' }
-  if (remembered !== undefined)
-    return { name: remembered, nameFrom: `the name under which ${address} was last worked on by runbook` }
+  if (nameInAuditLog !== undefined)
+    return { name: nameInAuditLog, nameFrom: `the name under which ${address} was last worked on by runbook` }
   return {
     name: 'cluster',
     nameFrom: 'made up: runbook has not worked on this host before; any name will do',

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Paces, computePaces, type DurationSample } from '../../plan/pace.ts'
+import { type Paces, computeDurationPercentilesByKind, type DurationSample } from '../../plan/pace.ts'
 import { measureStepDurations } from '../../run/durations.ts'
 import { loadRun, listRunIds } from '../runs/runFolder.ts'
 
@@ -31,7 +31,7 @@ export function readRecentDurations(runsDir: string): Paces {
       continue
     }
   }
-  return computePaces(samples)
+  return computeDurationPercentilesByKind(samples)
 }
 
 function listRunIdsOrEmpty(runsDir: string): readonly string[] {

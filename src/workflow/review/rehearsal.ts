@@ -65,14 +65,17 @@ export function createProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSam
  */
 export async function createSimulatedHosts(
   playbook: ValidPlaybook,
-  after?: ValidPlaybook,
+  earlierPlaybook?: ValidPlaybook,
 ): Promise<SimulatedHosts> {
-  const fresh = { ...createBareEstate(playbook.topology), clockMs: SIMULATED_DATE_MS }
-  if (after === undefined) return { from: 'bare hosts', estate: fresh }
-  const old = { ...createBareEstate(after.topology), clockMs: SIMULATED_DATE_MS }
-  const estate = { ...old, hosts: { ...fresh.hosts, ...old.hosts } }
-  const { plan } = await surveySimulated(after, estate)
-  return { from: `what ${after.file} leaves`, ...(await applyEarlierPlaybook(after, plan, estate)) }
+  const bareEstate = { ...createBareEstate(playbook.topology), clockMs: SIMULATED_DATE_MS }
+  if (earlierPlaybook === undefined) return { from: 'bare hosts', estate: bareEstate }
+  const earlierEstate = { ...createBareEstate(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
+  const estate = { ...earlierEstate, hosts: { ...bareEstate.hosts, ...earlierEstate.hosts } }
+  const { plan } = await surveySimulated(earlierPlaybook, estate)
+  return {
+    from: `what ${earlierPlaybook.file} leaves`,
+    ...(await applyEarlierPlaybook(earlierPlaybook, plan, estate)),
+  }
 }
 
 /**
@@ -159,7 +162,7 @@ export async function rehearsePlan(
   sampling: FaultSampling,
 ): Promise<RehearsalResult> {
   const { plan, facts } = await surveySimulated(playbook, estate)
-  const { more, less } = diffChangingSteps(plan, facts, planned)
+  const { more, less } = compareSimulatedAndRealPendingSteps(plan, facts, planned)
   // An offline plan assumes that nothing is installed, so it may have steps that the simulation can skip.
   const held = planned.level === 'offline' && more.length === 0 ? less.length : 0
   const other = held > 0 || more.length + less.length === 0 ? undefined : describeStepDifference(more, less)
@@ -224,7 +227,7 @@ export async function rehearsePlan(
 }
 
 /** Compares the steps that would run on the simulated hosts with the steps of the real plan. */
-function diffChangingSteps(plan: Plan, facts: Survey['facts'], planned: Survey) {
+function compareSimulatedAndRealPendingSteps(plan: Plan, facts: Survey['facts'], planned: Survey) {
   const changingStepIds = (candidate: Plan, hostFacts: Survey['facts']): readonly string[] =>
     forecastPlan(candidate, hostFacts)
       .filter(outlook => outlook.will !== 'hold')
@@ -255,7 +258,7 @@ export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate)
     secret: reference => `pretended "&<'$/+ secret of ${reference}`,
     file: (file, sha256) => readPinnedFile(isAbsolute(file) ? file : join(folder, file), sha256),
     width: MAX_PARALLEL_STEPS,
-    ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: affirmativeAnswer(answer) }),
+    ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: pickAffirmativeAnswer(answer) }),
   }
 }
 
@@ -274,7 +277,7 @@ function readPinnedFile(path: string, sha256: Digest): string {
   throw new Quit('stale', `${path} was changed while the plan was rehearsed`, 'run the same command again')
 }
 
-function affirmativeAnswer(schema: Json): Json {
+function pickAffirmativeAnswer(schema: Json): Json {
   if (typeof schema !== 'object' || schema === null || Array.isArray(schema)) return 'yes'
   const { enum: choices, type } = schema as { readonly [key: string]: Json }
   if (Array.isArray(choices)) return (choices as readonly Json[])[0] ?? 'yes'
@@ -285,12 +288,12 @@ function affirmativeAnswer(schema: Json): Json {
 export function createFaultSampler(
   maxCount: number | undefined,
   seed: number,
-): (fault: Fault, calls: number) => boolean {
-  let drawn: ReadonlySet<number> | undefined
-  return ({ at, kind }, calls) => {
+): (fault: Fault, callCount: number) => boolean {
+  let sampledIndexes: ReadonlySet<number> | undefined
+  return ({ at, kind }, callCount) => {
     if (maxCount === undefined) return true
-    drawn ??= sampleIntegers(calls * faultKinds.length, maxCount, seed)
-    return drawn.has(at * faultKinds.length + faultKinds.indexOf(kind))
+    sampledIndexes ??= sampleIntegers(callCount * faultKinds.length, maxCount, seed)
+    return sampledIndexes.has(at * faultKinds.length + faultKinds.indexOf(kind))
   }
 }
 

@@ -1,12 +1,17 @@
 import type { StatusReport } from '../../views/status.ts'
-import { addRestorableFinding, type Restorable } from '../reach/restorable.ts'
+import { prependOrReplaceFinding, type Restorable } from '../reach/restorable.ts'
 
 /** Adds a restorable backup to a status report, and advises restoring it unless the loss is accepted. */
 export function adviseRestore(report: StatusReport, restorable: Restorable | undefined): StatusReport {
   if (restorable === undefined) return report
   const { next, recipe } = restorable
   const { code, severity, message, help } = restorable.finding
-  const findings = addRestorableFinding(report.findings, { code, severity, message, ...(help && { help }) })
+  const findings = prependOrReplaceFinding(report.findings, {
+    code,
+    severity,
+    message,
+    ...(help && { help }),
+  })
   if (next === undefined) return { ...report, findings }
   const { recipes: _, ...rest } = report
   return {

@@ -36,22 +36,22 @@ export function reportSupportDates(
       // Without UCP this may be the community engine, to which only the playbook's dates apply.
       const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
-      rows.push(buildSupportRow(product, end, nowMs))
+      rows.push(buildEndOfSupportRow(product, end, nowMs))
       findings.push(...checkSupportEnd(product, section, end, topology.support, nowMs))
     }
   }
   return { rows, findings: applyAcceptances(topology, supportPages, findings) }
 }
 
-function buildSupportRow(
+function buildEndOfSupportRow(
   product: string,
   { line, ends, source, later }: SupportEnd,
   nowMs: number,
 ): StatusRow {
   const row = { item: `${product} support`, state: 'ok' } as const
   if (ends === undefined || source === undefined) {
-    const limit = later === undefined ? '' : `; that of ${later.line} is ${later.ends}`
-    return { ...row, detail: `${line}: no date published${limit}` }
+    const laterLineNote = later === undefined ? '' : `; that of ${later.line} is ${later.ends}`
+    return { ...row, detail: `${line}: no date published${laterLineNote}` }
   }
   const days = daysUntil(ends, nowMs)
   const detail = `${line} ends ${ends}${days >= NOTE_DAYS ? '' : `: ${describeExpiry(days)}`}`

@@ -38,7 +38,7 @@ export async function watchStatus(
           `${JSON.stringify({ format: 'runbook.status/1', state: getOverallState(report), ...report })}\n`,
         )
       else if (screen === undefined) io.out(`${renderStatusLine(report)}\n`)
-      else screen.write(renderFrame(report, everySeconds, screen.rows, io))
+      else screen.write(renderStatusWatchFrame(report, everySeconds, screen.rows, io))
       await sleepUnlessAborted(everySeconds, signal)
       if (signal.aborted) return report
     }
@@ -49,7 +49,7 @@ export async function watchStatus(
 }
 
 /** Renders the report to fit the screen, erasing the previous frame. */
-function renderFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
+function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
   const paint = io.terminal?.paint ?? io.errPaint
   const head = paint.dim(`${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
   const lines = [head, ...renderStatusText(report, paint).trimEnd().split('\n')]

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { draftBalancerSection, balancerQuestions } from '../../../src/catalog/adopt/balancer.ts'
+import { draftBalancerSection, listBalancerConfigQueries } from '../../../src/catalog/adopt/balancer.ts'
 import { renderKeepalivedConfig } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
+import { mapBalancersToNetworkAddresses } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { factKey } from '../../../src/plan/fact.ts'
@@ -21,7 +21,7 @@ it('reads names and ports out of its configuration, and out of that of earlier v
         '\n    http-check expect status 200',
     )
   expect(earlier).toMatch(/^frontend dtr_https$[^]*Host:\\ dtr.example.com$/m)
-  const [asked] = balancerQuestions(['lb1'])
+  const [asked] = listBalancerConfigQueries(['lb1'])
   if (!asked) throw new Error('one host, one question')
   for (const content of [text, earlier])
     expect(
@@ -40,8 +40,14 @@ it('reads the address that balancers share out of the configuration of keepalive
   const { text } = renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))
   const read = (address: VirtualAddress) => {
     const spec = resolveVirtualAddress(address, ['lb1'], { lb1: { address: '192.0.2.11' } })
-    const shared = renderKeepalivedConfig('dtr-ha', spec, 'lb1', locateBalancers(spec, new Map()), ['dtr'])
-    const answers = balancerQuestions(['lb1']).map((asked, i) => [
+    const shared = renderKeepalivedConfig(
+      'dtr-ha',
+      spec,
+      'lb1',
+      mapBalancersToNetworkAddresses(spec, new Map()),
+      ['dtr'],
+    )
+    const answers = listBalancerConfigQueries(['lb1']).map((asked, i) => [
       factKey(asked),
       { text: [text, shared][i] ?? '' },
     ])

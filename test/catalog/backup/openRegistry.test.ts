@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { productsForBackup } from '../../../src/catalog/backup/creating.ts'
-import { backupRecordQueries, rateNewestBackup } from '../../../src/catalog/backup/fresh.ts'
+import { listBackupRecordQueries, rateNewestBackup } from '../../../src/catalog/backup/fresh.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -73,7 +73,7 @@ describe('the open registry on pretended hosts', () => {
   })
 
   it('remembers the set on every member, and tells how old it is', async () => {
-    const of = products.map(one => (one.name === 'backup' ? { ...one, asks: backupRecordQueries } : one))
+    const of = products.map(one => (one.name === 'backup' ? { ...one, asks: listBackupRecordQueries } : one))
     const { facts } = await planned(topology, { ...whole, estate: made }, of)
     expect(rateNewestBackup(topology, facts)).toMatchObject({ is: 'fresh', set: SET })
   })

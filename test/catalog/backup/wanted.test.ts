@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import {
-  backupQueries,
+  listBackupQueries,
   checkBackupRequired,
   downgradeIfBackedUp,
 } from '../../../src/catalog/backup/wanted.ts'
@@ -62,7 +62,7 @@ const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): J
 const knowing = (sets: Json | undefined): Facts =>
   new Map([
     ...seen,
-    ...(sets === undefined ? [] : backupQueries(topology).map(ref => [factKey(ref), sets] as const)),
+    ...(sets === undefined ? [] : listBackupQueries(topology).map(ref => [factKey(ref), sets] as const)),
   ])
 
 describe('what cannot be undone', () => {
@@ -108,7 +108,7 @@ describe('what cannot be undone', () => {
 
   it('asks nobody and says nothing where the playbook has no backups made', () => {
     const { backup: _, ...without } = topology
-    expect(backupQueries(without)).toEqual([])
+    expect(listBackupQueries(without)).toEqual([])
     expect(checkBackupRequired(without, plan, seen)).toEqual([])
     expect(downgradeIfBackedUp(finding, without, seen)).toBe(finding)
   })

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import {
   dtrVendorCommands,
-  installCommand,
-  joinCommand,
-  maxWaitSeconds,
-  repairCommand,
-  upgradeCommand,
+  buildInstallCommand,
+  buildJoinCommand,
+  parseMaxWaitSeconds,
+  buildEmergencyRepairCommand,
+  buildUpgradeCommand,
 } from '../../../src/catalog/dtr/commands.ts'
 import { asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
 import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
@@ -25,7 +25,7 @@ describe('the bootstrapper’s command lines', () => {
   const made = run(example('dtr-ha'))
 
   it('install on the first replica’s own host, by a manager’s own address, storage as flags', () => {
-    expect(words(installCommand(made.run, made.first).argv)).toBe(
+    expect(words(buildInstallCommand(made.run, made.first).argv)).toBe(
       `runbook-dtr-install ${made.first.id} docker run --rm -e UCP_USERNAME -e UCP_PASSWORD docker/dtr:2.7.6 install --ucp-url https://198.51.100.11 ` +
         `--ucp-ca fact://ucp.ca@m1/pem --ucp-node fact://os.machine@d1/hostname --replica-id ${made.first.id} --dtr-external-url https://dtr.example.com ` +
         `--replica-http-port 80 --replica-https-port 443 --nfs-storage-url nfs://198.51.100.40/export/dtr`,
@@ -33,7 +33,7 @@ describe('the bootstrapper’s command lines', () => {
   })
 
   it('join through a healthy member with an id we know beforehand', () => {
-    expect(words(joinCommand(made.run, made.second, made.first).argv)).toBe(
+    expect(words(buildJoinCommand(made.run, made.second, made.first).argv)).toBe(
       `runbook-dtr-join ${made.second.id} docker run --rm -e UCP_USERNAME -e UCP_PASSWORD docker/dtr:2.7.6 join --ucp-url https://198.51.100.11 ` +
         `--ucp-ca fact://ucp.ca@m1/pem --ucp-node fact://os.machine@d2/hostname --replica-id ${made.second.id} --existing-replica-id ${made.first.id} ` +
         `--replica-http-port 80 --replica-https-port 443`,
@@ -43,8 +43,8 @@ describe('the bootstrapper’s command lines', () => {
   it('gives further flags to the command that knows them, and each replica its own', () => {
     const extraFlags = ['--skip-network-test', '--replica-rethinkdb-cache-mb=4000', '--log-level=debug']
     const given = { ...made.run, dtr: { ...made.run.dtr, extraFlags } }
-    expect(installCommand(given, made.first).argv.slice(-2)).toEqual(extraFlags.slice(1))
-    expect(joinCommand(given, made.second, made.first).argv.slice(-3)).toEqual([
+    expect(buildInstallCommand(given, made.first).argv.slice(-2)).toEqual(extraFlags.slice(1))
+    expect(buildJoinCommand(given, made.second, made.first).argv.slice(-3)).toEqual([
       '443',
       ...extraFlags.slice(0, 2),
     ])
@@ -55,18 +55,18 @@ describe('the bootstrapper’s command lines', () => {
       const dtr = { ...made.run.dtr, version, extraFlags: ['--log-level=debug', '--max-wait=1h30m'] }
       return { ...made.run, dtr }
     }
-    expect(upgradeCommand(at('2.8.2'), made.first).argv.slice(-2)).toEqual([
+    expect(buildUpgradeCommand(at('2.8.2'), made.first).argv.slice(-2)).toEqual([
       made.first.id,
       '--max-wait=1h30m',
     ])
-    expect(upgradeCommand(at('2.7.9'), made.first).argv.at(-1)).toBe(made.first.id)
-    expect(installCommand(at('2.8.2'), made.first).argv.at(-1)).toBe('--log-level=debug')
-    expect([maxWaitSeconds(at('2.8.2').dtr), maxWaitSeconds(at('2.7.9').dtr)]).toEqual([5400, 0])
+    expect(buildUpgradeCommand(at('2.7.9'), made.first).argv.at(-1)).toBe(made.first.id)
+    expect(buildInstallCommand(at('2.8.2'), made.first).argv.at(-1)).toBe('--log-level=debug')
+    expect([parseMaxWaitSeconds(at('2.8.2').dtr), parseMaxWaitSeconds(at('2.7.9').dtr)]).toEqual([5400, 0])
   })
 
   it('tells a repair which overlay the registry was given', () => {
     const dtr = { ...made.run.dtr, extraFlags: ['--log-level=debug', '--overlay-subnet=10.2.0.0/24'] }
-    const command = repairCommand({ ...made.run, dtr }, made.first)
+    const command = buildEmergencyRepairCommand({ ...made.run, dtr }, made.first)
     expect(command.argv.slice(-2)).toEqual(['--yes', '--overlay-subnet=10.2.0.0/24'])
   })
 
@@ -74,7 +74,7 @@ describe('the bootstrapper’s command lines', () => {
     const key = { secret: 'file:files/dtr-key.pem' }
     const pem = { file: 'files/ca.pem', sha256: 'a'.repeat(64) }
     const dtr = { ...made.run.dtr, certificates: { ca: pem, cert: pem, key } }
-    const command = installCommand({ ...made.run, dtr }, made.first)
+    const command = buildInstallCommand({ ...made.run, dtr }, made.first)
     expect(JSON.stringify(command.argv)).not.toContain('secret')
     expect(command.env).toMatchObject({
       UCP_PASSWORD: made.run.ucp.adminPassword,

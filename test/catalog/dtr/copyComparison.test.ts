@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import {
-  askCopyComparison,
+  queryStorageCopyComparison,
   canVerifyCopy,
   copyComparisonFact,
   compareStorageScript,
@@ -59,11 +59,11 @@ describe('whether images were copied, asked of two real folders', () => {
 it('is asked of folders only, and told from an export that is not mounted yet', () => {
   const replica = { host: 'd1', id: ID, httpPort: 80, httpsPort: 443 }
   const target = ['nfs', '10.0.0.9', '/images', '']
-  expect(askCopyComparison({ kind: 'nfs', url: 'nfs://10.0.0.9/images' }, replica)?.args).toEqual({
+  expect(queryStorageCopyComparison({ kind: 'nfs', url: 'nfs://10.0.0.9/images' }, replica)?.args).toEqual({
     id: ID,
     target,
   })
-  expect(askCopyComparison({ kind: 'local' }, replica)).toBeUndefined()
+  expect(queryStorageCopyComparison({ kind: 'local' }, replica)).toBeUndefined()
   const later = copyComparisonFact.parse({ code: 32, stdout: '', stderr: 'mount: bad option' }, undefined)
   expect(canVerifyCopy({ kind: 'local' }, later)).toBe(true)
   expect(canVerifyCopy({ kind: 's3', bucket: 'b' }, later)).toBe(false)

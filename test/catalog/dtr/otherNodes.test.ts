@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { dtrFindings } from '../../../src/catalog/dtr/findings.ts'
+import { listDtrFindings } from '../../../src/catalog/dtr/findings.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
@@ -45,7 +45,7 @@ it('takes a registry for possible where no manager could tell whether there is t
   const moved = text.replaceAll(/\bd([123])\b/g, 'e$1').replaceAll('198.51.100.2', '198.51.100.5')
   const { topology, facts } = await seenAfter(text, moved)
   const told = new Map([...facts].filter(([key]) => !key.startsWith('docker.networks@')))
-  expect(dtrFindings(topology, told).map(({ code }) => code)).toContain('RB0888')
+  expect(listDtrFindings(topology, told).map(({ code }) => code)).toContain('RB0888')
 })
 
 it('installs one beside nodes that the playbook does not name where there was none', async () => {
@@ -85,6 +85,8 @@ it('does not take a registry for lost whose replicas are all to listen elsewhere
   const there = {
     [id]: { version: '2.7.6', running: true, containers: 9, up: 9, volumes: 5, httpsPort: 4443 },
   }
-  const codes = dtrFindings(topology, new Map([...facts, ['dtr.replica@d1', there]])).map(({ code }) => code)
+  const codes = listDtrFindings(topology, new Map([...facts, ['dtr.replica@d1', there]])).map(
+    ({ code }) => code,
+  )
   expect(codes).not.toContain('RB0817')
 })

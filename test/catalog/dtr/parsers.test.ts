@@ -6,7 +6,11 @@ import { parseClusterStatus } from '../../../src/catalog/dtr/clusterStatus.ts'
 import { parseHostContainers } from '../../../src/catalog/dtr/containers.ts'
 import { caFact, dtrFacts, helperFact, pingFact, replicaFact } from '../../../src/catalog/dtr/facts.ts'
 import { parseDtrSettings } from '../../../src/catalog/dtr/settings.ts'
-import { installMessages, joinMessages, unhealthyReplicasError } from '../../../src/catalog/dtr/messages.ts'
+import {
+  installMessages,
+  joinMessages,
+  formatUnhealthyReplicasError,
+} from '../../../src/catalog/dtr/messages.ts'
 import type { Json } from '../../../src/plan/step.ts'
 
 const fixture = (name: string) => readFileSync(new URL(`../../fixtures/dtr/${name}`, import.meta.url), 'utf8')
@@ -287,6 +291,6 @@ describe('the bootstrapper’s log', () => {
       )
     expect(install).toEqual(expect.arrayContaining(final(texts('install-2.7.log'))))
     expect(join).toEqual(expect.arrayContaining(final(texts('join-2.7.log'))))
-    expect(fixture('unhealthy.log')).toContain(unhealthyReplicasError(['1f40f1e2b1a7']))
+    expect(fixture('unhealthy.log')).toContain(formatUnhealthyReplicasError(['1f40f1e2b1a7']))
   })
 })

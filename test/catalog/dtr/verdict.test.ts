@@ -4,7 +4,7 @@ import {
   ALLOWED_OPERATIONS,
   diagnoseRegistry,
   ADVICE_BY_VERDICT,
-  verdictFromCounts,
+  classifyHealthByCounts,
 } from '../../../src/catalog/dtr/verdict.ts'
 
 const member = (id: string, state: ObservedMember['state']): ObservedMember => ({
@@ -19,18 +19,18 @@ const census = (
   states: readonly ObservedMember['state'][],
   more: Partial<DtrMembership> = {},
 ): DtrMembership => ({
-  database: 'told',
+  database: 'listed',
   failingManagers: [],
-  witness: undefined,
+  reportingReplica: undefined,
   members: states.map((state, i) => member(`r${i}`, state)),
   strays: [],
-  carried: [],
-  kept: [],
-  untold: [],
-  writes: false,
+  installed: [],
+  withVolumesOnly: [],
+  unreadableHosts: [],
+  acceptsWrites: false,
   version: '2.7.6',
   newest: '2.7.6',
-  mixed: false,
+  hasMixedVersions: false,
   ...more,
 })
 
@@ -47,16 +47,18 @@ it('has one word for every registry', () => {
   expect(diagnoseRegistry(census([], { database: 'broken' })).verdict).toBe('lost')
   expect(diagnoseRegistry(census([], { database: 'refused' })).verdict).toBe('unknown')
   // It takes writes, so its majority is there: something else makes them ill.
-  expect(diagnoseRegistry(census(['healthy', 'failed', 'failed'], { writes: true })).verdict).toBe('unwell')
+  expect(diagnoseRegistry(census(['healthy', 'failed', 'failed'], { acceptsWrites: true })).verdict).toBe(
+    'unwell',
+  )
   const part = { running: false, containers: 9, up: 0, volumes: 5, version: '2.7.6' }
   const carried = [{ ...part, id: 'a', host: 'a' }]
-  expect(diagnoseRegistry(census([], { database: 'silent', carried })).verdict).toBe('unknown')
+  expect(diagnoseRegistry(census([], { database: 'silent', installed: carried })).verdict).toBe('unknown')
 })
 
 it('needs floor(n/2)+1, for every number of members', () => {
   for (let members = 1; members <= 7; members++)
     for (let healthy = 0; healthy <= members; healthy++)
-      expect(verdictFromCounts(members, healthy, 0, false) === 'lost').toBe(
+      expect(classifyHealthByCounts(members, healthy, 0, false) === 'lost').toBe(
         healthy < Math.floor(members / 2) + 1,
       )
 })

@@ -12,7 +12,7 @@ import {
   renderKeepalivedConfig,
   keepalivedPaths,
 } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
+import { mapBalancersToNetworkAddresses } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { activateKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
 import {
   listAddressHolders,
@@ -22,7 +22,7 @@ import {
 import { collectFindings, buildProductSteps } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { loadBalancer } from '../../../src/catalog/loadBalancer/index.ts'
-import { addressRules } from '../../../src/catalog/loadBalancer/address/rules.ts'
+import { listAddressRuleFindings } from '../../../src/catalog/loadBalancer/address/rules.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { resetProducts } from '../../../src/catalog/reset/index.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
@@ -238,7 +238,7 @@ describe('what speaks against an address', () => {
   ) => {
     const topology = sharing(address, hosts)
     const changed = { ...topology.loadBalancer, ...more } as Topology['loadBalancer'] & object
-    return addressRules({ ...topology, loadBalancer: changed }).map(
+    return listAddressRuleFindings({ ...topology, loadBalancer: changed }).map(
       ({ code, message }) => `${code} ${message}`,
     )
   }
@@ -337,9 +337,13 @@ it('reads its own configuration back, and knows another', () => {
   const topology = sharing({ ip: IP, routerId: 51 })
   const spec = topology.loadBalancer
   if (spec?.kind !== 'haproxy' || !spec.address) throw new Error('no address')
-  const text = renderKeepalivedConfig('x', spec.address, 'lb1', locateBalancers(spec.address, new Map()), [
-    'dtr',
-  ])
+  const text = renderKeepalivedConfig(
+    'x',
+    spec.address,
+    'lb1',
+    mapBalancersToNetworkAddresses(spec.address, new Map()),
+    ['dtr'],
+  )
   expect(keepalivedFact.parse(ended(text), undefined)).toEqual({
     ours: true,
     ip: IP,

@@ -7,7 +7,7 @@ import {
   keepalivedPaths,
 } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
 import { renderCheckScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
-import { locateBalancers } from '../../../src/catalog/loadBalancer/address/plan.ts'
+import { mapBalancersToNetworkAddresses } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/renderConfig.ts'
 import {
@@ -155,7 +155,10 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
     on.put(keepalivedPaths.check, renderCheckScript('haproxy'), '755')
     on.put(
       keepalivedPaths.candidate,
-      renderKeepalivedConfig('x', address, name, locateBalancers(address, new Map()), ['ucp', 'dtr']),
+      renderKeepalivedConfig('x', address, name, mapBalancersToNetworkAddresses(address, new Map()), [
+        'ucp',
+        'dtr',
+      ]),
     )
     // As on a real host it has a parent, which it takes for lost where it does not know it.
     const tested = on.run([

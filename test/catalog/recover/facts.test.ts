@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import {
   nodeCountFact,
-  nodesRemovedCheck,
+  buildNodesRemovedCheck,
   raftSnapshotFact,
 } from '../../../src/catalog/docker/forceNewCluster.ts'
 import { lastWriteFact, databaseWorksFact } from '../../../src/catalog/dtr/lossFacts.ts'
@@ -68,9 +68,9 @@ describe('what recoveries ask', () => {
         Availability: 'Active',
       })
     const list = exit(0, ['m1', 'm11', 'x.m1'].map(line).join('\n'))
-    const { args } = nodesRemovedCheck('m3', ['m1', 'x.m1'])
+    const { args } = buildNodesRemovedCheck('m3', ['m1', 'x.m1'])
     expect(nodeCountFact.parse(list, args)).toEqual({ count: 2 })
-    expect(nodeCountFact.parse(list, nodesRemovedCheck('m3', ['m2', 'xym1']).args)).toEqual({ count: 0 })
+    expect(nodeCountFact.parse(list, buildNodesRemovedCheck('m3', ['m2', 'xym1']).args)).toEqual({ count: 0 })
     expect(nodeCountFact.parse(exit(1, '', 'The swarm does not have a leader.'), args)).toBeUndefined()
   })
 

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes, recipesForTopology } from '../../../src/catalog/recover/index.ts'
+import { findMatchingRecipes, listRecipesForTopology } from '../../../src/catalog/recover/index.ts'
 import { memberLoss, openStorageLoss } from '../../../src/catalog/recover/openRegistry.ts'
 import { openTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
@@ -20,7 +20,7 @@ beforeAll(async () => {
 })
 
 it('offers a playbook its own recipes', async () => {
-  const names = (of: Built): readonly string[] => recipesForTopology(of.topology).map(({ name }) => name)
+  const names = (of: Built): readonly string[] => listRecipesForTopology(of.topology).map(({ name }) => name)
   expect(names(open)).toEqual([
     'lb-loss',
     'registry-member-loss',

@@ -1,5 +1,5 @@
-import { clientQuestions } from '../../../src/catalog/registry/client.ts'
-import { registryHealth, registryStatus } from '../../../src/catalog/registry/status.ts'
+import { listClientQueries } from '../../../src/catalog/registry/client.ts'
+import { registryHealth, buildRegistryStatusRows } from '../../../src/catalog/registry/status.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
@@ -42,6 +42,6 @@ export async function apply(topology: Topology, before: Estate, secret = canary)
 
 /** The rows and the verdict that `status` gives of the registry. */
 export async function statusOf(topology: Topology, estate: Estate) {
-  const facts = await look(topology, stageOf(topology, estate), seen => clientQuestions(topology, seen))
-  return { rows: registryStatus(topology, facts), health: registryHealth(topology, facts) }
+  const facts = await look(topology, stageOf(topology, estate), seen => listClientQueries(topology, seen))
+  return { rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
 }

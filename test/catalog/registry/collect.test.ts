@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import {
-  askStorageMarkers,
-  findMembersBlockingCollection,
+  listStorageMarkerQueries,
+  reportHostsBlockingGarbageCollection,
 } from '../../../src/catalog/registry/formerMembers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -45,10 +45,10 @@ it('closes every member, collects once, and opens every member again', async () 
 
 it('refuses while a former member may take pushes', () => {
   const topology = playbook('registry-ha')
-  const [ask] = askStorageMarkers(topology)
+  const [ask] = listStorageMarkerQueries(topology)
   if (!ask) throw new Error('NFS can be looked into')
   const seen = (marks: object) =>
-    findMembersBlockingCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
+    reportHostsBlockingGarbageCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
   expect(seen({ r1: 'x', r2: 'x' })).toEqual([])
   expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([{ code: 'RB1052', severity: 'error', message: /'r4'/ }])
 })

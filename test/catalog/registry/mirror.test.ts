@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   askUpstream,
-  pullThroughMirror,
-  requireUpstream,
+  buildMirrorTestPullOps,
+  buildUpstreamCheckOps,
   upstreamFact,
-  upstreamFindings,
+  listUpstreamFindings,
 } from '../../../src/catalog/registry/mirror.ts'
-import { mirrorRules } from '../../../src/catalog/registry/mirrorRules.ts'
+import { listMirrorRuleFindings } from '../../../src/catalog/registry/mirrorRules.ts'
 import { type Exit, factKey } from '../../../src/plan/fact.ts'
 import type { Op } from '../../../src/plan/step.ts'
 import type { RegistrySpec } from '../../../src/playbook/topology.ts'
@@ -30,7 +30,7 @@ it.each<[string, Partial<RegistrySpec>, string[]]>([
   ],
   ['version 3', { version: '3', mirrorOf: { url: 'https://own.example.com', login } }, ['RB1015']],
 ])('a mirror with %s', (_what, more, codes) => {
-  expect(mirrorRules({ ...open, ...more }).map(({ code }) => code)).toEqual(codes)
+  expect(listMirrorRuleFindings({ ...open, ...more }).map(({ code }) => code)).toEqual(codes)
 })
 
 it.each([
@@ -41,7 +41,9 @@ it.each([
 ])('a mirror of version %s whose upstream is %s', (version, auth, expected) => {
   const mirror = { ...topology, registry: { ...open, version, mirrorOf: { url: 'https://own.example.com' } } }
   const facts = new Map(askUpstream(mirror).map(ref => [factKey(ref), { auth }]))
-  expect(upstreamFindings(mirror, facts).map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected)
+  expect(listUpstreamFindings(mirror, facts).map(({ severity, code }) => `${severity} ${code}`)).toEqual(
+    expected,
+  )
 })
 
 function run(argv: readonly unknown[]): Promise<Exit> {
@@ -82,13 +84,13 @@ describe.skipIf(missing !== undefined)('with real registries', () => {
     ] as const
     for (const [url, auth, code] of upstreams) {
       expect(upstreamFact.parse(await run(upstreamFact.probe({ url }).argv), { url })).toEqual({ auth })
-      expect(await runOp(requireUpstream({ ...open, mirrorOf: { url } }))).toMatchObject({ code })
+      expect(await runOp(buildUpstreamCheckOps({ ...open, mirrorOf: { url } }))).toMatchObject({ code })
     }
   })
 
   it('fetches the test image through the mirror', async () => {
     const pull = (testImage: string): Promise<Exit> =>
-      runOp(pullThroughMirror({ ...open, port: mirror.port, mirrorOf: { url: origin.url, testImage } }))
+      runOp(buildMirrorTestPullOps({ ...open, port: mirror.port, mirrorOf: { url: origin.url, testImage } }))
     expect(await pull('team/app:1')).toMatchObject({ code: 0 })
     expect((await pull('team/app')).stderr).toContain('answers 404 for team/app:latest')
   })

@@ -6,7 +6,7 @@ import { request } from 'node:https'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { renderRegistryConfig, registrySecrets } from '../../../src/catalog/registry/config.ts'
+import { renderRegistryConfig, renderSecretsEnvFile } from '../../../src/catalog/registry/config.ts'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { setUsersScript } from '../../../src/catalog/registry/scripts.ts'
 import { renderUnit } from '../../../src/catalog/registry/unit.ts'
@@ -78,7 +78,7 @@ export class Members {
     }
     put(registryPaths.certificate, readFileSync(new URL('registry-cert.pem', files), 'utf8'))
     put(registryPaths.key, readFileSync(new URL('registry-key.pem', files), 'utf8'))
-    put(registryPaths.secrets, said(registrySecrets(topology, spec), secret))
+    put(registryPaths.secrets, said(renderSecretsEnvFile(topology, spec), secret))
     put(registryPaths.config, said(renderRegistryConfig(topology, spec, isReadOnly), secret))
     put(registryPaths.tokenCertificates, ca.toString())
     put(registryPaths.image, 'sha256:0 2.8.2\n')

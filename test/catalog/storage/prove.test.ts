@@ -6,7 +6,7 @@ import {
   storageToolsFact,
   askStorageTools,
 } from '../../../src/catalog/storage/facts.ts'
-import { storageFindings } from '../../../src/catalog/storage/findings.ts'
+import { checkSharedStorage } from '../../../src/catalog/storage/findings.ts'
 import { markerText, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
 import { convergeStorage } from '../../../src/catalog/storage/plays/converge.ts'
 import { findDirectStorage, parseNfsUrl, writeMarkerCommand } from '../../../src/catalog/storage/target.ts'
@@ -54,14 +54,14 @@ describe('which storage is proved from the hosts', () => {
     ] as StorageSpec[]) {
       expect(play(with_(storage))).toEqual([])
       if (storage.kind !== 'local')
-        expect(storageFindings(with_(storage), new Map()).map(one => one.code)).toEqual(['RB0870'])
+        expect(checkSharedStorage(with_(storage), new Map()).map(one => one.code)).toEqual(['RB0870'])
     }
   })
 
   it('a curl that cannot sign leaves S3 to the registry; unknown is taken as able', () => {
     const old = new Map([[factKey(askStorageTools('d2')), { nfs: false, curl: true, sigv4: false }]])
     expect(play(with_(s3), old)).toEqual([])
-    expect(storageFindings(with_(s3), old).map(one => one.code)).toEqual(['RB0870'])
+    expect(checkSharedStorage(with_(s3), old).map(one => one.code)).toEqual(['RB0870'])
   })
 
   it('gives no secret to argv', () => {
@@ -97,7 +97,7 @@ describe('answers', () => {
       { unreadable: 'mount.nfs: Connection refused' },
     ] as const
     const codes = (nfs: boolean): readonly string[] =>
-      storageFindings(
+      checkSharedStorage(
         topology,
         new Map<string, Json>([refused, [factKey(askStorageTools('d1')), { nfs, curl: true, sigv4: true }]]),
       ).map(one => one.code)
@@ -110,9 +110,9 @@ describe('answers', () => {
     const target = findDirectStorage(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
     const seen = new Map([[factKey(askMarkers(topology, target, 'd1')), { marks: {}, others: ['prod'] }]])
-    expect(storageFindings(topology, seen)).toMatchObject([{ code: 'RB0872', severity: 'error' }])
+    expect(checkSharedStorage(topology, seen)).toMatchObject([{ code: 'RB0872', severity: 'error' }])
     const accepts = [{ code: 'RB0872', reason: 'read only' }]
-    expect(storageFindings({ ...topology, accepts }, seen)).toMatchObject([
+    expect(checkSharedStorage({ ...topology, accepts }, seen)).toMatchObject([
       { code: 'RB0872', severity: 'note' },
     ])
   })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import {
-  writeCertificateCommand,
+  buildWriteCertificateCommand,
   getConfigCommand,
-  installCommand,
+  buildInstallCommand,
 } from '../../../src/catalog/ucp/commands.ts'
 import { ucpFacts } from '../../../src/catalog/ucp/facts.ts'
 import { dockerFacts } from '../../../src/catalog/docker/facts.ts'
@@ -45,7 +45,7 @@ function ask(estate: Estate, host: string, name: string, args?: Json): Json | un
 }
 
 const install: CommandLine = {
-  argv: installCommand(topology, ucp, 'm1').argv as readonly string[],
+  argv: buildInstallCommand(topology, ucp, 'm1').argv as readonly string[],
   env: { UCP_ADMIN_USER: 'admin', UCP_ADMIN_PASSWORD: PASSWORD },
 }
 
@@ -142,7 +142,7 @@ describe("the twin's UCP", () => {
   it('takes a key of the certificate only into its volume', () => {
     const estate = createBareEstate(topology)
     expect(ask(estate, 'm1', 'ucp.certificates')).toBeNull()
-    const put = writeCertificateCommand('key.pem', 'KEY')
+    const put = buildWriteCertificateCommand('key.pem', 'KEY')
     expect(run(estate, 'm1', { argv: put.argv as string[], stdin: 'KEY' }).code).toBe(0)
     expect(ask(estate, 'm1', 'ucp.certificates')).toEqual({ ca: null, cert: null, key: true })
   })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { joinSwarmOp } from '../../../src/catalog/swarm/plays/join.ts'
-import { rules } from '../../../src/catalog/ucp/rules.ts'
+import { buildJoinSwarmOp } from '../../../src/catalog/swarm/plays/join.ts'
+import { checkUcpSpec } from '../../../src/catalog/ucp/rules.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { platform } from './topology.ts'
 
@@ -22,7 +22,7 @@ function changed(
   })
 }
 const codes = (topology: Topology): readonly string[] =>
-  rules(topology)
+  checkUcpSpec(topology)
     .map(({ code }) => code)
     .filter(code => code.startsWith('RB07'))
 
@@ -35,7 +35,8 @@ it('wants pods in the subnet of the hosts on Azure, and nowhere else', () => {
 })
 
 it('gives every node its interface for data, and the address of a manager as URLs have it', () => {
-  const body = (topology: Topology): string => JSON.stringify(joinSwarmOp(topology, 'w1', 'm1', 'worker'))
+  const body = (topology: Topology): string =>
+    JSON.stringify(buildJoinSwarmOp(topology, 'w1', 'm1', 'worker'))
   expect(body(changed(['--data-path-addr=eth1']))).toContain('{"json":"eth1"}')
   // An address is that of one host.
   expect(body(changed(['--data-path-addr=10.9.0.1']))).not.toContain('DataPathAddr')

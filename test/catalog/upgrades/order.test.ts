@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { dtrUpgradePath } from '../../../src/catalog/dtr/upgradePath.ts'
 import { findUcpUpgradePath } from '../../../src/catalog/ucp/hops.ts'
-import { isSequentialOrder, searchUpgradeOrder } from '../../../src/catalog/upgrades/order.ts'
+import { followsPreferredUpgradeOrder, searchUpgradeOrder } from '../../../src/catalog/upgrades/order.ts'
 import {
-  findViolatedRules,
+  findViolatedCompatibilityRules,
   compatibilityRules,
   formatCompatibilityRule,
   type VersionCombination,
@@ -56,7 +56,7 @@ describe('the order of upgrades', () => {
       { engine: '19.03.15', ucp: '3.2.6', dtr: '2.7.6' },
     )
     expect(shown(found)).toBe('engine 19.03.15, ucp 3.2.6, dtr 2.7.6')
-    expect(found.kind === 'moves' && isSequentialOrder(found.moves)).toBe(true)
+    expect(found.kind === 'moves' && followsPreferredUpgradeOrder(found.moves)).toBe(true)
   })
 
   it('takes UCP and registry by turns where one may not run ahead', () => {
@@ -83,7 +83,7 @@ describe('the order of upgrades', () => {
   it('leads from every station to every later one over allowed stations only, or names a rule', () => {
     const stations = engines
       .flatMap(engine => ucps.flatMap(ucp => dtrs.map((dtr): VersionCombination => ({ engine, ucp, dtr }))))
-      .filter(one => findViolatedRules(one).length === 0)
+      .filter(one => findViolatedCompatibilityRules(one).length === 0)
     const parts = ['engine', 'ucp', 'dtr'] as const
     const isLater = (from: VersionCombination, to: VersionCombination): boolean =>
       parts.every(part => compareVersions(from[part] ?? '', to[part] ?? '') <= 0)
@@ -106,8 +106,10 @@ describe('the order of upgrades', () => {
           let at = from
           for (const move of found.moves) {
             at = { ...at, [move.part]: move.to }
-            if (findViolatedRules(at).length > 0)
-              wrong.push(`${told}; broken: ${findViolatedRules(at).map(formatCompatibilityRule).join()}`)
+            if (findViolatedCompatibilityRules(at).length > 0)
+              wrong.push(
+                `${told}; broken: ${findViolatedCompatibilityRules(at).map(formatCompatibilityRule).join()}`,
+              )
           }
           if (parts.some(part => at[part] !== to[part])) wrong.push(`${told} ends elsewhere`)
         }

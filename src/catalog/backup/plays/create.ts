@@ -4,25 +4,30 @@ import type { UcpSpec } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { createUnlockWrapper } from '../../docker/unlock.ts'
 import { engineRestartOutageChecks } from '../../docker/upgrade.ts'
-import { hostHealthChecks } from '../../docker/voters.ts'
+import { listPassingHealthChecks } from '../../docker/voters.ts'
 import { withDtrVersion } from '../../dtr/upgradePath.ts'
-import { bootstrapperCommand } from '../../dtr/commands.ts'
-import { chooseHealthyManager, replicaMinVersionChecks } from '../../dtr/questions.ts'
+import { buildBootstrapperCommand } from '../../dtr/commands.ts'
+import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../dtr/questions.ts'
 import { pullImageScript } from '../../dtr/scripts.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { storageFolder } from '../../registry/config.ts'
+import { getStorageFolder } from '../../registry/config.ts'
 import { askMember } from '../../registry/facts.ts'
-import { seesLeaderCheck } from '../../swarm/plays/forceNewCluster.ts'
+import { buildSeesLeaderCheck } from '../../swarm/plays/forceNewCluster.ts'
 import {
-  databasesDownCheck,
-  ucpHealthyCheck,
-  nodeByNameCheck,
-  adminSchedulingCheck,
+  buildDatabasesDownCheck,
+  buildUcpHealthyCheck,
+  buildNodeByNameCheck,
+  buildAdminSchedulingCheck,
 } from '../../ucp/cluster.ts'
-import { askBootstrapper, buildLoginBody, installerRunArgs, swarmIdRef } from '../../ucp/commands.ts'
+import {
+  askBootstrapper,
+  buildLoginBody,
+  buildInstallerRunArgs,
+  buildSwarmIdRef,
+} from '../../ucp/commands.ts'
 import { ucpSpecAtVersion } from '../../ucp/hops.ts'
-import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
+import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { RegistryBackup } from '../openRegistry.ts'
 import { ARCHIVE_REGISTRY_IMAGES, ARCHIVE_REGISTRY_CONFIG, NFS_CACHE_SECONDS } from '../openScripts.ts'
 import type { BackupContext } from '../plan.ts'
@@ -37,7 +42,7 @@ import {
   UCP,
 } from '../scripts.ts'
 import { archiveFileName, type PartName } from '../set.ts'
-import { ARCHIVE_TIMEOUT_SECONDS, verifyBackupStep } from './verify.ts'
+import { ARCHIVE_TIMEOUT_SECONDS, buildVerifyBackupStep } from './verify.ts'
 
 /** The playbook file, which is stored in the backup set. */
 export interface CreateBackupArgs {
@@ -56,23 +61,24 @@ export function buildBackupSteps(
     const last = steps.at(-1)
     steps.push(make(last ? [last.id] : after))
   }
-  add(needs => backUpConfigStep(backup, args, needs))
-  if (swarmHost !== undefined) add(needs => backUpSwarmStep(backup, swarmHost, needs))
+  add(needs => buildBackUpConfigStep(backup, args, needs))
+  if (swarmHost !== undefined) add(needs => buildBackUpSwarmStep(backup, swarmHost, needs))
   const wanted = backup.ucp
-  if (wanted) add(needs => backUpUcpStep(backup, wanted, needs))
-  if (registry) add(needs => backUpDtrMetadataStep(backup, registry, needs))
-  if (registry && spec.images?.kind === 'copy') add(needs => backUpDtrImagesStep(backup, registry, needs))
-  if (open?.images.kind === 'copy') add(needs => backUpRegistryImagesStep(backup, open, needs))
+  if (wanted) add(needs => buildBackUpUcpStep(backup, wanted, needs))
+  if (registry) add(needs => buildBackUpDtrMetadataStep(backup, registry, needs))
+  if (registry && spec.images?.kind === 'copy')
+    add(needs => buildBackUpDtrImagesStep(backup, registry, needs))
+  if (open?.images.kind === 'copy') add(needs => buildBackUpRegistryImagesStep(backup, open, needs))
   if ((registry ?? open) && spec.images?.kind === 'snapshot') {
     const { host, command } = spec.images
-    add(needs => takeSnapshotStep(backup, host, command, needs))
+    add(needs => buildTakeSnapshotStep(backup, host, command, needs))
   }
-  add(needs => verifyBackupStep(backup, needs))
+  add(needs => buildVerifyBackupStep(backup, needs))
   return steps
 }
 
 /** Uploads an archive to the store. The marker is written last, so that an interrupted upload is repeated. */
-function uploadOperations({ spec, set, folder }: BackupContext, part: PartName): readonly Op[] {
+function buildUploadArchiveOps({ spec, set, folder }: BackupContext, part: PartName): readonly Op[] {
   const file = archiveFileName(part)
   return [
     {
@@ -97,7 +103,7 @@ function buildBackupStep(
     section: 'Backup',
     host,
     needs,
-    goal: [archiveUploadedCheck(host, backup.folder, archiveFileName(part))],
+    goal: [buildArchiveUploadedCheck(host, backup.folder, archiveFileName(part))],
     withinSeconds: 10,
     ...fields,
     id: `backup.${part}@${host}`,
@@ -116,7 +122,7 @@ function describeConfigBackup({
   if (swarmHost === undefined)
     return {
       title: 'Save the playbook, the certificate and the users',
-      requires: open ? [acceptsPushesCheck(open)] : [],
+      requires: open ? [buildAcceptsPushesCheck(open)] : [],
       script: ['sh', '-c', ARCHIVE_REGISTRY_CONFIG, 'runbook-backup-open-papers', folder],
     }
   return {
@@ -125,8 +131,8 @@ function describeConfigBackup({
       : 'Save the playbook, the certificate authority and the unlock key',
     // Check DTR's precondition now, to avoid stopping a manager for a backup that cannot complete.
     requires: [
-      ucp ? ucpHealthyCheck(ucp, manager) : seesLeaderCheck(manager),
-      ...(registry ? [adminSchedulingCheck(registry.ucp, manager)] : []),
+      ucp ? buildUcpHealthyCheck(ucp, manager) : buildSeesLeaderCheck(manager),
+      ...(registry ? [buildAdminSchedulingCheck(registry.ucp, manager)] : []),
     ],
     script: ucp
       ? ['sh', '-c', PAPERS, 'runbook-backup-papers', folder, String(ucp.controllerPort)]
@@ -135,11 +141,11 @@ function describeConfigBackup({
 }
 
 /** Checks that the registry is writable. It is read-only during garbage collection, which may delete needed layers. */
-function acceptsPushesCheck({ spec, host }: RegistryBackup): Check {
+function buildAcceptsPushesCheck({ spec, host }: RegistryBackup): Check {
   return { ...askMember(spec, host), is: { serves: true, readOnly: false } }
 }
 
-function backUpConfigStep(
+function buildBackUpConfigStep(
   backup: BackupContext,
   { playbook }: CreateBackupArgs,
   needs: readonly StepId[],
@@ -166,13 +172,13 @@ function backUpConfigStep(
       })),
       { write: `${folder}/papers/playbook.yml`, content: playbook, mode: '0600' },
       { exec: { argv: script }, timeoutSeconds: 120 },
-      ...uploadOperations(backup, 'papers'),
+      ...buildUploadArchiveOps(backup, 'papers'),
     ],
     takes: { p50Seconds: 5, p90Seconds: 30 },
   })
 }
 
-function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly StepId[]): Step {
+function buildBackUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly StepId[]): Step {
   const { topology, facts, manager, managers, folder, ucp } = backup
   const hasOtherManagers = managers.length > 1
   const isManager: Check = {
@@ -180,7 +186,7 @@ function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly 
     host,
     is: { state: 'active', manager: true, quorum: true },
   }
-  const recovered = [isManager, ...hostHealthChecks(topology, facts, host)]
+  const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
   return buildBackupStep(backup, 'swarm', host, needs, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
@@ -188,12 +194,14 @@ function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly 
       isManager,
       // The manager must not be the leader, unless it is the only manager.
       ...(hasOtherManagers
-        ? [nodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
+        ? [buildNodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
         : []),
       ...managers
         .filter(other => other !== host)
         .map(other =>
-          ucp ? ucpHealthyCheck(ucp, other) : nodeByNameCheck(manager, other, { reachability: 'reachable' }),
+          ucp
+            ? buildUcpHealthyCheck(ucp, other)
+            : buildNodeByNameCheck(manager, other, { reachability: 'reachable' }),
         ),
     ],
     during: engineRestartOutageChecks(topology, host, true),
@@ -208,9 +216,9 @@ function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly 
       ]),
       { await: recovered, withinSeconds: 900 },
       ...putBackIntoBalancers(topology, facts, host, ['ucp']),
-      ...uploadOperations(backup, 'swarm'),
+      ...buildUploadArchiveOps(backup, 'swarm'),
     ],
-    goal: [archiveUploadedCheck(host, folder, archiveFileName('swarm')), ...recovered],
+    goal: [buildArchiveUploadedCheck(host, folder, archiveFileName('swarm')), ...recovered],
     withinSeconds: 300,
     risk: 'interrupts',
     takes: { p50Seconds: 60, p90Seconds: 300 },
@@ -218,13 +226,13 @@ function backUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly 
 }
 
 /** Backs up UCP through its API from 3.2 on. Older versions use the installer, which stops UCP on this manager. */
-function backUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly StepId[]): Step {
+function buildBackUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly StepId[]): Step {
   const { topology, facts, manager: host, folder, spec, set } = backup
   const version = set.versions.ucp === '' ? wanted.version : set.versions.ucp
   const common = {
     kind: 'backup.ucp',
     title: `Let UCP ${version} make its own backup on ${host}`,
-    requires: [ucpHealthyCheck(wanted, host), { ...askBootstrapper(host), is: null }],
+    requires: [buildUcpHealthyCheck(wanted, host), { ...askBootstrapper(host), is: null }],
     takes: { p50Seconds: 120, p90Seconds: 900 },
   } as const
   if (isVersionAtLeast(version, '3.2.0')) {
@@ -248,15 +256,15 @@ function backUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly S
           },
           timeoutSeconds: 7200,
         },
-        ...uploadOperations(backup, 'ucp'),
+        ...buildUploadArchiveOps(backup, 'ucp'),
       ],
     })
   }
   const { image } = ucpSpecAtVersion(wanted, version)
-  const healthy = [ucpHealthyCheck(wanted, host)]
+  const healthy = [buildUcpHealthyCheck(wanted, host)]
   return buildBackupStep(backup, 'ucp', host, needs, {
     ...common,
-    during: [databasesDownCheck(host)],
+    during: [buildDatabasesDownCheck(host)],
     run: [
       ...takeOutOfBalancers(topology, facts, host, ['ucp']),
       {
@@ -264,8 +272,8 @@ function backUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly S
           argv: [
             ...['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('ucp')],
             ...['sh', '-c', ADD_NO_PASSPHRASE_FLAG, 'runbook-backup-opts-out', image],
-            ...installerRunArgs(['--log-driver', 'none']),
-            ...[image, 'backup', '--id', swarmIdRef(host)],
+            ...buildInstallerRunArgs(['--log-driver', 'none']),
+            ...[image, 'backup', '--id', buildSwarmIdRef(host)],
           ],
         },
         timeoutSeconds: 7200,
@@ -273,16 +281,16 @@ function backUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly S
       },
       { await: healthy, withinSeconds: 900 },
       ...putBackIntoBalancers(topology, facts, host, ['ucp']),
-      ...uploadOperations(backup, 'ucp'),
+      ...buildUploadArchiveOps(backup, 'ucp'),
     ],
-    goal: [archiveUploadedCheck(host, folder, archiveFileName('ucp')), ...healthy],
+    goal: [buildArchiveUploadedCheck(host, folder, archiveFileName('ucp')), ...healthy],
     withinSeconds: 300,
     risk: 'interrupts',
   })
 }
 
 /** Backs up DTR's metadata. The archive goes to stdout, so the container needs no TTY and no log driver. */
-function backUpDtrMetadataStep(
+function buildBackUpDtrMetadataStep(
   backup: BackupContext,
   registry: NonNullable<BackupContext['registry']>,
   needs: readonly StepId[],
@@ -291,7 +299,7 @@ function backUpDtrMetadataStep(
   const { replica, version } = registry
   const dtr = version === '' ? registry.dtr : withDtrVersion(registry.dtr, version)
   const run = { ...registry, dtr, manager: chooseHealthyManager(registry, facts) }
-  const command = bootstrapperCommand(run, 'backup', ['--existing-replica-id', replica.id], undefined, [
+  const command = buildBootstrapperCommand(run, 'backup', ['--existing-replica-id', replica.id], undefined, [
     '--log-driver',
     'none',
   ])
@@ -300,8 +308,8 @@ function backUpDtrMetadataStep(
     kind: 'backup.dtr',
     title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
     requires: [
-      ucpHealthyCheck(registry.ucp, run.manager),
-      ...replicaMinVersionChecks(registry, replica, dtr.version),
+      buildUcpHealthyCheck(registry.ucp, run.manager),
+      ...buildReplicaMinVersionChecks(registry, replica, dtr.version),
     ],
     run: [
       {
@@ -319,14 +327,14 @@ function backUpDtrMetadataStep(
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
-      ...uploadOperations(backup, 'dtr'),
+      ...buildUploadArchiveOps(backup, 'dtr'),
     ],
     lane: 'dtr-bootstrapper',
     takes: { p50Seconds: 120, p90Seconds: 1800 },
   })
 }
 
-function backUpDtrImagesStep(
+function buildBackUpDtrImagesStep(
   backup: BackupContext,
   registry: NonNullable<BackupContext['registry']>,
   needs: readonly StepId[],
@@ -345,14 +353,14 @@ function backUpDtrImagesStep(
         exec: { argv: ['sh', '-c', IMAGES, 'runbook-backup-images', folder, replica.id, place, shared] },
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
       },
-      ...uploadOperations(backup, 'images'),
+      ...buildUploadArchiveOps(backup, 'images'),
     ],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })
 }
 
 /** Archives the open registry's images from one member while clients keep pushing. */
-function backUpRegistryImagesStep(
+function buildBackUpRegistryImagesStep(
   backup: BackupContext,
   open: RegistryBackup,
   needs: readonly StepId[],
@@ -360,24 +368,24 @@ function backUpRegistryImagesStep(
   const { topology, folder } = backup
   const { storage } = topology
   const seconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
-  const scriptArgs = [folder, storageFolder(storage) ?? '', String(seconds)]
+  const scriptArgs = [folder, getStorageFolder(storage) ?? '', String(seconds)]
   return buildBackupStep(backup, 'images', open.host, needs, {
     kind: 'backup.images',
     title: `Archive the images as ${open.host} sees them`,
-    requires: [acceptsPushesCheck(open)],
+    requires: [buildAcceptsPushesCheck(open)],
     run: [
       {
         exec: { argv: ['sh', '-c', ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', ...scriptArgs] },
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
       },
-      ...uploadOperations(backup, 'images'),
+      ...buildUploadArchiveOps(backup, 'images'),
     ],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })
 }
 
 /** Runs the user's snapshot command. The result cannot be inspected, so a marker file serves as the goal. */
-function takeSnapshotStep(
+function buildTakeSnapshotStep(
   backup: BackupContext,
   host: HostName,
   command: readonly string[],

@@ -4,7 +4,7 @@ import type { Check, FactRef, HostName, Step, StepId } from '../../../plan/step.
 import type { Topology } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { storageFolder } from '../../registry/config.ts'
+import { getStorageFolder } from '../../registry/config.ts'
 import { askMember } from '../../registry/facts.ts'
 import { folderScript } from '../../registry/scripts.ts'
 import { getClusterSpec } from '../../swarm/clusterSpec.ts'
@@ -12,7 +12,7 @@ import { storedImagesFact } from '../facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../openScripts.ts'
 import { restoreFindings } from '../restoreFindings.ts'
 import { ROOM } from '../scripts.ts'
-import { fetchArchive, type RestoreSource, restoreFolderOf } from './restore.ts'
+import { buildFetchArchiveOp, type RestoreSource, restoreFolderOf } from './restore.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from './verify.ts'
 
 /** Returns the member and folder to which images are restored; undefined for object storage. */
@@ -20,7 +20,7 @@ function findImageFolder({
   registry,
   storage,
 }: Topology): { readonly host: HostName; readonly at: string } | undefined {
-  const at = storageFolder(storage)
+  const at = getStorageFolder(storage)
   const [host] = registry?.hosts ?? []
   return host === undefined || at === undefined ? undefined : { host, at }
 }
@@ -34,11 +34,11 @@ export function queryStoredImages(
   set = '',
   host?: HostName,
 ): Question<'some' | 'begun' | 'restored'> | undefined {
-  const place = findImageFolder(topology)
-  return place && factQuery(storedImagesFact, host ?? place.host, { at: place.at, set })
+  const imageFolder = findImageFolder(topology)
+  return imageFolder && factQuery(storedImagesFact, host ?? imageFolder.host, { at: imageFolder.at, set })
 }
 
-export function imageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
+export function listImageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
   const question = queryStoredImages(topology, source.set.set)
   return question === undefined || (source.set.images?.kind ?? 'elsewhere') === 'elsewhere' ? [] : [question]
 }
@@ -113,13 +113,13 @@ export function checkRegistryRestore(
 export function withImageRestore(source: RestoreSource, play: Play): Play {
   return context => {
     const steps = play(context)
-    const isMember = ({ kind }: Step): boolean => kind === 'registry.member'
-    const before = steps.filter(step => !isMember(step))
-    const needs = before.length > 0 ? before.map(({ id }) => id) : context.after
+    const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member'
+    const earlierSteps = steps.filter(step => !isRegistryStart(step))
+    const needs = earlierSteps.length > 0 ? earlierSteps.map(({ id }) => id) : context.after
     const restoreStep = buildImageRestoreStep(context, source, needs)
     if (!restoreStep) return steps
     const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, restoreStep.id] })
-    return [...before, restoreStep, ...steps.filter(isMember).map(afterRestore)]
+    return [...earlierSteps, restoreStep, ...steps.filter(isRegistryStart).map(afterRestore)]
   }
 }
 
@@ -182,7 +182,7 @@ function buildImageRestoreStep(
         exec: { argv: ['sh', '-c', folderScript, 'runbook-registry-folder', at, uid] },
         timeoutSeconds: 60,
       },
-      fetchArchive(source, 'images'),
+      buildFetchArchiveOp(source, 'images'),
       {
         exec: { argv: ['sh', '-c', RESTORE_OPEN_IMAGES, 'runbook-restore-open-images', folder, at, uid] },
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,

@@ -4,10 +4,10 @@ import type { ReplicaSpec, Topology, UcpSpec } from '../../../playbook/topology.
 import { FATAL_LINE } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import {
-  certificateFlags,
-  bootstrapperCommand,
-  nfsMigrationFlags,
-  reconfigureCommand,
+  buildCertificateFlags,
+  buildBootstrapperCommand,
+  buildNfsMigrationFlags,
+  buildReconfigureCommand,
   BOOTSTRAPPER_TIMEOUT_SECONDS,
 } from '../../dtr/commands.ts'
 import { mountOptionsCheck } from '../../dtr/mount.ts'
@@ -16,9 +16,9 @@ import { askSettings, chooseHealthyManager, asDtrTopology } from '../../dtr/ques
 import { guardedRunScript } from '../../dtr/scripts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
-import { ucpManagerChecks } from '../../ucp/cluster.ts'
-import { askBootstrapper, pickExtraFlags, installerRunArgs } from '../../ucp/commands.ts'
-import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
+import { buildUcpManagerChecks } from '../../ucp/cluster.ts'
+import { askBootstrapper, pickExtraFlags, buildInstallerRunArgs } from '../../ucp/commands.ts'
+import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import {
   MARK_IMAGES_RESTORED,
   CLEAR,
@@ -53,7 +53,7 @@ export function restoreFolderOf({ spool, set }: RestoreSource): string {
 }
 
 /** Returns the operation that downloads one archive of the set to a host. */
-export function fetchArchive(source: RestoreSource, part: PartName): Op {
+export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   const file = archiveFileName(part)
   return {
     fetch: `${source.set.set}/${file}`,
@@ -70,7 +70,7 @@ export function fetchArchive(source: RestoreSource, part: PartName): Op {
  * Restores the swarm on the host it was backed up from, which becomes the only manager.
  * @param outlived surviving workers, which stay in the restored swarm
  */
-export function restoreSwarmStep(
+export function buildRestoreSwarmStep(
   topology: Topology,
   source: RestoreSource,
   needs: readonly StepId[],
@@ -91,9 +91,9 @@ export function restoreSwarmStep(
       ...(topology.ucp ? [{ fact: 'ucp.node', host, is: null }] : []),
     ],
     run: [
-      fetchArchive(source, 'papers'),
+      buildFetchArchiveOp(source, 'papers'),
       { exec: { argv: ['sh', '-c', UNLOCK_KEY, 'runbook-restore-key', folder] }, timeoutSeconds: 60 },
-      fetchArchive(source, 'swarm'),
+      buildFetchArchiveOp(source, 'swarm'),
       {
         exec: { argv: ['sh', '-c', RESTORE_SWARM, 'runbook-restore-swarm', folder, address] },
         timeoutSeconds: 900,
@@ -130,7 +130,7 @@ export function restoreSwarmStep(
  * Restores UCP. The archive is decrypted in transit, so the passphrase never reaches the host.
  * @param outlived surviving workers, which stay in the restored swarm
  */
-export function restoreUcpStep(
+export function buildRestoreUcpStep(
   topology: Topology,
   ucp: UcpSpec,
   source: RestoreSource,
@@ -154,12 +154,12 @@ export function restoreUcpStep(
     ],
     run: [
       { exec: { argv: ['sh', '-c', CLEAR, 'runbook-restore-clear', ...outlived] }, timeoutSeconds: 900 },
-      fetchArchive(source, 'ucp'),
+      buildFetchArchiveOp(source, 'ucp'),
       {
         exec: {
           argv: [
             ...['sh', '-c', FEED_ARCHIVE, 'runbook-restore-ucp', `${folder}/${archiveFileName('ucp')}`],
-            ...installerRunArgs(['-i', '--log-driver', 'none']),
+            ...buildInstallerRunArgs(['-i', '--log-driver', 'none']),
             ...[ucp.image, 'restore', ...pickExtraFlags(ucp, ['--force-minimums'])],
           ],
         },
@@ -167,7 +167,7 @@ export function restoreUcpStep(
         failsOn: FATAL_LINE,
       },
     ],
-    goal: ucpManagerChecks(ucp, host, host),
+    goal: buildUcpManagerChecks(ucp, host, host),
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 180, p90Seconds: 900 },
@@ -175,12 +175,16 @@ export function restoreUcpStep(
 }
 
 /** Turns DTR's install step into a restore of its metadata, with the same preconditions and goal. */
-export function restoreDtrStep({ topology, facts }: Context, source: RestoreSource, install: Step): Step {
-  const wanted = asDtrTopology(topology)
-  const replica = wanted?.dtr.replicas.find(spec => spec.host === install.host)
-  if (!wanted || !replica) return install
-  const run = { ...wanted, manager: chooseHealthyManager(wanted, facts) }
-  const command = bootstrapperCommand(
+export function buildRestoreDtrStep(
+  { topology, facts }: Context,
+  source: RestoreSource,
+  install: Step,
+): Step {
+  const dtrTopology = asDtrTopology(topology)
+  const replica = dtrTopology?.dtr.replicas.find(spec => spec.host === install.host)
+  if (!dtrTopology || !replica) return install
+  const run = { ...dtrTopology, manager: chooseHealthyManager(dtrTopology, facts) }
+  const command = buildBootstrapperCommand(
     run,
     'restore',
     [
@@ -189,17 +193,17 @@ export function restoreDtrStep({ topology, facts }: Context, source: RestoreSour
       '--replica-id',
       replica.id,
       '--dtr-external-url',
-      wanted.dtr.externalUrl,
+      dtrTopology.dtr.externalUrl,
       '--replica-http-port',
       String(replica.httpPort),
       '--replica-https-port',
       String(replica.httpsPort),
-      ...restoreStorageFlags(topology),
-      ...certificateFlags(wanted.dtr),
-      ...pickExtraFlags(wanted.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
+      ...buildRestoreStorageFlags(topology),
+      ...buildCertificateFlags(dtrTopology.dtr),
+      ...pickExtraFlags(dtrTopology.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
     ],
     // It is undocumented whether the archive's certificate is used, so pass the playbook's certificate explicitly.
-    wanted.dtr.certificates?.key,
+    dtrTopology.dtr.certificates?.key,
     ['-i', '--log-driver', 'none'],
   )
   const file = `${restoreFolderOf(source)}/${archiveFileName('dtr')}`
@@ -228,7 +232,7 @@ export function restoreDtrStep({ topology, facts }: Context, source: RestoreSour
     title: `Restore the registry's metadata from set ${source.set.set} as replica ${replica.id} on ${replica.host}`,
     run: [
       ...install.run.slice(0, at),
-      fetchArchive(source, 'dtr'),
+      buildFetchArchiveOp(source, 'dtr'),
       ...(source.set.images?.kind === 'snapshot' ? [markPending] : []),
       exec,
       ...install.run.slice(at + 1),
@@ -239,12 +243,12 @@ export function restoreDtrStep({ topology, facts }: Context, source: RestoreSour
 }
 
 /** Returns the check that the metadata is restored on this host and the image snapshot is still pending. */
-export function snapshotPendingCheck(host: HostName, source: RestoreSource): Check {
-  return archiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
+export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
+  return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }
 
 /** Restores the set's images. This follows the metadata restore, which creates the replica's volume. */
-export function restoreImageSteps(
+export function buildRestoreImageSteps(
   topology: Topology,
   source: RestoreSource,
   replica: ReplicaSpec,
@@ -283,7 +287,7 @@ export function restoreImageSteps(
             },
             timeoutSeconds: 60,
           },
-          fetchArchive(source, 'images'),
+          buildFetchArchiveOp(source, 'images'),
           {
             exec: { argv: ['sh', '-c', RESTORE_IMAGES, 'runbook-restore-images', folder, replica.id, place] },
             timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
@@ -325,19 +329,19 @@ export function restoreImageSteps(
  * Returns the one storage flag that `dtr restore` requires from 2.6 on. Object stores keep the archive's settings.
  * `restore` takes no NFS mount options, so such an export is attached afterwards by `reconfigure`.
  */
-function restoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
+function buildRestoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
   if (storage.kind === 'nfs' && storage.options === undefined) return ['--nfs-storage-url', storage.url]
   return dtr && isVersionAtLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []
 }
 
 /** Attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts. */
-export function attachNfsExportSteps({ topology, facts }: Context, restored: Step): readonly Step[] {
-  const wanted = asDtrTopology(topology)
-  const replica = wanted?.dtr.replicas.find(spec => spec.host === restored.host)
+export function buildAttachNfsExportSteps({ topology, facts }: Context, restored: Step): readonly Step[] {
+  const dtrTopology = asDtrTopology(topology)
+  const replica = dtrTopology?.dtr.replicas.find(spec => spec.host === restored.host)
   const { storage } = topology
-  if (!wanted || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
-  const run = { ...wanted, manager: chooseHealthyManager(wanted, facts) }
+  if (!dtrTopology || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
+  const run = { ...dtrTopology, manager: chooseHealthyManager(dtrTopology, facts) }
   const { host } = replica
   const mounted = mountOptionsCheck(storage, replica)
   return [
@@ -349,14 +353,14 @@ export function attachNfsExportSteps({ topology, facts }: Context, restored: Ste
       needs: [restored.id],
       run: [
         {
-          exec: reconfigureCommand(run, replica, nfsMigrationFlags(storage)),
+          exec: buildReconfigureCommand(run, replica, buildNfsMigrationFlags(storage)),
           timeoutSeconds: 2 * BOOTSTRAPPER_TIMEOUT_SECONDS,
           failsOn: FATAL_LINE,
         },
       ],
       goal: [
         ...restored.goal,
-        { ...askSettings(wanted, replica), is: { storage: publicStorageSettings(storage) } },
+        { ...askSettings(dtrTopology, replica), is: { storage: publicStorageSettings(storage) } },
         ...(mounted === undefined ? [] : [mounted]),
       ],
       takes: { p50Seconds: 90, p90Seconds: 900 },

@@ -1,6 +1,6 @@
 import type { Check, HostName, Json, Op, Step, StepId } from '../../../plan/step.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { archiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
+import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { BackupContext } from '../plan.ts'
 import {
   type BackupSet,
@@ -27,7 +27,7 @@ export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [
 }
 
 /** Returns the step that reads the whole set back, verifies it, and records it on every manager. */
-export function verifyBackupStep(backup: BackupContext, needs: readonly StepId[]): Step {
+export function buildVerifyBackupStep(backup: BackupContext, needs: readonly StepId[]): Step {
   const { manager, managers, set, spec, folder, registry, open } = backup
   const record = buildBackupRecord(set)
   const hosts: { readonly [part in PartName]: HostName } = {
@@ -45,7 +45,7 @@ export function verifyBackupStep(backup: BackupContext, needs: readonly StepId[]
     section: 'Backup',
     host: manager,
     needs,
-    requires: set.parts.map(part => archiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
+    requires: set.parts.map(part => buildArchiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
     run: [
       {
         prove: [

@@ -1,10 +1,10 @@
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
-import { replaceCertificateStep } from '../../ucp/plays/recertify.ts'
-import { reconfigureCommand } from '../commands.ts'
+import { buildReplaceCertificateStep } from '../../ucp/plays/recertify.ts'
+import { buildReconfigureCommand } from '../commands.ts'
 import { askLoginManager } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
-import { reconfigureStepDefaults, rollingReconfigureOps } from './reconfigure.ts'
+import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigure.ts'
 
 /** A shared heading keeps these steps together and in order in the printed plan. */
 const section = "Another authority for UCP's certificates"
@@ -13,46 +13,54 @@ type StepFactory = (needs: readonly StepId[]) => Step
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. */
 export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] {
-  const { renewal, losesItsManager } = context.intent
+  const { caRotation, losesItsManager } = context.changes
   const { certificates } = context.ucp
-  if (!renewal)
+  if (!caRotation)
     return losesItsManager
-      ? [needs => ({ ...switchLoginManagerStep(context, context.run.manager)(needs), section: DTR_SECTION })]
+      ? [
+          needs => ({
+            ...buildSwitchLoginManagerStep(context, context.installer.manager)(needs),
+            section: DTR_SECTION,
+          }),
+        ]
       : []
-  if ('why' in renewal || !certificates) return []
+  if ('why' in caRotation || !certificates) return []
   const { topology, ucp, facts } = context
-  const { asks, detour, first, then } = renewal
+  const { asks, detour, first, then } = caRotation
   const renew =
     (host: HostName, asked: HostName): StepFactory =>
     needs => {
-      const step = replaceCertificateStep(topology, ucp, certificates, facts, host, needs)
-      return { ...step, section, requires: [...step.requires, usesLoginManagerCheck(context, asked)] }
+      const step = buildReplaceCertificateStep(topology, ucp, certificates, facts, host, needs)
+      return { ...step, section, requires: [...step.requires, buildUsesLoginManagerCheck(context, asked)] }
     }
   return [
-    ...(detour ? [switchLoginManagerStep(context, asks)] : []),
+    ...(detour ? [buildSwitchLoginManagerStep(context, asks)] : []),
     ...first.map(host => renew(host, asks)),
-    ...(then ? [switchLoginManagerStep(context, then.ask, asks), renew(then.last, then.ask)] : []),
+    ...(then ? [buildSwitchLoginManagerStep(context, then.ask, asks), renew(then.last, then.ask)] : []),
   ]
 }
 
-function usesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
+function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
   return { ...askLoginManager(context, context.donor), is: { manager } }
 }
 
 /** Points DTR's logins at `manager` and trusts that manager's CA. An undo returns to `before`. */
-function switchLoginManagerStep(
+function buildSwitchLoginManagerStep(
   context: DtrContext,
   manager: HostName,
   previousManager?: HostName,
 ): StepFactory {
-  const { donor, wanted, run } = context
+  const { donor, wanted, installer } = context
   const contextFor = (host: HostName): DtrContext => ({
     ...context,
     dtr: wanted.dtr,
-    run: { ...run, dtr: wanted.dtr, manager: host },
+    installer: { ...installer, dtr: wanted.dtr, manager: host },
   })
   const ops = (host: HostName) =>
-    rollingReconfigureOps(contextFor(host), reconfigureCommand(contextFor(host).run, donor, []))
+    buildRollingReconfigureOps(
+      contextFor(host),
+      buildReconfigureCommand(contextFor(host).installer, donor, []),
+    )
   const step = reconfigureStepDefaults(contextFor(manager), [])
   return needs => ({
     ...step,
@@ -65,13 +73,13 @@ function switchLoginManagerStep(
     goal: [
       previousManager === undefined
         ? { ...askLoginManager(context, donor), is: { direct: true } }
-        : usesLoginManagerCheck(context, manager),
+        : buildUsesLoginManagerCheck(context, manager),
     ],
     ...(previousManager === undefined
       ? {}
       : {
           undo: {
-            goal: [usesLoginManagerCheck(context, previousManager)],
+            goal: [buildUsesLoginManagerCheck(context, previousManager)],
             run: ops(previousManager),
             withinSeconds: step.withinSeconds,
           },

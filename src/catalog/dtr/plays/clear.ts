@@ -6,7 +6,7 @@ import type { DtrContext } from './converge.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 /** Builds the step that removes an exited dtr-phase2 container, whose name would block the next installer run. */
-export function removeHelperStep(
+export function buildRemoveHelperStep(
   _making: DtrContext,
   replica: Pick<ReplicaSpec, 'host'>,
   needs: readonly StepId[],

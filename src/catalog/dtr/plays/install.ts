@@ -1,19 +1,19 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { installCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
-import { askReplica, clusterHealthyCheck, replicaUpChecks } from '../questions.ts'
-import { type DtrContext, replicaGoal } from './converge.ts'
+import { buildInstallCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { askReplica, buildClusterHealthyCheck, buildReplicaUpChecks } from '../questions.ts'
+import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import {
-  pullImageIfMissing,
-  nodeReadyCheck,
+  buildPullInstallerImageOp,
+  buildNodeReadyCheck,
   BOOTSTRAPPER_LANE,
-  bootstrapperPreconditions,
+  listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
 
 /** Builds the step that installs the first replica. DTR may not refuse a second install, so the step checks. */
-export function installFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor, others, run, dtr } = context
+export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { donor, otherReplicas, installer, dtr } = context
   return {
     id: `dtr.install@${donor.host}`,
     kind: 'dtr.install',
@@ -22,20 +22,24 @@ export function installFirstReplicaStep(context: DtrContext, needs: readonly Ste
     host: donor.host,
     needs,
     requires: [
-      ...bootstrapperPreconditions(context),
-      nodeReadyCheck(context, donor),
-      ...others.map(replica => ({ ...askReplica(replica), is: null })),
+      ...listInstallerPreconditions(context),
+      buildNodeReadyCheck(context, donor),
+      ...otherReplicas.map(replica => ({ ...askReplica(replica), is: null })),
     ],
     during: [],
     run: [
-      pullImageIfMissing(context),
-      { exec: installCommand(run, donor), timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE },
+      buildPullInstallerImageOp(context),
       {
-        await: [...replicaUpChecks(context, donor), clusterHealthyCheck(context, donor)],
+        exec: buildInstallCommand(installer, donor),
+        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
+        failsOn: FATAL_LINE,
+      },
+      {
+        await: [...buildReplicaUpChecks(context, donor), buildClusterHealthyCheck(context, donor)],
         withinSeconds: 600,
       },
     ],
-    goal: replicaGoal(context, donor),
+    goal: buildReplicaGoalChecks(context, donor),
     withinSeconds: 300,
     risk: 'none',
     // Safe to repeat: the script only cleans up after an interrupted run for the same replica id.

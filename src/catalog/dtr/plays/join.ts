@@ -2,29 +2,29 @@ import type { Change, Check, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { backInServiceChecks } from '../../docker/inService.ts'
-import { joinCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { buildBackInBalancerChecks } from '../../docker/inService.ts'
+import { buildJoinCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
 import { curlLoginConfig } from '../facts.ts'
 import {
   askInterruptedRun,
   askMember,
   askReplica,
-  clusterHealthyCheck,
-  healthyOrAbsentCheck,
-  replicaUpChecks,
+  buildClusterHealthyCheck,
+  buildHealthyOrAbsentCheck,
+  buildReplicaUpChecks,
 } from '../questions.ts'
 import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../scripts.ts'
-import { type DtrContext, replicaGoal } from './converge.ts'
+import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import {
-  pullImageIfMissing,
-  nodeReadyCheck,
+  buildPullInstallerImageOp,
+  buildNodeReadyCheck,
   BOOTSTRAPPER_LANE,
-  bootstrapperPreconditions,
+  listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
 
 /** Builds the step that adds a replica and waits until both it and the donor report a healthy cluster. */
-export function joinReplicaStep(
+export function buildJoinReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
@@ -33,17 +33,17 @@ export function joinReplicaStep(
   /** True to delete the replica's old containers and volumes once DTR confirms that the id is not a member. */
   wipeLeftovers = false,
 ): Step {
-  const { donor, run, ucp } = context
+  const { donor, installer, ucp } = context
   const rejoinChecks: readonly Check[] = isReplacement
     ? [
         {
           ...askMember(context, donor, replica.id),
           is: { ok: true, fresh: true, present: true, copies: true },
         },
-        ...backInServiceChecks(context.topology, context.facts, replica.host, ['dtr']),
+        ...buildBackInBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
-  const removal = removeCommand(run, donor, replica.id)
+  const removal = buildRemoveCommand(installer, donor, replica.id)
   const marker = { fact: askInterruptedRun(replica), pick: 'left' } as const
   const removeFailedJoin = {
     ...removal,
@@ -70,14 +70,14 @@ export function joinReplicaStep(
     needs,
     // If a member scheduled for removal has died since planning, a new plan must remove it first.
     requires: [
-      ...bootstrapperPreconditions(context),
-      nodeReadyCheck(context, replica),
-      ...context.intent.leavers.map(member => healthyOrAbsentCheck(context, donor, member.id)),
+      ...listInstallerPreconditions(context),
+      buildNodeReadyCheck(context, replica),
+      ...context.changes.healthyToRemove.map(member => buildHealthyOrAbsentCheck(context, donor, member.id)),
     ],
     during: [],
     run: [
-      { await: [donorHealthyCheck(context, donor)], withinSeconds: 600 },
-      pullImageIfMissing(context),
+      { await: [buildDonorHealthyCheck(context, donor)], withinSeconds: 600 },
+      buildPullInstallerImageOp(context),
       // Remove the member left by an interrupted join, because an unhealthy member blocks all joins.
       {
         exec: removeFailedJoin,
@@ -85,7 +85,7 @@ export function joinReplicaStep(
         timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
-      { await: [clusterHealthyCheck(context, donor)], withinSeconds: 600 },
+      { await: [buildClusterHealthyCheck(context, donor)], withinSeconds: 600 },
       ...(wipeLeftovers
         ? [
             {
@@ -95,22 +95,22 @@ export function joinReplicaStep(
           ]
         : []),
       {
-        exec: joinCommand(run, replica, donor),
+        exec: buildJoinCommand(installer, replica, donor),
         timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
       {
         await: [
-          ...replicaUpChecks(context, replica),
-          clusterHealthyCheck(context, replica),
-          clusterHealthyCheck(context, donor),
+          ...buildReplicaUpChecks(context, replica),
+          buildClusterHealthyCheck(context, replica),
+          buildClusterHealthyCheck(context, donor),
         ],
         withinSeconds: 600,
       },
       // The removal drained the host in the load balancer, so enable it again.
       ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
     ],
-    goal: [...replicaGoal(context, replica), ...rejoinChecks],
+    goal: [...buildReplicaGoalChecks(context, replica), ...rejoinChecks],
     withinSeconds: 300,
     risk: 'none',
     // Safe to repeat: the script cleans up after an interrupted join, and a running job is reattached.
@@ -122,24 +122,24 @@ export function joinReplicaStep(
 }
 
 /** Returns a check that the donor itself is healthy, regardless of the other members. */
-function donorHealthyCheck(context: DtrContext, donor: ReplicaSpec): Check {
+function buildDonorHealthyCheck(context: DtrContext, donor: ReplicaSpec): Check {
   return { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } }
 }
 
 /** Builds the undo of a join: removes the replica from the database if it is a member, then cleans its host. */
 function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
-  const { donor, run, ucp, topology, facts } = context
+  const { donor, installer, ucp, topology, facts } = context
   const gone: Check = { ...askMember(context, donor, replica.id), is: null }
-  const remove = removeCommand(run, donor, replica.id)
+  const remove = buildRemoveCommand(installer, donor, replica.id)
   return {
     goal: [gone, { ...askReplica(replica), is: null }],
     run: [
       {
-        await: [donorHealthyCheck(context, donor)],
+        await: [buildDonorHealthyCheck(context, donor)],
         withinSeconds: 120,
       },
       ...takeOutOfBalancers(topology, facts, replica.host),
-      { ...pullImageIfMissing(context), on: donor.host },
+      { ...buildPullInstallerImageOp(context), on: donor.host },
       {
         exec: {
           ...remove,

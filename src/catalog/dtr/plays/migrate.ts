@@ -3,8 +3,8 @@ import type { Check, Command, Op, Step, StepId, Value } from '../../../plan/step
 import type { StorageSpec } from '../../../playbook/topology.ts'
 import { formatJsonValue } from '../../os/text.ts'
 import { parseNfsUrl } from '../../storage/target.ts'
-import { nfsMigrationFlags, reconfigureCommand } from '../commands.ts'
-import { compareAllFilesCommand, askCopyComparison, canVerifyCopy } from '../copyComparison.ts'
+import { buildNfsMigrationFlags, buildReconfigureCommand } from '../commands.ts'
+import { compareAllFilesCommand, queryStorageCopyComparison, canVerifyCopy } from '../copyComparison.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { askImageIntegrity } from '../images.ts'
 import { mountOptionsCheck } from '../mount.ts'
@@ -12,27 +12,27 @@ import { askSettings } from '../questions.ts'
 import { apiScript, switchStorageScript } from '../scripts.ts'
 import type { StorageSettings } from '../settings.ts'
 import type { DtrContext } from './converge.ts'
-import { storageLocationSettings, storageSectionJson } from './objectStorage.ts'
+import { buildStorageLocationSettings, storageSectionJson } from './objectStorage.ts'
 import {
-  awaitAllReplicasHealthy,
-  prepareReconfigure,
+  buildWaitForHealthyReplicasOp,
+  buildOpsBeforeReconfigure,
   reconfigureStepDefaults,
-  rollingReconfigureOps,
+  buildRollingReconfigureOps,
 } from './reconfigure.ts'
 
 /** Timeout for comparing all files. A large registry has a million files. */
 const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 
 /** Builds the step that switches the storage back end, keeps the tags, verifies images and allows pushes again. */
-export function migrateStorageStep(context: DtrContext): (needs: readonly StepId[]) => Step {
+export function buildMigrateStorageStep(context: DtrContext): (needs: readonly StepId[]) => Step {
   const { donor, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(askSettings(context, donor), facts)
-  const query = askCopyComparison(target, donor)
+  const query = queryStorageCopyComparison(target, donor)
   const copied = query && canVerifyCopy(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copied && compareAllFilesCommand(target, donor)
   const isReadOnly = settings?.readOnly === true
-  const images = imagesIntactCheck(context)
+  const images = buildImagesStillIntactCheck(context)
   const admin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
   const port = String(donor.httpsPort)
   const write = (text: string, args: readonly Value[], stdin: Value): Op => ({
@@ -42,12 +42,12 @@ export function migrateStorageStep(context: DtrContext): (needs: readonly StepId
   const section = storageSectionJson(target)
   const change = section
     ? [
-        ...prepareReconfigure(context),
+        ...buildOpsBeforeReconfigure(context),
         write(switchStorageScript, ['runbook-dtr-keep', port], { join: [admin, ...section, '\n'] }),
-        awaitAllReplicasHealthy(context),
+        buildWaitForHealthyReplicasOp(context),
       ]
     : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
-        rollingReconfigureOps(context, command),
+        buildRollingReconfigureOps(context, command),
       )
   const allowPushes = write(
     apiScript,
@@ -76,7 +76,7 @@ export function migrateStorageStep(context: DtrContext): (needs: readonly StepId
     goal: [
       {
         ...askSettings(context, donor),
-        is: { storage: storageLocationSettings(target), ...(isReadOnly ? { readOnly: false } : {}) },
+        is: { storage: buildStorageLocationSettings(target), ...(isReadOnly ? { readOnly: false } : {}) },
       },
       images,
     ],
@@ -85,10 +85,10 @@ export function migrateStorageStep(context: DtrContext): (needs: readonly StepId
 }
 
 /** Returns a check that the sampled images that were complete at planning time are still complete. */
-function imagesIntactCheck(context: DtrContext): Check {
+function buildImagesStillIntactCheck(context: DtrContext): Check {
   const query = askImageIntegrity(context, context.donor)
-  const sampled = lookUpAnswer(query, context.facts)?.images ?? {}
-  const completeImages = Object.entries(sampled).filter(([, isWhole]) => isWhole === true)
+  const sampledImages = lookUpAnswer(query, context.facts)?.images ?? {}
+  const completeImages = Object.entries(sampledImages).filter(([, isWhole]) => isWhole === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 
@@ -99,15 +99,15 @@ export function planRemounts(context: DtrContext): readonly ((needs: readonly St
   return context.dtr.replicas.flatMap(replica => {
     const mounted = mountOptionsCheck(storage, replica)
     if (mounted === undefined) return []
-    const images = imagesIntactCheck(context)
+    const images = buildImagesStillIntactCheck(context)
     return (needs: readonly StepId[]) => ({
       ...reconfigureStepDefaults(context, needs),
       id: `dtr.reconfigure@${replica.host}:mount`,
       title: `Make replica ${replica.id} on ${replica.host} mount the export with ${storage.options ?? ''}`,
       run: [
-        ...rollingReconfigureOps(
+        ...buildRollingReconfigureOps(
           context,
-          reconfigureCommand(context.run, replica, nfsMigrationFlags(storage)),
+          buildReconfigureCommand(context.installer, replica, buildNfsMigrationFlags(storage)),
         ),
         { await: [images], withinSeconds: 300 },
       ],
@@ -118,21 +118,23 @@ export function planRemounts(context: DtrContext): readonly ((needs: readonly St
 
 /** Builds the commands that switch to a path or export. An old NFS server is detached first, or it may stay mounted. */
 function storageSwitchCommands(
-  { donor, others, run }: DtrContext,
+  { donor, otherReplicas, installer }: DtrContext,
   target: StorageSpec,
   currentStorage?: StorageSettings,
 ): readonly Command[] {
   if (target.kind === 'path')
-    return [reconfigureCommand(run, donor, ['--dtr-storage-volume', target.path, '--storage-migrated'])]
+    return [
+      buildReconfigureCommand(installer, donor, ['--dtr-storage-volume', target.path, '--storage-migrated']),
+    ]
   if (target.kind !== 'nfs') return []
-  const replicas = target.options === undefined ? [donor] : [donor, ...others]
+  const replicas = target.options === undefined ? [donor] : [donor, ...otherReplicas]
   const changesServer =
     currentStorage?.kind === 'nfs' &&
     parseNfsUrl(formatJsonValue(currentStorage['url']))?.server !== parseNfsUrl(target.url)?.server
   return [
     ...(changesServer
-      ? [reconfigureCommand(run, donor, ['--nfs-storage-url', '', '--storage-migrated'])]
+      ? [buildReconfigureCommand(installer, donor, ['--nfs-storage-url', '', '--storage-migrated'])]
       : []),
-    ...replicas.map(replica => reconfigureCommand(run, replica, nfsMigrationFlags(target))),
+    ...replicas.map(replica => buildReconfigureCommand(installer, replica, buildNfsMigrationFlags(target))),
   ]
 }

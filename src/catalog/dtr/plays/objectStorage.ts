@@ -4,7 +4,7 @@ import type { StorageSpec } from '../../../playbook/topology.ts'
 import { buildJsonBody } from '../../docker/api.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { isSameStorageLocation } from '../changes.ts'
-import { askPing, askSettings, clusterHealthyCheck } from '../questions.ts'
+import { askPing, askSettings, buildClusterHealthyCheck } from '../questions.ts'
 import { apiScript, awaitStableHealthScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
@@ -59,12 +59,14 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
           },
           timeoutSeconds: 300,
         },
-        { await: [...works, clusterHealthyCheck(context, donor)], withinSeconds: 120 },
+        { await: [...works, buildClusterHealthyCheck(context, donor)], withinSeconds: 120 },
       ],
       goal: [
         {
           ...askSettings(context, donor),
-          is: { storage: isElsewhere ? storageLocationSettings(storage) : publicStorageSettings(storage) },
+          is: {
+            storage: isElsewhere ? buildStorageLocationSettings(storage) : publicStorageSettings(storage),
+          },
         },
         ...works,
       ],
@@ -103,7 +105,7 @@ export function publicStorageSettings(storage: StorageSpec): { readonly [key: st
 }
 
 /** Returns the non-secret storage settings, including the root directory and endpoint if the playbook sets them. */
-export function storageLocationSettings(storage: StorageSpec): { readonly [key: string]: Json } {
+export function buildStorageLocationSettings(storage: StorageSpec): { readonly [key: string]: Json } {
   const root = 'rootDirectory' in storage ? storage.rootDirectory : ''
   const endpoint = storage.kind === 's3' ? (storage.endpoint ?? '') : ''
   return {

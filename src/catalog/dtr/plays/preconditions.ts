@@ -1,6 +1,6 @@
 import type { Check, Precondition, Op } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { ucpHealthyCheck, nodeByNameCheck, adminSchedulingCheck } from '../../ucp/cluster.ts'
+import { buildUcpHealthyCheck, buildNodeByNameCheck, buildAdminSchedulingCheck } from '../../ucp/cluster.ts'
 import { pullImageScript } from '../scripts.ts'
 import { askHelper } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
@@ -14,12 +14,12 @@ export const BOOTSTRAPPER_LANE = 'dtr-bootstrapper'
 const HELPER_WAIT_SECONDS = 900
 
 /** Preconditions of DTR's installer: a healthy manager, scheduling allowed for admins, and no other run. */
-export function bootstrapperPreconditions({ ucp, run }: DtrContext): readonly Precondition[] {
+export function listInstallerPreconditions({ ucp, installer }: DtrContext): readonly Precondition[] {
   return [
-    ucpHealthyCheck(ucp, run.manager),
-    adminSchedulingCheck(ucp, run.manager),
+    buildUcpHealthyCheck(ucp, installer.manager),
+    buildAdminSchedulingCheck(ucp, installer.manager),
     // Wait for a running helper container to exit or be removed by the operator.
-    ...run.dtr.replicas.map(replica => ({
+    ...installer.dtr.replicas.map(replica => ({
       ...askHelper(replica),
       is: { running: false },
       withinSeconds: HELPER_WAIT_SECONDS,
@@ -28,7 +28,7 @@ export function bootstrapperPreconditions({ ucp, run }: DtrContext): readonly Pr
 }
 
 /** Builds the operation that pulls the installer image unless the host already has it. */
-export function pullImageIfMissing({ dtr }: DtrContext): Op {
+export function buildPullInstallerImageOp({ dtr }: DtrContext): Op {
   return {
     exec: { argv: ['sh', '-c', pullImageScript, 'runbook-dtr-image', dtr.image] },
     timeoutSeconds: 1200,
@@ -36,7 +36,7 @@ export function pullImageIfMissing({ dtr }: DtrContext): Op {
 }
 
 /** Returns a check that the replica's host is a ready swarm node with the role from the playbook. */
-export function nodeReadyCheck({ run, ucp }: DtrContext, { host }: ReplicaSpec): Check {
+export function buildNodeReadyCheck({ installer, ucp }: DtrContext, { host }: ReplicaSpec): Check {
   const role = ucp.managers.includes(host) ? 'manager' : 'worker'
-  return nodeByNameCheck(run.manager, host, { role, state: 'ready' })
+  return buildNodeByNameCheck(installer.manager, host, { role, state: 'ready' })
 }

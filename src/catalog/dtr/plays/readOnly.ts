@@ -7,7 +7,7 @@ import { apiScript } from '../scripts.ts'
 
 /** Builds the step that switches DTR's read-only mode on or off. Pulls work in both modes. */
 export function readOnlyModeStep(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   replica: ReplicaSpec,
   isReadOnly: boolean,
   needs: readonly StepId[],
@@ -19,14 +19,14 @@ export function readOnlyModeStep(
     kind: isReadOnly ? 'dtr.close' : 'dtr.open',
     host,
     needs,
-    ...setReadOnlyMode(wanted, replica, isReadOnly),
+    ...setReadOnlyMode(dtrTopology, replica, isReadOnly),
     // A rollback never makes the registry read-only again.
-    undo: isReadOnly ? setReadOnlyMode(wanted, replica, false) : { run: [], goal: [], withinSeconds: 0 },
+    undo: isReadOnly ? setReadOnlyMode(dtrTopology, replica, false) : { run: [], goal: [], withinSeconds: 0 },
   }
 }
 
-function setReadOnlyMode(wanted: DtrTopology, replica: ReplicaSpec, isReadOnly: boolean): Change {
-  const { ucp } = wanted
+function setReadOnlyMode(dtrTopology: DtrTopology, replica: ReplicaSpec, isReadOnly: boolean): Change {
+  const { ucp } = dtrTopology
   const data = JSON.stringify(JSON.stringify({ readOnlyRegistry: isReadOnly }))
   const run: Op = {
     exec: {
@@ -40,7 +40,7 @@ function setReadOnlyMode(wanted: DtrTopology, replica: ReplicaSpec, isReadOnly: 
   }
   return {
     run: [run],
-    goal: [{ ...askSettings(wanted, replica), is: { readOnly: isReadOnly } }],
+    goal: [{ ...askSettings(dtrTopology, replica), is: { readOnly: isReadOnly } }],
     withinSeconds: 30,
   }
 }

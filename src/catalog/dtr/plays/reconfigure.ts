@@ -1,18 +1,22 @@
 import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { backInServiceChecks, waitForPeers } from '../../docker/inService.ts'
+import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.ts'
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
-import { reloadAndEnableOps, reloadedChecks, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
-import { certificateFlags, reconfigureCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
-import { externalHostName, canMigrateStorage } from '../changes.ts'
-import { askMember, askPing, askSettings, clusterHealthyCheck } from '../questions.ts'
-import { type DtrContext, replicaGoal, withTargetVersion } from './converge.ts'
-import { migrateStorageStep, planRemounts } from './migrate.ts'
 import {
-  pullImageIfMissing,
+  buildReloadAndEnableOps,
+  buildBalancerReloadedChecks,
+  takeOutOfBalancers,
+} from '../../loadBalancer/drain.ts'
+import { buildCertificateFlags, buildReconfigureCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { externalHostName, canMigrateStorage } from '../changes.ts'
+import { askMember, askPing, askSettings, buildClusterHealthyCheck } from '../questions.ts'
+import { type DtrContext, buildReplicaGoalChecks, withTargetVersion } from './converge.ts'
+import { buildMigrateStorageStep, planRemounts } from './migrate.ts'
+import {
+  buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
-  bootstrapperPreconditions,
+  listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
 
@@ -20,14 +24,14 @@ type StepFactory = (needs: readonly StepId[]) => Step
 
 /** Plans the changes of host name, certificate, storage and mount options. These steps run after any upgrade. */
 export function planReconfiguration(context: DtrContext): readonly StepFactory[] {
-  const { intent } = context
+  const { changes } = context
   const upgradedContext = withTargetVersion(context)
   return [
-    ...(intent.changesHostName || intent.changesCertificate
-      ? [setNameAndCertificateStep(upgradedContext)]
+    ...(changes.changesHostName || changes.changesCertificate
+      ? [buildSetNameAndCertificateStep(upgradedContext)]
       : []),
-    ...(intent.migrationOrder === 'last' ? [migrateStorageStep(upgradedContext)] : []),
-    ...(intent.changesMountOptions &&
+    ...(changes.migrationOrder === 'last' ? [buildMigrateStorageStep(upgradedContext)] : []),
+    ...(changes.changesMountOptions &&
     canMigrateStorage(upgradedContext.dtr.version, upgradedContext.topology.storage)
       ? planRemounts(upgradedContext)
       : []),
@@ -35,12 +39,13 @@ export function planReconfiguration(context: DtrContext): readonly StepFactory[]
 }
 
 /** Changes the external host name and the certificate in one run, because the two must match. */
-function setNameAndCertificateStep(context: DtrContext): StepFactory {
+function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
   const { donor, dtr } = context
   const { certificates } = dtr
   const name = externalHostName(dtr.externalUrl)
-  const flags: readonly Value[] = ['--dtr-external-url', dtr.externalUrl, ...certificateFlags(dtr)]
-  const certificate = context.intent.changesCertificate && certificates ? certificates.cert.sha256 : undefined
+  const flags: readonly Value[] = ['--dtr-external-url', dtr.externalUrl, ...buildCertificateFlags(dtr)]
+  const certificate =
+    context.changes.changesCertificate && certificates ? certificates.cert.sha256 : undefined
   const goal: readonly Check[] = [
     {
       ...askSettings(context, donor),
@@ -52,22 +57,25 @@ function setNameAndCertificateStep(context: DtrContext): StepFactory {
     ...reconfigureStepDefaults(context, needs),
     id: `dtr.reconfigure@${donor.host}:front`,
     title: `Make the registry known to clients as ${name}${certificate === undefined ? '' : ", with the playbook's certificate"}`,
-    run: rollingReconfigureOps(context, reconfigureCommand(context.run, donor, flags, certificates?.key)),
+    run: buildRollingReconfigureOps(
+      context,
+      buildReconfigureCommand(context.installer, donor, flags, certificates?.key),
+    ),
     goal,
-    ...(context.intent.areSettingsUnreadable ? { mayFollow: { checks: goal, hosts } } : {}),
+    ...(context.changes.areSettingsUnreadable ? { mayFollow: { checks: goal, hosts } } : {}),
   })
 }
 
 /** Plans port changes one replica at a time: drain in the load balancer, reconfigure, enable again. */
 export function planPortChanges(context: DtrContext): readonly StepFactory[] {
-  const { topology, facts, intent, dtr } = context
-  return intent.moved.map(({ id }, i): StepFactory => {
+  const { topology, facts, changes, dtr } = context
+  return changes.moved.map(({ id }, i): StepFactory => {
     const replica = dtr.replicas.find(replica => replica.id === id)
     if (!replica) throw new Error(`replica ${id} is not planned`)
-    const through =
-      dtr.replicas.find(replica => !intent.moved.some(moved => moved.id === replica.id)) ?? context.donor
+    const viaReplica =
+      dtr.replicas.find(replica => !changes.moved.some(moved => moved.id === replica.id)) ?? context.donor
     // The load balancer keeps the old ports for replicas that have not moved yet.
-    const later = new Map(intent.moved.slice(i + 1).map(replica => [replica.id, replica]))
+    const later = new Map(changes.moved.slice(i + 1).map(replica => [replica.id, replica]))
     const mixed: Topology = {
       ...topology,
       dtr: { ...dtr, replicas: dtr.replicas.map(replica => ({ ...replica, ...later.get(replica.id) })) },
@@ -82,21 +90,21 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
       ...reconfigureStepDefaults(context, needs),
       id: `dtr.reconfigure@${replica.host}:ports`,
       title: `Move replica ${id} on ${replica.host} to ports ${replica.httpPort} and ${replica.httpsPort}`,
-      host: through.host,
-      during: [{ ...askMember(context, through, id), is: { ok: false } }],
+      host: viaReplica.host,
+      during: [{ ...askMember(context, viaReplica, id), is: { ok: false } }],
       run: [
         ...waitForPeers(topology, facts, replica.host, ['dtr']),
         ...takeOutOfBalancers(topology, facts, replica.host),
-        ...prepareReconfigure(context),
-        execReconfigure(context, reconfigureCommand(context.run, replica, flags)),
+        ...buildOpsBeforeReconfigure(context),
+        buildReconfigureOp(context, buildReconfigureCommand(context.installer, replica, flags)),
         { await: [{ ...askPing(replica), is: { code: 200 } }], withinSeconds: 600 },
-        ...reloadAndEnableOps(mixed, facts, replica.host),
+        ...buildReloadAndEnableOps(mixed, facts, replica.host),
       ],
       // Only the last step can promise the load balancer's final configuration.
       goal: [
-        ...replicaGoal(context, replica),
-        ...backInServiceChecks(topology, facts, replica.host, ['dtr']),
-        ...(later.size === 0 ? reloadedChecks(mixed, facts) : []),
+        ...buildReplicaGoalChecks(context, replica),
+        ...buildBackInBalancerChecks(topology, facts, replica.host, ['dtr']),
+        ...(later.size === 0 ? buildBalancerReloadedChecks(mixed, facts) : []),
       ],
     })
   })
@@ -112,7 +120,7 @@ export function reconfigureStepDefaults(
     section: DTR_SECTION,
     host: context.donor.host,
     needs,
-    requires: bootstrapperPreconditions(context),
+    requires: listInstallerPreconditions(context),
     // Replicas restart one at a time, so no downtime is expected if there are several.
     during: [],
     withinSeconds: 600,
@@ -124,20 +132,20 @@ export function reconfigureStepDefaults(
 }
 
 /** Waits until all members are healthy, then pulls the installer image. */
-export function prepareReconfigure(context: DtrContext): readonly Op[] {
+export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
   return [
-    { await: [clusterHealthyCheck(context, context.donor)], withinSeconds: 600 },
-    pullImageIfMissing(context),
+    { await: [buildClusterHealthyCheck(context, context.donor)], withinSeconds: 600 },
+    buildPullInstallerImageOp(context),
   ]
 }
 
 /** Runs a command that restarts each replica in turn, while the load balancer routes clients to the others. */
-export function rollingReconfigureOps(
+export function buildRollingReconfigureOps(
   context: DtrContext,
-  command: ReturnType<typeof reconfigureCommand>,
+  command: ReturnType<typeof buildReconfigureCommand>,
 ): readonly Op[] {
   const { topology, facts, dtr } = context
-  const op = execReconfigure(context, command)
+  const op = buildReconfigureOp(context, command)
   const steering = steerDtrTraffic(
     topology,
     facts,
@@ -145,10 +153,10 @@ export function rollingReconfigureOps(
     reconfigureTimeoutSeconds(dtr.replicas.length) + 1200,
   )
   return [
-    ...prepareReconfigure(context),
+    ...buildOpsBeforeReconfigure(context),
     ...steering.begin,
     op,
-    awaitAllReplicasHealthy(context),
+    buildWaitForHealthyReplicasOp(context),
     ...steering.end,
   ]
 }
@@ -160,7 +168,7 @@ export function hostRestartedLast({ dtr, donor }: Pick<DtrContext, 'dtr' | 'dono
 
 const reconfigureTimeoutSeconds = (replicas: number): number => BOOTSTRAPPER_TIMEOUT_SECONDS + 600 * replicas
 
-function execReconfigure(context: DtrContext, command: ReturnType<typeof reconfigureCommand>): Op {
+function buildReconfigureOp(context: DtrContext, command: ReturnType<typeof buildReconfigureCommand>): Op {
   return {
     exec: command,
     timeoutSeconds: reconfigureTimeoutSeconds(context.dtr.replicas.length),
@@ -169,8 +177,14 @@ function execReconfigure(context: DtrContext, command: ReturnType<typeof reconfi
 }
 
 /** Waits until every replica responds and the cluster is healthy. */
-export function awaitAllReplicasHealthy(context: DtrContext): Op {
+export function buildWaitForHealthyReplicasOp(context: DtrContext): Op {
   const { dtr, donor } = context
-  const answers = (candidate: ReplicaSpec) => ({ ...askPing(candidate), is: { code: 200, healthy: true } })
-  return { await: [...dtr.replicas.map(answers), clusterHealthyCheck(context, donor)], withinSeconds: 1200 }
+  const buildPingCheck = (candidate: ReplicaSpec) => ({
+    ...askPing(candidate),
+    is: { code: 200, healthy: true },
+  })
+  return {
+    await: [...dtr.replicas.map(buildPingCheck), buildClusterHealthyCheck(context, donor)],
+    withinSeconds: 1200,
+  }
 }

@@ -4,20 +4,20 @@ import { FATAL_LINE } from '../../docker/api.ts'
 import { waitForPeers } from '../../docker/inService.ts'
 import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { isEngineStopped, type ObservedMember, type StrayReplica } from '../members.ts'
-import { destroyCommand, removeCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { buildDestroyCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
 import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
-import { askMember, askReplica, healthyOrAbsentCheck } from '../questions.ts'
+import { askMember, askReplica, buildHealthyOrAbsentCheck } from '../questions.ts'
 import { assertNotMemberScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import {
-  pullImageIfMissing,
+  buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
-  bootstrapperPreconditions,
+  listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
 
 /** Builds the step that drains a member and removes it. Removing a healthy member requires all others to be healthy. */
-export function removeReplicaStep(
+export function buildRemoveReplicaStep(
   context: DtrContext,
   member: ObservedMember,
   staying: readonly string[],
@@ -25,7 +25,7 @@ export function removeReplicaStep(
   /** True if the same replica id joins again later in the plan. */
   willRejoin = false,
 ): Step {
-  const { donor, run, topology, facts } = context
+  const { donor, installer, topology, facts } = context
   const where = member.host === undefined ? '' : ` on ${member.host}`
   const isHealthy = member.state === 'healthy'
   const gone: Check = { ...askMember(context, donor, member.id), is: null }
@@ -41,16 +41,16 @@ export function removeReplicaStep(
     host: donor.host,
     needs,
     requires: [
-      ...bootstrapperPreconditions(context),
+      ...listInstallerPreconditions(context),
       ...(isHealthy ? staying : [donor.id]).map(healthyCheck),
     ],
     during: [],
     run: [
       ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
       ...(member.host === undefined ? [] : takeOutOfBalancers(topology, facts, member.host)),
-      pullImageIfMissing(context),
+      buildPullInstallerImageOp(context),
       {
-        exec: removeCommand(run, donor, member.id),
+        exec: buildRemoveCommand(installer, donor, member.id),
         timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
@@ -58,8 +58,8 @@ export function removeReplicaStep(
     ],
     // Goals must still hold at the end of the run, so an id that rejoins may be a healthy member.
     goal: willRejoin
-      ? [healthyOrAbsentCheck(context, donor, member.id), ...noIncompleteReplicaChecks(member)]
-      : [gone, ...replicaGoneChecks(context, member)],
+      ? [buildHealthyOrAbsentCheck(context, donor, member.id), ...buildNoPartialReplicaChecks(member)]
+      : [gone, ...buildReplicaRemovedChecks(context, member)],
     withinSeconds: 120,
     risk: 'irreversible',
     // Safe to repeat: the goal is checked first, so a removed member is not removed twice.
@@ -70,8 +70,12 @@ export function removeReplicaStep(
 }
 
 /** Builds the step that deletes a non-member replica. Membership is rechecked: `destroy` would leave a dead member. */
-export function destroyStrayStep(context: DtrContext, stray: StrayReplica, needs: readonly StepId[]): Step {
-  const { donor, run, ucp } = context
+export function buildDestroyStrayStep(
+  context: DtrContext,
+  stray: StrayReplica,
+  needs: readonly StepId[],
+): Step {
+  const { donor, installer, ucp } = context
   return {
     id: `dtr.destroy@${stray.host}:${stray.id}`,
     kind: 'dtr.destroy',
@@ -80,7 +84,7 @@ export function destroyStrayStep(context: DtrContext, stray: StrayReplica, needs
     host: stray.host,
     needs,
     requires: [
-      ...bootstrapperPreconditions(context),
+      ...listInstallerPreconditions(context),
       { ...askMember(context, donor, stray.id), is: null },
       { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } },
     ],
@@ -94,10 +98,10 @@ export function destroyStrayStep(context: DtrContext, stray: StrayReplica, needs
         on: donor.host,
         timeoutSeconds: 60,
       },
-      pullImageIfMissing(context),
-      { exec: destroyCommand(run, stray.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
+      buildPullInstallerImageOp(context),
+      { exec: buildDestroyCommand(installer, stray.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
     ],
-    goal: replicaGoneChecks(context, stray),
+    goal: buildReplicaRemovedChecks(context, stray),
     withinSeconds: 60,
     risk: 'irreversible',
     inDoubt: 'repeat',
@@ -107,20 +111,22 @@ export function destroyStrayStep(context: DtrContext, stray: StrayReplica, needs
 }
 
 /** Returns a check that the host no longer has an incomplete set of the replica's containers. */
-function noIncompleteReplicaChecks({ id, host, state }: ObservedMember): readonly Check[] {
+function buildNoPartialReplicaChecks({ id, host, state }: ObservedMember): readonly Check[] {
   return host === undefined || state !== 'half'
     ? []
     : [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
 /** Returns a check that the host has no replica left, unless it is unreachable or also holds another replica. */
-function replicaGoneChecks(
-  { topology, intent, facts }: DtrContext,
+function buildReplicaRemovedChecks(
+  { topology, changes, facts }: DtrContext,
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
   // A host without a role keeps its Docker Engine stopped, so it cannot be checked.
   if (!topology.docker.hosts.includes(host) && isEngineStopped(topology, facts, host)) return []
-  const hasOtherReplica = intent.census.carried.some(replica => replica.host === host && replica.id !== id)
+  const hasOtherReplica = changes.membership.installed.some(
+    replica => replica.host === host && replica.id !== id,
+  )
   return hasOtherReplica ? [] : [{ ...askReplica({ host }), is: null }]
 }

@@ -1,14 +1,14 @@
 import type { Op, Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { repairCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { buildEmergencyRepairCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
 import { askMajority, askDatabaseWorks } from '../lossFacts.ts'
-import { askReplica, clusterHealthyCheck, replicaUpChecks } from '../questions.ts'
-import { type DtrContext, replicaGoal } from './converge.ts'
-import { moveLoginsIfFailing, moveLoginsStep } from './login.ts'
+import { askReplica, buildClusterHealthyCheck, buildReplicaUpChecks } from '../questions.ts'
+import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
+import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
 import {
-  pullImageIfMissing,
+  buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
-  bootstrapperPreconditions,
+  listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
 
@@ -16,24 +16,32 @@ import {
  * Builds the repair as two steps, for a registry whose logins may depend on a lost manager. A repaired survivor has a majority, so a single
  * step could not be repeated after moving the logins has failed.
  */
-export function repairThenMoveLogins(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const { donor: survivor, run } = context
-  const whole = emergencyRepairStep(context, needs)
-  const repair: Step = {
-    ...whole,
-    run: repairOps(context),
-    goal: run.dtr.replicas.map(replica => ({
+export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
+  const { donor: survivor, installer } = context
+  const combinedStep = buildEmergencyRepairStep(context, needs)
+  const repairStep: Step = {
+    ...combinedStep,
+    run: buildEmergencyRepairOps(context),
+    goal: installer.dtr.replicas.map(replica => ({
       ...askMajority(replica),
       is: { seen: replica.id === survivor.id },
     })),
   }
-  const { mayFollow: _, ...login } = moveLoginsStep(context, [repair.id])
-  return [repair, { ...login, run: loginOps(context), goal: whole.goal, withinSeconds: whole.withinSeconds }]
+  const { mayFollow: _, ...loginStep } = buildMoveLoginsStep(context, [repairStep.id])
+  return [
+    repairStep,
+    {
+      ...loginStep,
+      run: buildRestoreLoginOps(context),
+      goal: combinedStep.goal,
+      withinSeconds: combinedStep.withinSeconds,
+    },
+  ]
 }
 
 /** Builds the step that rebuilds the registry from one survivor. The step refuses if the registry works again. */
-export function emergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor: survivor, run } = context
+export function buildEmergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { donor: survivor, installer } = context
   return {
     id: `dtr.repair@${survivor.host}`,
     kind: 'dtr.repair',
@@ -42,16 +50,16 @@ export function emergencyRepairStep(context: DtrContext, needs: readonly StepId[
     host: survivor.host,
     needs,
     requires: [
-      ...bootstrapperPreconditions(context),
+      ...listInstallerPreconditions(context),
       { ...askReplica(survivor), is: { [survivor.id]: {} } },
       { ...askDatabaseWorks(context, survivor), is: { works: false } },
       // Check the quorum separately, because a failing login causes the same server error as a lost quorum.
-      ...run.dtr.replicas.map(replica => ({ ...askMajority(replica), is: { seen: false } })),
+      ...installer.dtr.replicas.map(replica => ({ ...askMajority(replica), is: { seen: false } })),
     ],
     during: [],
-    run: [...repairOps(context), ...loginOps(context)],
+    run: [...buildEmergencyRepairOps(context), ...buildRestoreLoginOps(context)],
     goal: [
-      ...replicaGoal(context, survivor),
+      ...buildReplicaGoalChecks(context, survivor),
       { ...askDatabaseWorks(context, survivor), is: { works: true } },
     ],
     withinSeconds: 300,
@@ -63,12 +71,12 @@ export function emergencyRepairStep(context: DtrContext, needs: readonly StepId[
   }
 }
 
-function repairOps(context: DtrContext): readonly Op[] {
-  const { donor: survivor, run } = context
+function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
+  const { donor: survivor, installer } = context
   return [
-    pullImageIfMissing(context),
+    buildPullInstallerImageOp(context),
     {
-      exec: repairCommand(run, survivor),
+      exec: buildEmergencyRepairCommand(installer, survivor),
       timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
       failsOn: FATAL_LINE,
     },
@@ -77,12 +85,12 @@ function repairOps(context: DtrContext): readonly Op[] {
 }
 
 /** The UCP manager that verifies DTR's logins may have been lost too. */
-function loginOps(context: DtrContext): readonly Op[] {
+function buildRestoreLoginOps(context: DtrContext): readonly Op[] {
   const { donor: survivor } = context
   return [
-    moveLoginsIfFailing(context, survivor),
+    buildReconfigureIfLoginFailsOp(context, survivor),
     {
-      await: [...replicaUpChecks(context, survivor), clusterHealthyCheck(context, survivor)],
+      await: [...buildReplicaUpChecks(context, survivor), buildClusterHealthyCheck(context, survivor)],
       withinSeconds: 600,
     },
   ]

@@ -5,7 +5,7 @@ import { restartScript } from '../scripts.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 /** Builds the step that restarts a replica which stays unhealthy after a storage outage. */
-export function restartReplicaStep(replica: ReplicaSpec, needs: readonly StepId[]): Step {
+export function buildRestartReplicaStep(replica: ReplicaSpec, needs: readonly StepId[]): Step {
   const healthyCheck: Check = { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
   return {
     id: `dtr.restart@${replica.host}`,

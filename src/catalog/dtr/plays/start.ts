@@ -2,24 +2,24 @@ import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { askReplica } from '../questions.ts'
 import { startScript } from '../scripts.ts'
-import { type DtrContext, replicaGoal } from './converge.ts'
+import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
-export function startReplicaStep(
+export function buildStartReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
   /** Replicas whose health this step waits for. None is healthy before a majority runs, so the last start waits. */
   awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
-  const step = startContainersStep(replica, needs)
+  const step = buildStartContainersStep(replica, needs)
   return awaitedReplicas.length === 0
     ? step
-    : { ...step, goal: awaitedReplicas.flatMap(replica => replicaGoal(context, replica)) }
+    : { ...step, goal: awaitedReplicas.flatMap(replica => buildReplicaGoalChecks(context, replica)) }
 }
 
 /** Builds the step that starts a replica's containers without waiting for its health. */
-export function startContainersStep(
+export function buildStartContainersStep(
   replica: Pick<ReplicaSpec, 'id' | 'host'>,
   needs: readonly StepId[],
 ): Step {

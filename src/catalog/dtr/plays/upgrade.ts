@@ -1,24 +1,24 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
-import { contentTrustOffCheck } from '../../ucp/trust.ts'
-import { maxWaitSeconds, BOOTSTRAPPER_TIMEOUT_SECONDS, upgradeCommand } from '../commands.ts'
+import { buildContentTrustOffCheck } from '../../ucp/trust.ts'
+import { parseMaxWaitSeconds, BOOTSTRAPPER_TIMEOUT_SECONDS, buildUpgradeCommand } from '../commands.ts'
 import { noSurroundingHops, type SurroundingHops, minorVersionOf } from '../../hops.ts'
-import { blobLinksDoneCheck } from '../blobLinks.ts'
+import { buildBlobLinksDoneCheck } from '../blobLinks.ts'
 import { withDtrVersion } from '../upgradePath.ts'
 import {
   askMember,
   askPing,
-  clusterHealthyCheck,
-  replicaUpChecks,
-  replicaMinVersionChecks,
+  buildClusterHealthyCheck,
+  buildReplicaUpChecks,
+  buildReplicaMinVersionChecks,
 } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
 import { hostRestartedLast } from './reconfigure.ts'
 import {
-  pullImageIfMissing,
+  buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
-  bootstrapperPreconditions,
+  listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
 
@@ -33,21 +33,21 @@ export function planDtrUpgrade(
   present: ReadonlySet<string>,
   part: SurroundingHops = noSurroundingHops,
 ): readonly Step[] {
-  const { way, census } = context.intent
-  if (way?.kind !== 'hops') return []
+  const { upgradePath, membership } = context.changes
+  if (upgradePath?.kind !== 'hops') return []
   const { dtr } = context.wanted
   const presentDtr = { ...dtr, replicas: dtr.replicas.filter(({ id }) => present.has(id)) }
   const stepContext: DtrContext = { ...context, wanted: { ...context.wanted, dtr: presentDtr } }
   const steps: Step[] = []
-  let from = census.version ?? ''
-  way.versions.forEach((version, i) => {
+  let from = membership.version ?? ''
+  upgradePath.versions.forEach((version, i) => {
     const after = steps.at(-1)
     steps.push(
-      upgradeStep(
+      buildUpgradeStep(
         stepContext,
         from,
         version,
-        [part.before + i + 1, part.before + way.versions.length + part.after],
+        [part.before + i + 1, part.before + upgradePath.versions.length + part.after],
         after ? [after.id] : needs,
       ),
     )
@@ -56,7 +56,7 @@ export function planDtrUpgrade(
   return steps
 }
 
-function upgradeStep(
+function buildUpgradeStep(
   context: DtrContext,
   from: string,
   version: string,
@@ -65,14 +65,14 @@ function upgradeStep(
 ): Step {
   const { donor, ucp, wanted } = context
   const dtr = withDtrVersion(wanted.dtr, version)
-  const stepContext: DtrContext = { ...context, dtr, run: { ...context.run, dtr } }
+  const stepContext: DtrContext = { ...context, dtr, installer: { ...context.installer, dtr } }
   const count = dtr.replicas.length
   const upgradedChecks = dtr.replicas.flatMap(replica =>
     hopNumber === hopCount
-      ? replicaUpChecks(stepContext, replica)
-      : replicaMinVersionChecks(stepContext, replica, version),
+      ? buildReplicaUpChecks(stepContext, replica)
+      : buildReplicaMinVersionChecks(stepContext, replica, version),
   )
-  const limitSeconds = (BOOTSTRAPPER_TIMEOUT_SECONDS + maxWaitSeconds(dtr)) * count
+  const limitSeconds = (BOOTSTRAPPER_TIMEOUT_SECONDS + parseMaxWaitSeconds(dtr)) * count
   const steering = steerDtrTraffic(
     context.topology,
     context.facts,
@@ -88,8 +88,8 @@ function upgradeStep(
     host: donor.host,
     needs,
     requires: [
-      ...bootstrapperPreconditions(stepContext),
-      contentTrustOffCheck(ucp, context.run.manager, context.facts),
+      ...listInstallerPreconditions(stepContext),
+      buildContentTrustOffCheck(ucp, context.installer.manager, context.facts),
       ...dtr.replicas.map(replica => ({
         ...askMember(stepContext, donor, replica.id),
         is: { ok: true, fresh: true },
@@ -98,18 +98,26 @@ function upgradeStep(
     // One replica restarts at a time. With fewer than three replicas, every restart interrupts service.
     during: count < 3 ? [] : [{ ...askPing(donor), is: { code: 503, healthy: false, database: false } }],
     run: [
-      { await: [clusterHealthyCheck(stepContext, donor)], withinSeconds: 600 },
+      { await: [buildClusterHealthyCheck(stepContext, donor)], withinSeconds: 600 },
       ...(hopNumber > 1 && minorVersionOf(from) === '2.6'
-        ? [{ await: [blobLinksDoneCheck(stepContext, donor)], withinSeconds: BLOB_RELINK_TIMEOUT_SECONDS }]
+        ? [
+            {
+              await: [buildBlobLinksDoneCheck(stepContext, donor)],
+              withinSeconds: BLOB_RELINK_TIMEOUT_SECONDS,
+            },
+          ]
         : []),
-      pullImageIfMissing(stepContext),
+      buildPullInstallerImageOp(stepContext),
       ...steering.begin,
       {
-        exec: upgradeCommand(stepContext.run, donor),
+        exec: buildUpgradeCommand(stepContext.installer, donor),
         timeoutSeconds: limitSeconds,
         failsOn: FATAL_LINE,
       },
-      { await: [...upgradedChecks, clusterHealthyCheck(stepContext, donor)], withinSeconds: 600 * count },
+      {
+        await: [...upgradedChecks, buildClusterHealthyCheck(stepContext, donor)],
+        withinSeconds: 600 * count,
+      },
       ...steering.end,
     ],
     goal: upgradedChecks,

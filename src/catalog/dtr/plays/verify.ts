@@ -1,13 +1,13 @@
 import type { Step, StepId } from '../../../plan/step.ts'
-import { clusterHealthyCheck } from '../questions.ts'
+import { buildClusterHealthyCheck } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 
 /** Builds the final step, which waits until exactly the playbook's replicas are healthy members. */
-export function verifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
+export function buildVerifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { donor, dtr } = context
   const goal = [
-    clusterHealthyCheck(
+    buildClusterHealthyCheck(
       context,
       donor,
       dtr.replicas.map(replica => replica.id),

@@ -17,7 +17,9 @@ const interfaceArg = (args: Json | undefined): string => {
 }
 
 /** Parses the output of `ip -o address show`, such as '2: eth0    inet 192.0.2.11/24 brd 192.0.2.255 scope global eth0'. */
-function parseIpAddresses(stdout: string): readonly (NetworkAttachment & { readonly bits: number })[] {
+function parseIpAddressShowOutput(
+  stdout: string,
+): readonly (NetworkAttachment & { readonly bits: number })[] {
   return [...stdout.matchAll(/^\d+: +([^\s@]+)\S* +inet6? +([^\s/]+)(?:\/(\d+))?/gm)].map(
     ([, name = '', ip = '', bits]) => ({ interface: name, ip, bits: Number(bits ?? 128) }),
   )
@@ -34,7 +36,7 @@ export const networkFact: Fact<{ readonly interface: string; readonly ip: string
   scope: 'host',
   probe: listAddressesCommand,
   parse(exit, args) {
-    const lines = parseIpAddresses(exit.stdout)
+    const lines = parseIpAddressShowOutput(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
     const [virtual, wanted] = [textArg(args, 'ip'), interfaceArg(args)]
     const candidates = lines.filter(
@@ -62,7 +64,7 @@ export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
       : undefined,
   probe: listAddressesCommand,
   parse(exit, args) {
-    const lines = parseIpAddresses(exit.stdout)
+    const lines = parseIpAddressShowOutput(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
     return { holds: lines.some(entry => isSameIp(entry.ip, textArg(args, 'ip'))) }
   },
@@ -95,7 +97,7 @@ export const keepalivedFact: Fact<KeepalivedState> = {
       ip,
       routerId: Number(/^\s*virtual_router_id (\d+)/m.exec(exit.stdout)?.[1] ?? 0),
       peers: [...peers.matchAll(/ # (\S+)$/gm)].map(([, name = '']) => name),
-      holds: parseIpAddresses(exit.stdout).some(entry => isSameIp(entry.ip, ip)),
+      holds: parseIpAddressShowOutput(exit.stdout).some(entry => isSameIp(entry.ip, ip)),
     }
   },
 }

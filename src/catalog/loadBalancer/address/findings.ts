@@ -8,7 +8,7 @@ import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetwork
 import {
   listFormerBalancers,
   listFrontends,
-  locateBalancers,
+  mapBalancersToNetworkAddresses,
   type SharedAddressSpec,
   hasSharedAddress,
 } from './plan.ts'
@@ -62,11 +62,11 @@ export const addressFindingPages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(addressFindingPages)
+const createFinding = createFindingFactory(addressFindingPages)
 const path = ['loadBalancer', 'address']
 
 /** Checks the shared address against the state of the hosts and their network. */
-export function addressFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function listAddressFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { loadBalancer: spec } = topology
   if (!hasSharedAddress(spec) || parseIpBytes(spec.address.ip) === undefined) return []
   const { address } = spec
@@ -77,7 +77,7 @@ export function addressFindings(topology: Topology, facts: Facts): readonly Find
   const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
   const hostFindings = spec.hosts.flatMap((host): readonly Finding[] => {
     const report = (code: string, message: string, help?: string): Finding => ({
-      ...find(code, path, message, help),
+      ...createFinding(code, path, message, help),
       host,
     })
     const others = lookUpAnswer(askNetworkSurvey(address, host), facts)
@@ -133,18 +133,22 @@ export function addressFindings(topology: Topology, facts: Facts): readonly Find
   return [
     ...hostFindings,
     ...findUndeliveredAddress(spec, facts),
-    ...findUnknownPeerAddresses(spec, facts),
-    ...findMisdirectedNames(spec, facts),
-    ...findFormerBalancers(topology, spec, facts),
+    ...reportBalancersWithUnknownIp(spec, facts),
+    ...reportNamesNotResolvingToAddress(spec, facts),
+    ...reportFormerBalancers(topology, spec, facts),
   ]
 }
 
 /** Reports former balancers whose keepalived this plan does not stop. */
-function findFormerBalancers(topology: Topology, spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
+function reportFormerBalancers(
+  topology: Topology,
+  spec: SharedAddressSpec,
+  facts: Facts,
+): readonly Finding[] {
   return listFormerBalancers(spec, facts)
     .filter(host => !topology.prune || !topology.hosts[host])
     .map(host =>
-      find(
+      createFinding(
         'RB0639',
         path,
         `${host} is no longer a balancer, but is still set up for ${spec.address.ip}: it would claim the address too`,
@@ -156,13 +160,13 @@ function findFormerBalancers(topology: Topology, spec: SharedAddressSpec, facts:
 }
 
 /** Reports DNS names that do not resolve to the shared address on the first balancer. */
-function findMisdirectedNames(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
+function reportNamesNotResolvingToAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { address, hosts } = spec
   return listFrontends(spec).flatMap(({ product, name }) => {
     const ips = lookUpAnswer(askResolvedName(address, hosts[0] ?? '', name), facts)
     if (ips === undefined || ips?.some(ip => isSameIp(ip, address.ip))) return []
     return [
-      find(
+      createFinding(
         'RB0640',
         ['loadBalancer', product, 'name'],
         `${name} resolves to ${ips?.join(', ') ?? 'nothing'}, not to the shared address ${address.ip}`,
@@ -173,12 +177,14 @@ function findMisdirectedNames(spec: SharedAddressSpec, facts: Facts): readonly F
 }
 
 /** Reports balancers whose IP address is unknown, since their peers need it for unicast VRRP. */
-function findUnknownPeerAddresses({ address }: SharedAddressSpec, facts: Facts): readonly Finding[] {
-  const places = locateBalancers(address, facts)
+function reportBalancersWithUnknownIp({ address }: SharedAddressSpec, facts: Facts): readonly Finding[] {
+  const balancerAddresses = mapBalancersToNetworkAddresses(address, facts)
   return address.members
-    .filter(({ host }) => !places.has(host) && lookUpAnswer(askNetwork(address, host), facts) !== null)
+    .filter(
+      ({ host }) => !balancerAddresses.has(host) && lookUpAnswer(askNetwork(address, host), facts) !== null,
+    )
     .map(({ host }) =>
-      find(
+      createFinding(
         'RB0634',
         path,
         `could not determine the IP address of ${host}, which the other balancers need for their heartbeats`,

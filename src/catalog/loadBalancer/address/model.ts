@@ -4,7 +4,7 @@ import type { Estate, CommandModel } from '../../../twin/estate.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/model.ts'
 import { keepalivedPaths } from './keepalivedConfig.ts'
-import { listAddressHolders, setKeepalived } from './state.ts'
+import { listAddressHolders, setSimulatedKeepalived } from './state.ts'
 
 /** Simulates keepalived and the network of the shared address. */
 export const sharedAddressModel: CommandModel = (line, host, estate) => {
@@ -36,17 +36,17 @@ export const sharedAddressModel: CommandModel = (line, host, estate) => {
     return exit(getOsState(estate, host).packages['keepalived'] ? 0 : 127)
   if (program === 'sysctl' && args.at(-1) === keepalivedPaths.bind) return exit(0)
   if (scriptName === 'runbook-address-activate')
-    return { tookMs: 4_000, finish: now => simulateActivate(now, host) }
+    return { tookMs: 4_000, finish: laterEstate => simulateKeepalivedActivation(laterEstate, host) }
   if (scriptName === 'runbook-address-gone') {
     for (const path of Object.values(keepalivedPaths)) Reflect.deleteProperty(files, path)
     Object.assign(getOsState(estate, host).services['keepalived'] ?? {}, { active: false, enabled: false })
-    setKeepalived(estate, host, undefined)
+    setSimulatedKeepalived(estate, host, undefined)
     return exit(0)
   }
   return undefined
 }
 
-function simulateActivate(estate: Estate, host: string): Exit {
+function simulateKeepalivedActivation(estate: Estate, host: string): Exit {
   const files = estate.hosts[host]?.files ?? {}
   const service = getOsState(estate, host).services['keepalived']
   if (!service) return exit(1, '', 'Failed to enable unit: Unit file keepalived.service does not exist.\n')
@@ -58,25 +58,27 @@ function simulateActivate(estate: Estate, host: string): Exit {
   Object.assign(service, { active: true, enabled: true })
   const text = files[keepalivedPaths.config]?.content ?? ''
   const ip = /virtual_ipaddress \{\s+([^\s/]+)/.exec(text)?.[1] ?? ''
-  setKeepalived(estate, host, { ip, priority: Number(/priority (\d+)/.exec(text)?.[1] ?? 0) })
+  setSimulatedKeepalived(estate, host, { ip, priority: Number(/priority (\d+)/.exec(text)?.[1] ?? 0) })
   return exit(0)
 }
 
 /** Imitates `ip -o address show` of iproute2 6.1. A host without an IP address of the same family gets one in the shared address's network. */
-function simulateIpAddressShow(estate: Estate, host: string, ip: string): Exit {
+function simulateIpAddressShow(estate: Estate, host: string, sharedIp: string): Exit {
   const { address } = getOsState(estate, host)
-  const isIpv6 = ip.includes(':')
-  const number = Object.keys(estate.hosts).sort().indexOf(host) + 1
+  const isIpv6 = sharedIp.includes(':')
+  const hostNumber = Object.keys(estate.hosts).sort().indexOf(host) + 1
   const generatedIp = isIpv6
-    ? `${ip.slice(0, ip.lastIndexOf(':'))}:a${number}`
-    : `${ip.slice(0, ip.lastIndexOf('.'))}.${200 + number}`
-  const hostIp = parseIpBytes(address)?.length === parseIpBytes(ip)?.length ? address : generatedIp
-  const show = (shownIp: string, bits: number): string =>
+    ? `${sharedIp.slice(0, sharedIp.lastIndexOf(':'))}:a${hostNumber}`
+    : `${sharedIp.slice(0, sharedIp.lastIndexOf('.'))}.${200 + hostNumber}`
+  const hostIp = parseIpBytes(address)?.length === parseIpBytes(sharedIp)?.length ? address : generatedIp
+  const formatAddressLine = (shownIp: string, bits: number): string =>
     `2: eth0    ${isIpv6 ? 'inet6' : 'inet'} ${shownIp}/${bits} scope global ${isIpv6 ? '' : 'eth0'}\\       valid_lft forever preferred_lft forever\n`
-  const held =
-    listAddressHolders(estate, ip).includes(host) && !isSameIp(hostIp, ip) ? show(ip, isIpv6 ? 128 : 32) : ''
+  const sharedAddressLine =
+    listAddressHolders(estate, sharedIp).includes(host) && !isSameIp(hostIp, sharedIp)
+      ? formatAddressLine(sharedIp, isIpv6 ? 128 : 32)
+      : ''
   return exit(
     0,
-    `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever preferred_lft forever\n${show(hostIp, isIpv6 ? 64 : 24)}${held}`,
+    `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever preferred_lft forever\n${formatAddressLine(hostIp, isIpv6 ? 64 : 24)}${sharedAddressLine}`,
   )
 }

@@ -26,13 +26,13 @@ export function hasSharedAddress(spec: Topology['loadBalancer']): spec is Shared
 
 export function listFrontends(spec: SharedAddressSpec) {
   return (['ucp', 'dtr', 'registry'] as const).flatMap(product => {
-    const front = spec[product]
-    return front ? [{ product, ...front }] : []
+    const frontend = spec[product]
+    return frontend ? [{ product, ...frontend }] : []
   })
 }
 
 /** Lists the facts needed to plan the shared address. DNS names are resolved on the first balancer only. */
-export function addressQuestions(spec: SharedAddressSpec): readonly FactRef[] {
+export function listSharedAddressQueries(spec: SharedAddressSpec): readonly FactRef[] {
   const { address, hosts } = spec
   return [
     ...hosts.flatMap(host => [
@@ -49,7 +49,10 @@ export function addressQuestions(spec: SharedAddressSpec): readonly FactRef[] {
 }
 
 /** Returns each balancer's interface and IP address as observed, or else from the playbook, with eth0 as the default interface. */
-export function locateBalancers(spec: AddressSpec, facts: Facts): ReadonlyMap<HostName, NetworkAttachment> {
+export function mapBalancersToNetworkAddresses(
+  spec: AddressSpec,
+  facts: Facts,
+): ReadonlyMap<HostName, NetworkAttachment> {
   return new Map(
     spec.members.flatMap(({ host, address }) => {
       const observed = lookUpAnswer(askNetwork(spec, host), facts)
@@ -118,10 +121,12 @@ export function addSharedAddressSteps(
   if (!hasSharedAddress(spec))
     return [
       ...steps,
-      ...(topology.prune ? removeAddressSteps(listKeepalivedHosts(spec.hosts, facts), after) : []),
+      ...(topology.prune
+        ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after)
+        : []),
     ]
   const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
-  const removals = removeAddressSteps(former, after)
+  const removals = buildRemoveAddressSteps(former, after)
   const order = planUpdateOrder(spec, facts)
   return [
     ...removals,
@@ -131,7 +136,7 @@ export function addSharedAddressSteps(
       const needs = before === undefined ? removals.slice(-1).map(({ id }) => id) : [addressStepId(before)]
       return adaptConfigureStep(context, spec, { ...step, needs: [...step.needs, ...needs] })
     }),
-    ...order.hosts.map(host => configureKeepalivedStep(context, spec, host, order)),
+    ...order.hosts.map(host => buildConfigureKeepalivedStep(context, spec, host, order)),
   ]
 }
 
@@ -148,7 +153,7 @@ export function listFormerBalancers(
 }
 
 /** Returns the hosts whose keepalived runbook has configured. The holder is last, so that the address does not move during removal. */
-export function listKeepalivedHosts(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
+export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
     const config = lookUpAnswer(askKeepalived(host), facts)
     return config?.ours ? [{ host, holds: config.holds }] : []
@@ -186,14 +191,14 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
   return { ...step, goal, run: movesFirst ? [keepalivedOp('stop'), ...run, keepalivedOp('start')] : run }
 }
 
-function configureKeepalivedStep(
+function buildConfigureKeepalivedStep(
   { topology, facts }: Context,
   spec: SharedAddressSpec,
   host: HostName,
   order: UpdateOrder,
 ): Step {
   const { address } = spec
-  const places = locateBalancers(address, facts)
+  const places = mapBalancersToNetworkAddresses(address, facts)
   const text = renderKeepalivedConfig(
     topology.name,
     address,
@@ -256,7 +261,10 @@ function configureKeepalivedStep(
 }
 
 /** Returns steps that remove keepalived's configuration from the hosts, one at a time. */
-export function removeAddressSteps(hosts: readonly HostName[], needs: readonly string[]): readonly Step[] {
+export function buildRemoveAddressSteps(
+  hosts: readonly HostName[],
+  needs: readonly string[],
+): readonly Step[] {
   const idOf = (host: HostName): string => `loadBalancer.addressGone@${host}`
   return hosts.map((host, i) => ({
     ...stepDefaults,

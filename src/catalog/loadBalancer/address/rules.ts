@@ -30,17 +30,17 @@ export const addressRulePages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(addressRulePages)
+const createFinding = createFindingFactory(addressRulePages)
 
 /** Checks the shared address in the playbook, without contacting hosts. */
-export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
+export function listAddressRuleFindings({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
   if (!hasSharedAddress(spec)) return []
   const { address } = spec
   const path = ['loadBalancer', 'address']
   const bytes = parseIpBytes(address.ip)
   if (bytes === undefined || (address.bits ?? 0) > bytes.length * 8)
     return [
-      find(
+      createFinding(
         'RB0631',
         path,
         `'${address.ip}${address.bits === undefined ? '' : `/${address.bits}`}' is no IP address`,
@@ -51,7 +51,7 @@ export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly 
   return [
     ...(owner
       ? [
-          find(
+          createFinding(
             'RB0631',
             path,
             `${address.ip} is the address of '${owner.name}' itself`,
@@ -61,7 +61,7 @@ export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly 
       : []),
     ...(address.members.length === 1
       ? [
-          find(
+          createFinding(
             'RB0632',
             path,
             `'${address.members[0]?.host ?? ''}' is the only balancer: if it fails, no other host takes over ${address.ip}`,
@@ -72,7 +72,7 @@ export function addressRules({ hosts, loadBalancer: spec }: Topology): readonly 
     ...listFrontends(spec).flatMap(({ product, bind }) => {
       if (['*', '::'].includes(bind) || isSameIp(bind, address.ip)) return []
       return [
-        find(
+        createFinding(
           'RB0633',
           ['loadBalancer', product, 'bind'],
           `the balancers listen for '${product}' on ${bind} and not on the shared address ${address.ip}`,

@@ -32,9 +32,9 @@ export function listAddressHolders(estate: Estate, ip: string): readonly string[
   const candidates = Object.keys(estate.hosts)
     .sort()
     .filter(host => canHoldAddress(estate, host, ip))
-  const isCutOff = (host: string): boolean => estate.hosts[host]?.state['cutOff'] === true
+  const isPartitioned = (host: string): boolean => estate.hosts[host]?.state['cutOff'] === true
   // A balancer that reaches its servers wins. On a tie, the current holder keeps the address.
-  const rank = (host: string): number => {
+  const electionScore = (host: string): number => {
     const keepalived = getKeepalived(estate, host)
     return (
       (hasBrokenHealthChecks(estate, host) ? 0 : 2000) +
@@ -42,8 +42,10 @@ export function listAddressHolders(estate: Estate, ip: string): readonly string[
       (keepalived?.priority ?? 0)
     )
   }
-  const [winner] = candidates.filter(host => !isCutOff(host)).sort((a, b) => rank(b) - rank(a))
-  return [...(winner === undefined ? [] : [winner]), ...candidates.filter(isCutOff)]
+  const [winner] = candidates
+    .filter(host => !isPartitioned(host))
+    .sort((a, b) => electionScore(b) - electionScore(a))
+  return [...(winner === undefined ? [] : [winner]), ...candidates.filter(isPartitioned)]
 }
 
 /** Records which hosts hold an address now, so that they keep it in later elections. */
@@ -60,11 +62,15 @@ export function updateAddressHeldSince(estate: Estate): void {
   }
 }
 
-export function setKeepalived(estate: Estate, host: string, loaded: TwinKeepalived | undefined): void {
+export function setSimulatedKeepalived(
+  estate: Estate,
+  host: string,
+  config: TwinKeepalived | undefined,
+): void {
   const state = estate.hosts[host]?.state
   if (!state) return
-  if (loaded === undefined) Reflect.deleteProperty(state, 'keepalived')
-  else state['keepalived'] = { ...getKeepalived(estate, host), ...loaded }
+  if (config === undefined) Reflect.deleteProperty(state, 'keepalived')
+  else state['keepalived'] = { ...getKeepalived(estate, host), ...config }
   updateAddressHeldSince(estate)
 }
 

@@ -8,10 +8,10 @@ import { type ExternalSpec, isMainPool, type Pool, listPools } from '../pools.ts
 export function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
   return listPools(context.topology)
     .filter(isMainPool)
-    .flatMap(pool => pool.servers.map(server => addMemberStep(context, spec, pool, server)))
+    .flatMap(pool => pool.servers.map(server => buildAddMemberStep(context, spec, pool, server)))
 }
 
-function addMemberStep(
+function buildAddMemberStep(
   context: Context,
   spec: ExternalSpec,
   { product }: Pool,

@@ -3,14 +3,19 @@ import type { RegistrySpec } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
 import { buildFileContentCheck } from '../../../steps/kinds/paths.ts'
-import { configFile } from '../config.ts'
+import { buildRegistryConfigFile } from '../config.ts'
 import { askMember } from '../facts.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
-import { balancerOpsFor, otherMemberServesChecks, rolloutOrder } from '../rollout.ts'
+import { balancerOpsFor, buildOtherMemberServingChecks, listMembersInRolloutOrder } from '../rollout.ts'
 import { collectInContainerScript, collectScript } from '../scripts.ts'
-import { dockerRunArgs } from '../unit.ts'
-import { restartFinishedCheck } from '../desiredState.ts'
-import { COVERED_WITHIN_SECONDS, memberStep, withMemberDrained, restartAndAwait } from './member.ts'
+import { buildDockerRunArgs } from '../unit.ts'
+import { buildRestartFinishedCheck } from '../desiredState.ts'
+import {
+  COVERED_WITHIN_SECONDS,
+  buildMemberStep,
+  withMemberDrained,
+  buildRestartAndWaitOps,
+} from './member.ts'
 
 const section = 'Garbage collection'
 /** Timeout for garbage collection, which takes hours in a large object store. */
@@ -25,7 +30,7 @@ export const planGarbageCollection: Play = context => {
   if (!registry || first === undefined) return []
   const steps: Step[] = []
   const needs = (): readonly StepId[] => steps.slice(-1).map(step => step.id)
-  for (const { host } of rolloutOrder(context.topology, registry, context.facts))
+  for (const { host } of listMembersInRolloutOrder(context.topology, registry, context.facts))
     steps.push(refusePushesStep(context, registry, host, steps.length === 0 ? context.after : needs()))
   steps.push(collectGarbageStep(context, registry, first, needs()))
   return [...steps, ...allowPushesSteps(context, registry, needs())]
@@ -40,7 +45,7 @@ export function allowPushesSteps(
   let needs = after
   return spec.hosts.map((host, i) => {
     const step: Step = {
-      ...memberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [], needs }),
+      ...buildMemberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [], needs }),
       title: `Have ${host} take pushes again`,
       section,
       undo: NO_UNDO,
@@ -63,19 +68,26 @@ export function refusePushesStep(
   needs: readonly StepId[],
 ): Step {
   const { topology, facts } = context
-  const order = rolloutOrder(topology, spec, facts)
+  const order = listMembersInRolloutOrder(topology, spec, facts)
   const restart = (isReadOnly: boolean): Change => {
-    const { path, mode, content } = configFile(topology, spec, isReadOnly)
+    const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
     const balancers = balancerOpsFor(topology, spec, facts, order, host)
     const readyCheck = { ...askMember(spec, host), is: { loaded: true, readOnly: isReadOnly, serves: true } }
     return {
-      run: withMemberDrained(balancers, [{ write: path, content, mode }, ...restartAndAwait(readyCheck)]),
-      goal: [buildFileContentCheck({ path, mode }, content, host), readyCheck, restartFinishedCheck(host)],
+      run: withMemberDrained(balancers, [
+        { write: path, content, mode },
+        ...buildRestartAndWaitOps(readyCheck),
+      ]),
+      goal: [
+        buildFileContentCheck({ path, mode }, content, host),
+        readyCheck,
+        buildRestartFinishedCheck(host),
+      ],
       withinSeconds: 30,
     }
   }
   const isOut = order.some(member => member.host === host && member.state === 'out')
-  const otherMemberChecks = isOut ? [] : otherMemberServesChecks(topology, spec, facts, order, host)
+  const otherMemberChecks = isOut ? [] : buildOtherMemberServingChecks(topology, spec, facts, order, host)
   return {
     ...stepDefaults,
     ...restart(true),
@@ -116,7 +128,14 @@ function collectGarbageStep(
             spec.image === undefined
               ? ['sh', '-c', collectScript, name, String(spec.uid)]
               : [
-                  ...['sh', '-c', collectInContainerScript, name, 'docker', ...dockerRunArgs(topology, spec)],
+                  ...[
+                    'sh',
+                    '-c',
+                    collectInContainerScript,
+                    name,
+                    'docker',
+                    ...buildDockerRunArgs(topology, spec),
+                  ],
                   ...['garbage-collect', loadedCopyPath(registryPaths.config)],
                 ],
         },

@@ -5,11 +5,11 @@ import { askEngine } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
 import { pulledImageFact } from '../facts.ts'
-import { nfsMount, findOutdatedExport } from '../mount.ts'
+import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { UNIT } from '../paths.ts'
-import { rolloutOrder } from '../rollout.ts'
+import { listMembersInRolloutOrder } from '../rollout.ts'
 import { pullScript, scriptOp } from '../scripts.ts'
-import { installOp, memberStep } from './member.ts'
+import { buildInstallOp, buildMemberStep } from './member.ts'
 import { pruneMembers } from './remove.ts'
 
 const section = 'Registry'
@@ -23,15 +23,15 @@ export const convergeRegistry: Play = context => {
   const { registry } = topology
   if (!registry) return []
   const prepared = [
-    ...registry.hosts.flatMap(host => mountSteps(context, host)),
+    ...registry.hosts.flatMap(host => buildNfsMountSteps(context, host)),
     ...registry.hosts.map(
-      host => pullImageStep(context, registry, host) ?? installPackageStep(context, registry, host),
+      host => buildPullImageStep(context, registry, host) ?? buildInstallPackageStep(context, registry, host),
     ),
   ]
-  const order = rolloutOrder(topology, registry, facts)
+  const order = listMembersInRolloutOrder(topology, registry, facts)
   let needs: readonly StepId[] = prepared.map(step => step.id)
   const members = order.map(({ host }, i) => {
-    const step = memberStep(context, registry, { host, previous: order[i - 1]?.host, order, needs })
+    const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order, needs })
     needs = [step.id]
     return step
   })
@@ -39,16 +39,16 @@ export const convergeRegistry: Play = context => {
 }
 
 /** Plans a permanent mount of the NFS export. An existing mount that must change is remounted during the member's restart instead. */
-function mountSteps({ topology, facts, after }: Context, host: HostName): readonly Step[] {
-  const wanted = nfsMount(topology, host)
-  if (wanted === undefined || findOutdatedExport(topology, facts, host) !== undefined) return []
+function buildNfsMountSteps({ topology, facts, after }: Context, host: HostName): readonly Step[] {
+  const mount = describeNfsMount(topology, host)
+  if (mount === undefined || findOutdatedNfsExport(topology, facts, host) !== undefined) return []
   return [
     {
       ...stepDefaults,
-      ...wanted.change,
+      ...mount.change,
       id: `registry.mount@${host}`,
       kind: 'registry.mount',
-      title: `Mount ${wanted.source} on ${host}`,
+      title: `Mount ${mount.source} on ${host}`,
       section,
       host,
       needs: after,
@@ -56,7 +56,7 @@ function mountSteps({ topology, facts, after }: Context, host: HostName): readon
   ]
 }
 
-function installPackageStep({ after }: Context, { version }: RegistrySpec, host: HostName): Step {
+function buildInstallPackageStep({ after }: Context, { version }: RegistrySpec, host: HostName): Step {
   return {
     ...stepDefaults,
     id: `registry.install@${host}`,
@@ -65,7 +65,7 @@ function installPackageStep({ after }: Context, { version }: RegistrySpec, host:
     section,
     host,
     needs: after,
-    run: [installOp(version)],
+    run: [buildInstallOp(version)],
     goal: [UNIT, 'curl'].map(name => ({ fact: 'os.package', host, args: { name }, is: {} })),
     withinSeconds: 10,
     takes: { p50Seconds: 15, p90Seconds: 120 },
@@ -73,7 +73,11 @@ function installPackageStep({ after }: Context, { version }: RegistrySpec, host:
 }
 
 /** Builds the step that pulls the image before the member is drained. Returns undefined if the registry is installed as a package. */
-function pullImageStep({ topology, after }: Context, spec: RegistrySpec, host: HostName): Step | undefined {
+function buildPullImageStep(
+  { topology, after }: Context,
+  spec: RegistrySpec,
+  host: HostName,
+): Step | undefined {
   const { image, version, users } = spec
   if (image === undefined) return undefined
   return {

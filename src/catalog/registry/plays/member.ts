@@ -2,18 +2,23 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../dtr/facts.ts'
-import { inServiceChecks } from '../../loadBalancer/drain.ts'
+import { buildInServiceChecks } from '../../loadBalancer/drain.ts'
 import type { BalancerOps } from '../../loadBalancer/rolling.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
 import { accountScript } from '../account.ts'
-import { storageFolder } from '../config.ts'
-import { askMember, passwordLines, schemeOf, seesTestImageCheck, chooseTestAccount } from '../facts.ts'
+import { getStorageFolder } from '../config.ts'
+import { askMember, passwordLines, schemeOf, buildSeesTestImageCheck, chooseTestAccount } from '../facts.ts'
 import { testImage } from '../image.ts'
-import { pullThroughMirror, requireUpstream } from '../mirror.ts'
-import { nfsMount, findOutdatedExport } from '../mount.ts'
+import { buildMirrorTestPullOps, buildUpstreamCheckOps } from '../mirror.ts'
+import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { registryPaths } from '../paths.ts'
-import { balancerOpsFor, otherMemberServesChecks, isIncompatible, type MemberState } from '../rollout.ts'
+import {
+  balancerOpsFor,
+  buildOtherMemberServingChecks,
+  hasIncompatibleSettings,
+  type MemberState,
+} from '../rollout.ts'
 import {
   beginRestartScript,
   canStoreScript,
@@ -27,7 +32,7 @@ import {
   startScript,
   unmountScript,
 } from '../scripts.ts'
-import { memberReadyCheck, memberChecks, memberFiles } from '../desiredState.ts'
+import { buildMemberReadyCheck, buildRegistryHostChecks, memberFiles } from '../desiredState.ts'
 
 /** A member's position in a rolling change. */
 export interface MemberTurn {
@@ -46,19 +51,19 @@ export const COVERED_WITHIN_SECONDS = 30
  * Builds the step that updates and restarts a member. The member gets clients again only after a test push and a pull of the previous member's
  * image.
  */
-export function memberStep(context: Context, spec: RegistrySpec, turn: MemberTurn): Step {
+export function buildMemberStep(context: Context, spec: RegistrySpec, turn: MemberTurn): Step {
   const { topology, facts } = context
   const { host, previous, order, needs } = turn
   const current = order.find(member => member.host === host)
   const balancers = balancerOpsFor(topology, spec, facts, order, host)
   const isMirror = spec.mirrorOf !== undefined
   const seesPrevious =
-    previous === undefined || isMirror ? [] : [seesTestImageCheck(topology, spec, host, previous)]
-  const remount = findOutdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
+    previous === undefined || isMirror ? [] : [buildSeesTestImageCheck(topology, spec, host, previous)]
+  const remount = findOutdatedNfsExport(topology, facts, host) && describeNfsMount(topology, host)?.change
   const otherMemberChecks =
-    current?.state === 'serving' ? otherMemberServesChecks(topology, spec, facts, order, host) : []
+    current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
   const interruptsClients =
-    current?.state === 'serving' && (otherMemberChecks.length === 0 || isIncompatible(spec, current))
+    current?.state === 'serving' && (otherMemberChecks.length === 0 || hasIncompatibleSettings(spec, current))
   return {
     ...stepDefaults,
     id: `registry.member@${host}`,
@@ -69,30 +74,30 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: MemberTur
     needs,
     requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
     run: [
-      ...requireUpstream(spec),
+      ...buildUpstreamCheckOps(spec),
       ...(spec.image === undefined ? [scriptOp(accountScript, 'account', [String(spec.uid)])] : []),
-      ...(remount ? [] : prepareFolder(topology, spec)),
+      ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
       ...withMemberDrained(balancers, [
         ...(remount
           ? [
               scriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
               ...remount.run,
-              ...prepareFolder(topology, spec),
+              ...buildPrepareStorageOps(topology, spec),
             ]
           : []),
-        ...installFiles(context, spec, host),
-        ...restartAndAwait(memberReadyCheck(spec, host)),
-        ...(isMirror ? pullThroughMirror(spec) : [pushTestImage(topology, spec, host)]),
+        ...buildInstallFilesOps(context, spec, host),
+        ...buildRestartAndWaitOps(buildMemberReadyCheck(spec, host)),
+        ...(isMirror ? buildMirrorTestPullOps(spec) : [buildPushTestImageOp(topology, spec, host)]),
         // An NFS client may cache a directory listing for up to a minute.
         ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
       ]),
     ],
     goal: [
       ...(remount ? remount.goal : []),
-      ...memberChecks(topology, spec, host),
+      ...buildRegistryHostChecks(topology, spec, host),
       ...seesPrevious,
       ...(current?.state === 'done'
-        ? inServiceChecks(topology, facts, host, ['registry'])
+        ? buildInServiceChecks(topology, facts, host, ['registry'])
         : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
@@ -116,29 +121,33 @@ export function withMemberDrained({ takeOut, putBack }: BalancerOps, work: reado
   ]
 }
 
-export function restartAndAwait(readyCheck: Check): readonly Op[] {
+export function buildRestartAndWaitOps(readyCheck: Check): readonly Op[] {
   return [
     scriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
     { await: [readyCheck], withinSeconds: 60 },
   ]
 }
 
-export function installOp(version: string): Op {
+export function buildInstallOp(version: string): Op {
   return scriptOp(installScript, 'install', [version], { timeoutSeconds: 1200 })
 }
 
-function prepareFolder({ storage }: Topology, { uid }: RegistrySpec): readonly Op[] {
-  const folder = storageFolder(storage)
+function buildPrepareStorageOps({ storage }: Topology, { uid }: RegistrySpec): readonly Op[] {
+  const folder = getStorageFolder(storage)
   if (folder === undefined) return []
   const args = [folder, String(uid)]
   return [scriptOp(folderScript, 'folder', args), scriptOp(canStoreScript, 'can-store', args)]
 }
 
-function installFiles({ topology, facts }: Context, spec: RegistrySpec, host: HostName): readonly Op[] {
+function buildInstallFilesOps(
+  { topology, facts }: Context,
+  spec: RegistrySpec,
+  host: HostName,
+): readonly Op[] {
   const { users, version, image } = spec
   const isOtherVersion = lookUpAnswer(askMember(spec, host), facts)?.asWanted === false
   return [
-    ...(isOtherVersion && image === undefined ? [installOp(version)] : []),
+    ...(isOtherVersion && image === undefined ? [buildInstallOp(version)] : []),
     ...memberFiles(topology, spec, host).map(({ path, mode, content }) => ({ write: path, content, mode })),
     ...(users === undefined
       ? []
@@ -150,13 +159,13 @@ function installFiles({ topology, facts }: Context, spec: RegistrySpec, host: Ho
   ]
 }
 
-function pushTestImage(topology: Topology, spec: RegistrySpec, host: HostName): Op {
+function buildPushTestImageOp(topology: Topology, spec: RegistrySpec, host: HostName): Op {
   const { tag, config, configDigest, manifest } = testImage(topology.name, host)
   const { tokenServer } = spec
-  const tester = chooseTestAccount(spec)
+  const testAccount = chooseTestAccount(spec)
   const args = [String(spec.port), schemeOf(spec), tag, config, configDigest, manifest]
   const options = {
-    stdin: tester ? curlLoginConfig(tester.username, tester.password) : '',
+    stdin: testAccount ? curlLoginConfig(testAccount.username, testAccount.password) : '',
     timeoutSeconds: 120,
   }
   return tokenServer

@@ -3,27 +3,27 @@ import type { HostName, Step } from '../../../plan/step.ts'
 import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
-import { storageFolder } from '../config.ts'
-import { askBelongs, hostsToPrune, markedFormerMembers } from '../formerMembers.ts'
+import { getStorageFolder } from '../config.ts'
+import { askBelongs, listHostsToPrune, findFormerMembersByMarker } from '../formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { removeScript, scriptOp } from '../scripts.ts'
 
 /** Plans stopping and disabling all members in parallel. Packages, mounts and images are kept. */
 export const removeMembers: Play = context =>
-  (context.topology.registry?.hosts ?? []).map(host => removeStep(context, host))
+  (context.topology.registry?.hosts ?? []).map(host => buildRemoveStep(context, host))
 
 /** With `--prune`, stops the registry on former members and deletes their markers in the shared folder. */
 export const pruneMembers: Play = context => {
   const { topology, facts } = context
-  const folder = storageFolder(topology.storage)
-  const marked = markedFormerMembers(topology, facts)
+  const folder = getStorageFolder(topology.storage)
+  const marked = findFormerMembersByMarker(topology, facts)
   const member = topology.registry?.hosts[0]
-  return hostsToPrune(topology).flatMap(host => {
+  return listHostsToPrune(topology).flatMap(host => {
     const belongs = lookUpAnswer(askBelongs(topology, host), facts)
     const isMarked = folder !== undefined && member !== undefined && marked.includes(host)
     // Keep the marker of a host that did not answer, since its registry may still be running.
     if (belongs === undefined || (belongs !== true && !isMarked)) return []
-    const step = removeStep(context, host)
+    const step = buildRemoveStep(context, host)
     const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
     const stop = belongs
       ? { run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
@@ -39,7 +39,7 @@ export const pruneMembers: Play = context => {
   })
 }
 
-function removeStep({ topology, after }: Context, host: HostName): Step {
+function buildRemoveStep({ topology, after }: Context, host: HostName): Step {
   return {
     ...stepDefaults,
     id: `registry.remove@${host}`,

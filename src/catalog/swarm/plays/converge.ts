@@ -9,21 +9,21 @@ import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
 import {
   pickPrimaryManager,
-  swarmManagerChecks,
-  swarmWorkerChecks,
-  nodeByNameCheck,
+  buildSwarmManagerChecks,
+  buildSwarmWorkerChecks,
+  buildNodeByNameCheck,
 } from '../../ucp/cluster.ts'
 import { askSwarmSettings, SWARM_DEFAULTS } from '../facts.ts'
 import { markIfAlreadyMember } from '../returning.ts'
-import { removeDeadNodes } from './depart.ts'
+import { buildRemoveDeadNodeSteps } from './depart.ts'
 import {
-  cancelStuckJoinFirst,
-  joinSwarmStep,
+  prependCancelOfStuckJoin,
+  buildJoinSwarmStep,
   SWARM_LISTEN_ADDRESS,
   withoutUnavailableNodes,
   buildNodeRequestFields,
 } from './join.ts'
-import { demoteToWorkerStep, mapNodesByHostname, promoteWorkerStep } from './roles.ts'
+import { buildDemoteToWorkerStep, mapNodesByHostname, buildPromoteWorkerStep } from './roles.ts'
 
 const MANAGERS = 'Swarm managers'
 const WORKERS = 'Swarm workers'
@@ -34,8 +34,8 @@ export const convergeSwarm: Play = ({ topology, facts, after }) => {
   const spec = topology.swarm && withoutUnavailableNodes(topology.swarm, facts)
   if (!spec) return []
   const first = pickPrimaryManager(spec, facts)
-  const removalSteps = removeDeadNodes({ topology, facts }, after)
-  const init = initSwarmStep(
+  const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
+  const init = buildInitSwarmStep(
     topology,
     spec,
     first,
@@ -48,63 +48,72 @@ export const convergeSwarm: Play = ({ topology, facts, after }) => {
     const member = members.get(host)
     entries.push(
       member?.role === 'worker'
-        ? promoteWorkerStep(member, first, last())
-        : joinManagerStep(topology, host, first, last()),
+        ? buildPromoteWorkerStep(member, first, last())
+        : buildJoinManagerStep(topology, host, first, last()),
     )
   }
   const managed = last()
   const former = spec.workers
     .flatMap(host => members.get(host) ?? [])
     .filter(({ role }) => role === 'manager')
-  for (const member of former) entries.push(demoteToWorkerStep(member, first, spec.managers, last()))
-  const settings = spec.autolock === undefined ? [] : [setAutolockStep(spec.autolock, first, last())]
+  for (const member of former) entries.push(buildDemoteToWorkerStep(member, first, spec.managers, last()))
+  const settings = spec.autolock === undefined ? [] : [buildSetAutolockStep(spec.autolock, first, last())]
   const isFormer = (host: HostName): boolean => members.get(host)?.role === 'manager'
   for (const host of spec.workers.filter(host => !isFormer(host)))
-    entries.push(joinWorkerStep(topology, host, first, managed))
-  return [...removalSteps, ...entries, ...configureNodeSteps(spec, first, entries, members), ...settings].map(
-    step =>
-      markIfAlreadyMember(
-        hasStuckJoin(facts, step.host) ? cancelStuckJoinFirst(step) : step,
-        topology,
-        spec,
-        first,
-        facts,
-      ),
+    entries.push(buildJoinWorkerStep(topology, host, first, managed))
+  return [
+    ...removalSteps,
+    ...entries,
+    ...buildConfigureNodeSteps(spec, first, entries, members),
+    ...settings,
+  ].map(step =>
+    markIfAlreadyMember(
+      hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step,
+      topology,
+      spec,
+      first,
+      facts,
+    ),
   )
 }
 
-function joinManagerStep(
+function buildJoinManagerStep(
   topology: Topology,
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinSwarmStep(topology, [host, 'manager'], primary, needs, {
+  return buildJoinSwarmStep(topology, [host, 'manager'], primaryManager, needs, {
     title: `Join ${host} as a manager`,
     section: MANAGERS,
-    goal: swarmManagerChecks(host, primary),
+    goal: buildSwarmManagerChecks(host, primaryManager),
     withinSeconds: 300,
     takes: { p50Seconds: 10, p90Seconds: 60 },
   })
 }
 
-function joinWorkerStep(
+function buildJoinWorkerStep(
   topology: Topology,
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinSwarmStep(topology, [host, 'worker'], primary, needs, {
+  return buildJoinSwarmStep(topology, [host, 'worker'], primaryManager, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
-    goal: swarmWorkerChecks(host, primary),
+    goal: buildSwarmWorkerChecks(host, primaryManager),
     withinSeconds: 300,
     takes: { p50Seconds: 5, p90Seconds: 60 },
   })
 }
 
 /** Uses the engine API because `docker swarm init` would print a join token. */
-function initSwarmStep(topology: Topology, spec: SwarmSpec, host: HostName, needs: readonly StepId[]): Step {
+function buildInitSwarmStep(
+  topology: Topology,
+  spec: SwarmSpec,
+  host: HostName,
+  needs: readonly StepId[],
+): Step {
   const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: length } = spec
   const body = {
     ListenAddr: SWARM_LISTEN_ADDRESS,
@@ -126,14 +135,14 @@ function initSwarmStep(topology: Topology, spec: SwarmSpec, host: HostName, need
       engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { state: 'inactive' } },
     ],
-    goal: swarmManagerChecks(host, host),
+    goal: buildSwarmManagerChecks(host, host),
     run: [postToEngineApi('/swarm/init', JSON.stringify(body), { timeoutSeconds: 60 })],
     withinSeconds: 180,
     takes: { p50Seconds: 3, p90Seconds: 30 },
   }
 }
 
-function setAutolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]): Step {
+function buildSetAutolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]): Step {
   return {
     ...stepDefaults,
     id: `swarm.autolock@${host}`,
@@ -144,7 +153,7 @@ function setAutolockStep(enabled: boolean, host: HostName, needs: readonly StepI
     section: 'Swarm settings',
     host,
     needs,
-    requires: swarmManagerChecks(host, host),
+    requires: buildSwarmManagerChecks(host, host),
     goal: [{ ...askSwarmSettings(host), is: { autolock: enabled } }],
     run: [
       {
@@ -158,37 +167,37 @@ function setAutolockStep(enabled: boolean, host: HostName, needs: readonly StepI
 }
 
 /** Returns steps that set node labels and availability, each after the node's join or role change in `entries`. */
-function configureNodeSteps(
+function buildConfigureNodeSteps(
   spec: SwarmSpec,
-  primary: HostName,
-  entries: readonly Step[],
-  members: ReturnType<typeof mapNodesByHostname>,
+  primaryManager: HostName,
+  joinSteps: readonly Step[],
+  currentNodes: ReturnType<typeof mapNodesByHostname>,
 ): readonly Step[] {
   const { nodes = {} } = spec
-  return entries.flatMap(({ id, goal }) => {
+  return joinSteps.flatMap(({ id, goal }) => {
     // A demotion step runs on another manager, so take the affected host from the step's goal.
     const host = goal.find(({ fact }) => fact === 'docker.swarm')?.host
-    const wanted = host === undefined ? undefined : nodes[host]
-    if (host === undefined || !wanted) return []
-    const step = configureNodeStep(wanted, host, primary, [id])
+    const nodeSettings = host === undefined ? undefined : nodes[host]
+    if (host === undefined || !nodeSettings) return []
+    const step = buildConfigureNodeStep(nodeSettings, host, primaryManager, [id])
     // A new node gets its availability when it joins, so the join step may already satisfy these checks.
     const checks = step.goal.filter(({ fact }) => fact === 'docker.node')
-    return [members.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
+    return [currentNodes.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
   })
 }
 
-function configureNodeStep(
+function buildConfigureNodeStep(
   { labels = {}, availability }: NodeSpec,
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
   const names = Object.keys(labels).sort()
   const goal: readonly Check[] = [
     ...(names.length > 0
-      ? [{ fact: 'docker.nodelabels', host: primary, args: { name: host }, is: { labels } }]
+      ? [{ fact: 'docker.nodelabels', host: primaryManager, args: { name: host }, is: { labels } }]
       : []),
-    ...(availability === undefined ? [] : [nodeByNameCheck(primary, host, { availability })]),
+    ...(availability === undefined ? [] : [buildNodeByNameCheck(primaryManager, host, { availability })]),
   ]
   const flags = [
     ...names.flatMap(name => ['--label-add', `${name}=${labels[name] ?? ''}`]),
@@ -196,7 +205,7 @@ function configureNodeStep(
   ]
   const update = (updateFlags: readonly string[]): Op => ({
     exec: { argv: ['docker', 'node', 'update', ...updateFlags, nodeIdRef(host)] },
-    ...(host === primary ? {} : { on: primary }),
+    ...(host === primaryManager ? {} : { on: primaryManager }),
     timeoutSeconds: 60,
   })
   const changes = [
@@ -211,7 +220,9 @@ function configureNodeStep(
     section: NODES,
     host,
     needs,
-    requires: [{ fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }],
+    requires: [
+      { fact: 'docker.swarm', host: primaryManager, is: { state: 'active', manager: true, quorum: true } },
+    ],
     goal,
     run: [update(flags)],
     withinSeconds: 30,
@@ -221,7 +232,7 @@ function configureNodeStep(
       ? {}
       : {
           undo: {
-            goal: [nodeByNameCheck(primary, host, { availability: 'active' })],
+            goal: [buildNodeByNameCheck(primaryManager, host, { availability: 'active' })],
             run: [update(['--availability', 'active'])],
             withinSeconds: 30,
           },

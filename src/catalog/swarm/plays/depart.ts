@@ -20,7 +20,7 @@ interface RemovalContext {
 }
 
 /** Demotes and removes dead nodes. Runs before any join, because dead managers still count towards quorum. */
-export function removeDeadNodes(
+export function buildRemoveDeadNodeSteps(
   { topology, facts }: { readonly topology: Topology; readonly facts: Facts },
   after: readonly StepId[],
 ): readonly Step[] {
@@ -30,8 +30,8 @@ export function removeDeadNodes(
     findNodesToRemove(topology, facts)
       .filter(({ alive }) => !alive)
       .map(node => needs => [
-        ...(node.manager ? [demoteNodeStep(context, node, needs, LOST)] : []),
-        forceRemoveNodeStep(context, node, needs, LOST),
+        ...(node.manager ? [buildDemoteNodeStep(context, node, needs, LOST)] : []),
+        buildForceRemoveNodeStep(context, node, needs, LOST),
       ]),
     after,
   )
@@ -45,11 +45,11 @@ export const removeLiveNodes: Play = ({ topology, facts, after }) => {
     findNodesToRemove(topology, facts)
       .filter(({ alive }) => alive)
       .map(node => needs => [
-        ...(node.manager ? [demoteNodeStep(context, node, needs, SECTION)] : []),
-        drainNodeStep(context, node, needs),
+        ...(node.manager ? [buildDemoteNodeStep(context, node, needs, SECTION)] : []),
+        buildDrainNodeStep(context, node, needs),
         ...(node.host === undefined
-          ? [forceRemoveNodeStep(context, node, needs, SECTION)]
-          : leaveSwarmSteps(context, node, node.host, needs)),
+          ? [buildForceRemoveNodeStep(context, node, needs, SECTION)]
+          : buildLeaveSwarmSteps(context, node, node.host, needs)),
       ]),
     after,
   )
@@ -79,19 +79,19 @@ function chainSteps(
   return steps
 }
 
-export function nodeByIdCheck(primary: HostName, id: string, is: Check['is']): Check {
-  return { fact: 'docker.node', host: primary, args: { id }, is }
+export function buildNodeByIdCheck(primaryManager: HostName, id: string, is: Check['is']): Check {
+  return { fact: 'docker.node', host: primaryManager, args: { id }, is }
 }
 
-function nodeDutyCheck(primary: HostName, id: string, is: Check['is']): Check {
-  return { fact: 'docker.duty', host: primary, args: { id }, is }
+function buildNodeDutyCheck(primaryManager: HostName, id: string, is: Check['is']): Check {
+  return { fact: 'docker.duty', host: primaryManager, args: { id }, is }
 }
 
-export function managerHasQuorumCheck(primary: HostName): Check {
-  return { fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }
+export function buildManagerHasQuorumCheck(primaryManager: HostName): Check {
+  return { fact: 'docker.swarm', host: primaryManager, is: { state: 'active', manager: true, quorum: true } }
 }
 
-export function demoteNodeStep(
+export function buildDemoteNodeStep(
   { product, through, others }: RemovalContext,
   { alive, host, id, name }: NodeToRemove,
   needs: readonly StepId[],
@@ -117,7 +117,7 @@ export function demoteNodeStep(
     host: through,
     needs,
     requires: [
-      managerHasQuorumCheck(through),
+      buildManagerHasQuorumCheck(through),
       // Demote a live manager only while all remaining managers are reachable.
       ...(alive
         ? others.map(other => ({
@@ -128,8 +128,8 @@ export function demoteNodeStep(
           }))
         : []),
     ],
-    during: [nodeDutyCheck(through, id, { manager: false })],
-    goal: [nodeDutyCheck(through, id, { manager: false }), ...reconciled],
+    during: [buildNodeDutyCheck(through, id, { manager: false })],
+    goal: [buildNodeDutyCheck(through, id, { manager: false }), ...reconciled],
     run: [{ exec: { argv: ['docker', 'node', 'demote', id] }, timeoutSeconds: 60 }],
     withinSeconds: 600,
     risk: alive ? 'interrupts' : 'none',
@@ -137,7 +137,7 @@ export function demoteNodeStep(
     ...(alive
       ? {
           undo: {
-            goal: [nodeByIdCheck(through, id, { role: 'manager', reachability: 'reachable' })],
+            goal: [buildNodeByIdCheck(through, id, { role: 'manager', reachability: 'reachable' })],
             run: [{ exec: { argv: ['docker', 'node', 'promote', id] }, timeoutSeconds: 60 }],
             withinSeconds: 600,
           },
@@ -146,7 +146,7 @@ export function demoteNodeStep(
   }
 }
 
-function drainNodeStep(
+function buildDrainNodeStep(
   { product, through }: RemovalContext,
   { id, name }: NodeToRemove,
   needs: readonly StepId[],
@@ -160,8 +160,8 @@ function drainNodeStep(
     section: SECTION,
     host: through,
     needs,
-    requires: [managerHasQuorumCheck(through), nodeDutyCheck(through, id, { manager: false })],
-    goal: [nodeDutyCheck(through, id, { drained: true }), tasks],
+    requires: [buildManagerHasQuorumCheck(through), buildNodeDutyCheck(through, id, { manager: false })],
+    goal: [buildNodeDutyCheck(through, id, { drained: true }), tasks],
     run: [
       { exec: { argv: ['docker', 'node', 'update', '--availability', 'drain', id] }, timeoutSeconds: 60 },
     ],
@@ -169,7 +169,7 @@ function drainNodeStep(
     risk: 'interrupts',
     takes: { p50Seconds: 30, p90Seconds: 300 },
     undo: {
-      goal: [nodeByIdCheck(through, id, { availability: 'active' })],
+      goal: [buildNodeByIdCheck(through, id, { availability: 'active' })],
       run: [
         { exec: { argv: ['docker', 'node', 'update', '--availability', 'active', id] }, timeoutSeconds: 60 },
       ],
@@ -179,7 +179,7 @@ function drainNodeStep(
 }
 
 /** Leaving, deleting the node and cleaning up are separate steps, so that each can be resumed. */
-function leaveSwarmSteps(
+function buildLeaveSwarmSteps(
   { product, through }: RemovalContext,
   { id, name }: NodeToRemove,
   host: HostName,
@@ -194,8 +194,8 @@ function leaveSwarmSteps(
       kind: `${product}.leave`,
       title: `Make ${name} leave the swarm`,
       requires: [
-        managerHasQuorumCheck(through),
-        nodeDutyCheck(through, id, { manager: false, drained: true }),
+        buildManagerHasQuorumCheck(through),
+        buildNodeDutyCheck(through, id, { manager: false, drained: true }),
         { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
       ],
       goal: [leftSwarmCheck],
@@ -208,10 +208,10 @@ function leaveSwarmSteps(
       id: `${product}.strike@${host}`,
       kind: `${product}.strikeLeft`,
       title: `Remove ${name} from the swarm's list of nodes once the managers see that it left`,
-      requires: [managerHasQuorumCheck(through), leftSwarmCheck],
-      goal: [nodeByIdCheck(through, id, null)],
+      requires: [buildManagerHasQuorumCheck(through), leftSwarmCheck],
+      goal: [buildNodeByIdCheck(through, id, null)],
       run: [
-        { await: [nodeByIdCheck(through, id, { state: 'down' })], withinSeconds: 180 },
+        { await: [buildNodeByIdCheck(through, id, { state: 'down' })], withinSeconds: 180 },
         { exec: { argv: ['docker', 'node', 'rm', id] }, on: through, timeoutSeconds: 60 },
       ],
       withinSeconds: 60,
@@ -236,7 +236,7 @@ function leaveSwarmSteps(
 }
 
 /** Force-removes a node without contacting its host. The host must be wiped before it can join again. */
-function forceRemoveNodeStep(
+function buildForceRemoveNodeStep(
   { product, through }: RemovalContext,
   { alive, id, manager, name, why }: NodeToRemove,
   needs: readonly StepId[],
@@ -253,10 +253,10 @@ function forceRemoveNodeStep(
     host: through,
     needs,
     requires: [
-      managerHasQuorumCheck(through),
-      ...(manager || alive ? [nodeDutyCheck(through, id, { manager: false })] : []),
+      buildManagerHasQuorumCheck(through),
+      ...(manager || alive ? [buildNodeDutyCheck(through, id, { manager: false })] : []),
     ],
-    goal: [nodeByIdCheck(through, id, null)],
+    goal: [buildNodeByIdCheck(through, id, null)],
     run: [{ exec: { argv: ['docker', 'node', 'rm', '--force', id] }, timeoutSeconds: 60 }],
     withinSeconds: 60,
     risk: 'irreversible',

@@ -3,16 +3,16 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import {
-  removeDeadNodesOp,
-  leaveStaleSwarmCommand,
-  nodesRemovedCheck,
-  forceNewClusterCommand,
+  buildRemoveDeadNodesOp,
+  buildLeaveStaleSwarmCommand,
+  buildNodesRemovedCheck,
+  buildForceNewClusterCommand,
 } from '../../docker/forceNewCluster.ts'
 import { stepDefaults, enableAndStartOps } from '../../os/steps.ts'
-import { ucpHealthyCheck, nodeByNameCheck } from '../../ucp/cluster.ts'
-import { clearManagerCommand } from '../../ucp/repair.ts'
+import { buildUcpHealthyCheck, buildNodeByNameCheck } from '../../ucp/cluster.ts'
+import { buildClearManagerCommand } from '../../ucp/repair.ts'
 import { getClusterSectionName } from '../clusterSpec.ts'
-import { joinSwarmOp } from './join.ts'
+import { buildJoinSwarmOp } from './join.ts'
 
 export const SURVIVOR_SECTION = 'One manager alone'
 const REJOIN_SECTION = 'Managers that come back'
@@ -23,23 +23,26 @@ export interface SurvivingManager {
   readonly host: HostName
 }
 
-export const seesLeaderCheck = (host: HostName): Check => ({
+export const buildSeesLeaderCheck = (host: HostName): Check => ({
   fact: 'docker.swarm',
   host,
   is: { state: 'active', manager: true, quorum: true },
 })
 
 /** Makes a host leave its stale swarm and removes UCP's leftovers. Does nothing if that swarm has a leader. */
-export function leaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
+export function buildLeaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
   return {
-    exec: ucp ? clearManagerCommand() : leaveStaleSwarmCommand(),
+    exec: ucp ? buildClearManagerCommand() : buildLeaveStaleSwarmCommand(),
     timeoutSeconds: 600,
     failsOn: FATAL_LINE,
   }
 }
 
 /** Rebuilds the swarm from one manager. Other running managers lack a quorum and are wiped later. */
-export function forceNewClusterStep({ topology, host }: SurvivingManager, needs: readonly StepId[]): Step {
+export function buildForceNewClusterStep(
+  { topology, host }: SurvivingManager,
+  needs: readonly StepId[],
+): Step {
   return {
     ...stepDefaults,
     id: `docker.refound@${host}`,
@@ -59,15 +62,15 @@ export function forceNewClusterStep({ topology, host }: SurvivingManager, needs:
         is: {},
       })),
     ],
-    run: [{ exec: forceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
-    goal: [seesLeaderCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
+    run: [{ exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
+    goal: [buildSeesLeaderCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
     withinSeconds: 120,
     risk: 'irreversible',
     takes: { p50Seconds: 30, p90Seconds: 180 },
   }
 }
 
-export function removeLostManagersStep(
+export function buildRemoveLostManagersStep(
   { topology, host }: SurvivingManager,
   lostManagers: readonly HostName[],
   needs: readonly StepId[],
@@ -81,9 +84,9 @@ export function removeLostManagersStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [seesLeaderCheck(host)],
-    run: lostManagers.map(name => removeDeadNodesOp(host, name)),
-    goal: [nodesRemovedCheck(host, lostManagers)],
+    requires: [buildSeesLeaderCheck(host)],
+    run: lostManagers.map(name => buildRemoveDeadNodesOp(host, name)),
+    goal: [buildNodesRemovedCheck(host, lostManagers)],
     withinSeconds: 60,
     risk: 'irreversible',
     takes: { p50Seconds: 5, p90Seconds: 30 },
@@ -94,7 +97,7 @@ export function removeLostManagersStep(
  * Wipes the old swarm from a former manager and joins it again. This is a single step so that only one former manager
  * runs at a time: two of them could revive the old swarm.
  */
-export function rejoinManagerStep(
+export function buildRejoinManagerStep(
   { topology, host: primary }: SurvivingManager,
   host: HostName,
   needs: readonly StepId[],
@@ -102,7 +105,8 @@ export function rejoinManagerStep(
   const { ucp } = topology
   const section = getClusterSectionName(topology)
   const startOps = enableAndStartOps('docker', 300)
-  const healthChecks = (manager: HostName): readonly Check[] => (ucp ? [ucpHealthyCheck(ucp, manager)] : [])
+  const healthChecks = (manager: HostName): readonly Check[] =>
+    ucp ? [buildUcpHealthyCheck(ucp, manager)] : []
   return {
     ...stepDefaults,
     id: `${section}.rejoin@${host}`,
@@ -111,18 +115,18 @@ export function rejoinManagerStep(
     section: REJOIN_SECTION,
     host,
     needs,
-    requires: [seesLeaderCheck(primary), ...healthChecks(primary)],
+    requires: [buildSeesLeaderCheck(primary), ...healthChecks(primary)],
     run: [
       ...startOps,
       { await: [engineRunningCheck(topology.docker, host)], withinSeconds: 120 },
-      leaveStaleSwarmOp(topology),
-      removeDeadNodesOp(primary, host),
-      joinSwarmOp(topology, host, primary, 'manager'),
+      buildLeaveStaleSwarmOp(topology),
+      buildRemoveDeadNodesOp(primary, host),
+      buildJoinSwarmOp(topology, host, primary, 'manager'),
     ],
     // These checks can all be evaluated while the host's engine is still stopped.
     goal: [
       engineRunningCheck(topology.docker, host),
-      nodeByNameCheck(primary, host, {
+      buildNodeByNameCheck(primary, host, {
         role: 'manager',
         state: 'ready',
         reachability: 'reachable',
@@ -140,13 +144,13 @@ export function rejoinManagerStep(
 }
 
 /** Waits for the workers, which keep their membership and reconnect to the surviving manager. */
-export function waitForWorkersStep(
+export function buildWaitForWorkersStep(
   { topology, host }: SurvivingManager,
   workers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const section = getClusterSectionName(topology)
-  const goal = workers.map(name => nodeByNameCheck(host, name, { role: 'worker', state: 'ready' }))
+  const goal = workers.map(name => buildNodeByNameCheck(host, name, { role: 'worker', state: 'ready' }))
   return {
     ...stepDefaults,
     id: `${section}.nodesBack@${host}`,

@@ -4,11 +4,11 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { getSwarmOutage, findManagersWithQuorum } from '../../docker/preflight.ts'
-import { removeDeadNodesOp } from '../../docker/forceNewCluster.ts'
+import { buildRemoveDeadNodesOp } from '../../docker/forceNewCluster.ts'
 import { nodeIdRef, joinTokenRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { isIpAddress } from '../../ucp/address.ts'
-import { nodeByNameCheck } from '../../ucp/cluster.ts'
+import { buildNodeByNameCheck } from '../../ucp/cluster.ts'
 import { getDataPathInterface } from '../../ucp/networkRules.ts'
 import { type ClusterSpec, getClusterSectionName } from '../clusterSpec.ts'
 
@@ -55,33 +55,42 @@ export function buildNodeRequestFields(
 }
 
 /** Joins through the engine API, which keeps the join token out of process arguments. */
-export function joinSwarmOp(topology: Topology, host: HostName, primary: HostName, role: Role): Op {
-  const manager = { fact: { fact: 'docker.swarm', host: primary }, pick: 'nodeAddr' } as const
-  const isIpv6 = topology.hosts[primary]?.address.includes(':') === true
+export function buildJoinSwarmOp(
+  topology: Topology,
+  host: HostName,
+  primaryManager: HostName,
+  role: Role,
+): Op {
+  const managerAddress = { fact: { fact: 'docker.swarm', host: primaryManager }, pick: 'nodeAddr' } as const
+  const isIpv6 = topology.hosts[primaryManager]?.address.includes(':') === true
   const body = buildJsonBody({
     ListenAddr: SWARM_LISTEN_ADDRESS,
     ...buildNodeRequestFields(topology, host),
-    RemoteAddrs: [{ join: isIpv6 ? ['[', manager, ']:2377'] : [manager, ':2377'] }],
-    JoinToken: joinTokenRef(primary, role),
+    RemoteAddrs: [{ join: isIpv6 ? ['[', managerAddress, ']:2377'] : [managerAddress, ':2377'] }],
+    JoinToken: joinTokenRef(primaryManager, role),
   })
   // The join timeout message is not a failure: the engine keeps joining in the background.
   const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
   return postToEngineApi('/swarm/join', body, { timeoutSeconds: 60, failsOn })
 }
 
-function joinPreconditions(topology: Topology, host: HostName, primary: HostName): readonly Check[] {
+function listJoinPreconditions(
+  topology: Topology,
+  host: HostName,
+  primaryManager: HostName,
+): readonly Check[] {
   return [
     engineRunningCheck(topology.docker, host),
     { fact: 'docker.swarm', host, is: { state: 'inactive' } },
-    { fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } },
+    { fact: 'docker.swarm', host: primaryManager, is: { state: 'active', manager: true, quorum: true } },
   ]
 }
 
 /** Builds a step that joins a host to the swarm. The caller supplies title, goal and timing. */
-export function joinSwarmStep(
+export function buildJoinSwarmStep(
   topology: Topology,
   [host, role]: readonly [HostName, Role],
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
   details: Pick<Step, 'title' | 'section' | 'goal' | 'withinSeconds' | 'takes'>,
 ): Step {
@@ -91,34 +100,34 @@ export function joinSwarmStep(
     ...stepDefaults,
     kind: isManager ? `${section}.joinManager` : `${section}.joinWorker`,
     ...details,
-    undo: buildJoinUndo(host, primary, isManager ? demoteNodeOps(host, primary) : []),
+    undo: buildJoinUndo(host, primaryManager, isManager ? buildDemoteNodeOps(host, primaryManager) : []),
     id: `${section}.join@${host}`,
     host,
     needs,
-    requires: joinPreconditions(topology, host, primary),
-    run: [joinSwarmOp(topology, host, primary, role)],
+    requires: listJoinPreconditions(topology, host, primaryManager),
+    run: [buildJoinSwarmOp(topology, host, primaryManager, role)],
   }
 }
 
-function demoteNodeOps(host: HostName, primary: HostName): readonly Op[] {
+function buildDemoteNodeOps(host: HostName, primaryManager: HostName): readonly Op[] {
   return [
-    { exec: { argv: ['docker', 'node', 'demote', nodeIdRef(host)] }, on: primary, timeoutSeconds: 60 },
-    { await: [nodeByNameCheck(primary, host, { role: 'worker' })], withinSeconds: 120 },
+    { exec: { argv: ['docker', 'node', 'demote', nodeIdRef(host)] }, on: primaryManager, timeoutSeconds: 60 },
+    { await: [buildNodeByNameCheck(primaryManager, host, { role: 'worker' })], withinSeconds: 120 },
   ]
 }
 
 /** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
-function buildJoinUndo(host: HostName, primary: HostName, before: readonly Op[]): Change {
+function buildJoinUndo(host: HostName, primaryManager: HostName, firstOps: readonly Op[]): Change {
   return {
     goal: [
       { fact: 'docker.swarm', host, is: { state: 'inactive' } },
-      { fact: 'docker.node', host: primary, args: { name: host }, is: null },
+      { fact: 'docker.node', host: primaryManager, args: { name: host }, is: null },
     ],
     run: [
-      ...before,
+      ...firstOps,
       { exec: { argv: ['docker', 'swarm', 'leave'] }, timeoutSeconds: 120 },
-      { await: [nodeByNameCheck(primary, host, { state: 'down' })], withinSeconds: 120 },
-      removeDeadNodesOp(primary, host),
+      { await: [buildNodeByNameCheck(primaryManager, host, { state: 'down' })], withinSeconds: 120 },
+      buildRemoveDeadNodesOp(primaryManager, host),
     ],
     withinSeconds: 30,
   }
@@ -134,9 +143,9 @@ case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
 esac`
 
 /** Makes a join step cancel the host's timed-out join first, since the engine refuses a second join. */
-export function cancelStuckJoinFirst(step: Step): Step {
+export function prependCancelOfStuckJoin(step: Step): Step {
   if (!isJoinStep(step)) return step
-  const leave: Op = {
+  const cancelJoinOp: Op = {
     exec: { argv: ['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'] },
     timeoutSeconds: 120,
   }
@@ -146,6 +155,6 @@ export function cancelStuckJoinFirst(step: Step): Step {
     requires: step.requires.map(check =>
       check.fact === 'docker.swarm' && check.host === step.host ? { ...check, is: { nodeId: null } } : check,
     ),
-    run: [leave, ...step.run],
+    run: [cancelJoinOp, ...step.run],
   }
 }

@@ -2,28 +2,28 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Node } from '../../docker/nodeState.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { swarmManagerChecks, swarmWorkerChecks } from '../../ucp/cluster.ts'
-import { isDifferentNode, listSwarmNodes } from '../../ucp/leavers.ts'
+import { buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../../ucp/cluster.ts'
+import { isNodeIdStaleForHost, listSwarmNodes } from '../../ucp/leavers.ts'
 import type { ClusterSpec } from '../clusterSpec.ts'
-import { demoteNodeStep, nodeByIdCheck, managerHasQuorumCheck } from './depart.ts'
+import { buildDemoteNodeStep, buildNodeByIdCheck, buildManagerHasQuorumCheck } from './depart.ts'
 
 const SECTION = 'Swarm managers'
 
 /** Returns the swarm's nodes by hostname, without the stale entries of rebuilt hosts. */
 export function mapNodesByHostname(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
   const current = listSwarmNodes(spec, facts).filter(
-    ({ hostname, id }) => !isDifferentNode(facts, hostname, id),
+    ({ hostname, id }) => !isNodeIdStaleForHost(facts, hostname, id),
   )
   return new Map(current.map(node => [node.hostname, node]))
 }
 
-export function promoteWorkerStep(
+export function buildPromoteWorkerStep(
   { hostname: host, id }: Node,
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
   const roleChangeOp = (verb: 'promote' | 'demote') =>
-    ({ exec: { argv: ['docker', 'node', verb, id] }, on: primary, timeoutSeconds: 60 }) as const
+    ({ exec: { argv: ['docker', 'node', verb, id] }, on: primaryManager, timeoutSeconds: 60 }) as const
   return {
     ...stepDefaults,
     id: `swarm.promote@${host}`,
@@ -34,28 +34,37 @@ export function promoteWorkerStep(
     needs,
     // Allow a minute, because the node's engine may have just been started.
     requires: [
-      managerHasQuorumCheck(primary),
-      { ...nodeByIdCheck(primary, id, { state: 'ready' }), withinSeconds: 60 },
+      buildManagerHasQuorumCheck(primaryManager),
+      { ...buildNodeByIdCheck(primaryManager, id, { state: 'ready' }), withinSeconds: 60 },
     ],
-    goal: swarmManagerChecks(host, primary),
+    goal: buildSwarmManagerChecks(host, primaryManager),
     run: [roleChangeOp('promote')],
     withinSeconds: 300,
     takes: { p50Seconds: 5, p90Seconds: 60 },
-    undo: { goal: swarmWorkerChecks(host, primary), run: [roleChangeOp('demote')], withinSeconds: 120 },
+    undo: {
+      goal: buildSwarmWorkerChecks(host, primaryManager),
+      run: [roleChangeOp('demote')],
+      withinSeconds: 120,
+    },
   }
 }
 
-export function demoteToWorkerStep(
+export function buildDemoteToWorkerStep(
   { hostname: host, id }: Node,
-  primary: HostName,
+  primaryManager: HostName,
   managers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const node = { id, name: host, manager: true, alive: true, host, why: 'unwanted' } as const
-  const step = demoteNodeStep({ product: 'swarm', through: primary, others: managers }, node, needs, SECTION)
+  const step = buildDemoteNodeStep(
+    { product: 'swarm', through: primaryManager, others: managers },
+    node,
+    needs,
+    SECTION,
+  )
   return {
     ...step,
     title: `Demote the manager ${host} to a worker`,
-    goal: [...step.goal, ...swarmWorkerChecks(host, primary)],
+    goal: [...step.goal, ...buildSwarmWorkerChecks(host, primaryManager)],
   }
 }

@@ -6,35 +6,35 @@ import { partitionImageSteps } from '../../images/ownImages.ts'
 import { hasStuckJoin, getSwarmField } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
-import { removeDeadNodes } from '../../swarm/plays/depart.ts'
+import { buildRemoveDeadNodeSteps } from '../../swarm/plays/depart.ts'
 import {
-  cancelStuckJoinFirst,
+  prependCancelOfStuckJoin,
   isJoinStep,
-  joinSwarmStep,
+  buildJoinSwarmStep,
   withoutUnavailableNodes,
 } from '../../swarm/plays/join.ts'
 import { markIfAlreadyMember } from '../../swarm/returning.ts'
-import { replaceCertificateSteps, isUcpInstalled } from './recertify.ts'
-import { setUcpConfigSteps, addCertificateNameSteps, disableContentTrustSteps } from './settings.ts'
+import { buildReplaceCertificateSteps, isUcpInstalled } from './recertify.ts'
+import { buildSetUcpConfigSteps, addCertificateNameSteps, buildDisableContentTrustSteps } from './settings.ts'
 import { planInterleavedUpgrade } from '../../upgrades/climb.ts'
-import { upgradeUcpSteps, planUcpUpgradePath } from './upgrade.ts'
+import { buildUpgradeUcpSteps, planUcpUpgradePath } from './upgrade.ts'
 import {
   findManagerWithCertificate,
   pickPrimaryManager,
-  licenseStoredCheck,
-  ucpManagerChecks,
+  buildLicenseStoredCheck,
+  buildUcpManagerChecks,
   getRenewedLicenseExpiry,
-  adminSchedulingCheck,
-  ucpWorkerChecks,
+  buildAdminSchedulingCheck,
+  buildUcpWorkerChecks,
 } from '../cluster.ts'
 import {
   runInstallerOp,
   askBootstrapper,
-  writeCertificateCommand,
-  setConfigCommand,
-  installCommand,
+  buildWriteCertificateCommand,
+  buildSetConfigCommand,
+  buildInstallCommand,
   LICENSE_PATH,
-  uploadLicenseCommand,
+  buildUploadLicenseCommand,
 } from '../commands.ts'
 import { askLicense, askUcpNode } from '../facts.ts'
 
@@ -58,19 +58,25 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
   const beginning = [...fetched.others, ...(fetched.of.get(first) ?? [])]
   const certificates =
     ucp.certificates && !isUcpInstalled(ucp, facts)
-      ? [copyCertificatesStep(ucp.certificates, findManagerWithCertificate(ucp, facts) ?? first, beginning)]
+      ? [
+          buildCopyCertificatesStep(
+            ucp.certificates,
+            findManagerWithCertificate(ucp, facts) ?? first,
+            beginning,
+          ),
+        ]
       : []
-  const removalSteps = removeDeadNodes({ topology, facts }, after)
+  const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
   const steps: Step[] = [...removalSteps, ...certificates]
   const before = [...certificates, ...removalSteps.slice(-1)].map(step => step.id)
   const opening = before.length > 0 ? before : after
   // Content trust would reject the new images, so it is disabled before upgrading if the playbook says so.
   const upgradeRoute = planUcpUpgradePath(ucp, facts)
   const isUpgrade = upgradeRoute?.kind === 'hops' && upgradeRoute.versions.length > 0
-  const trust = isUpgrade || climb ? disableContentTrustSteps(ucp, first, facts, opening) : []
+  const trust = isUpgrade || climb ? buildDisableContentTrustSteps(ucp, first, facts, opening) : []
   // A combined engine, UCP and DTR upgrade already contains these steps.
   if (!climb) steps.push(...trust)
-  const upgrades = upgradeUcpSteps(
+  const upgrades = buildUpgradeUcpSteps(
     topology,
     topology.ucp,
     facts,
@@ -84,34 +90,34 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
   const founding =
     upgrades.length > 0
       ? upgrades
-      : [installUcpStep(topology, ucp, first, before.length > 0 ? before : beginning, facts)]
+      : [buildInstallUcpStep(topology, ucp, first, before.length > 0 ? before : beginning, facts)]
   steps.push(...founding)
   const founded: StepId = founding.at(-1)?.id ?? ''
   let last = founded
   for (const host of ucp.managers.filter(manager => manager !== first)) {
-    const join = joinManagerStep(topology, ucp, host, first, [last, ...images(host)])
+    const join = buildJoinManagerStep(topology, ucp, host, first, [last, ...images(host)])
     steps.push(join)
     last = join.id
   }
   // Workers need only the first manager to join [docker/docs: ee/ucp/admin/install/index.md].
   const workers = ucp.workers.map(host =>
-    joinWorkerStep(topology, ucp, host, first, [founded, ...images(host)]),
+    buildJoinWorkerStep(topology, ucp, host, first, [founded, ...images(host)]),
   )
   steps.push(...workers)
   const joined = [...(last === founded && workers.length > 0 ? [] : [last]), ...workers.map(step => step.id)]
-  const license = ucp.license ? [ensureLicenseStep(ucp, ucp.license, first, joined, facts)] : []
+  const license = ucp.license ? [buildEnsureLicenseStep(ucp, ucp.license, first, joined, facts)] : []
   steps.push(...license)
   const settled = license.length > 0 ? license.map(step => step.id) : joined
-  const scheduling = topology.dtr ? [enableAdminSchedulingStep(ucp, first, settled)] : []
+  const scheduling = topology.dtr ? [buildEnableAdminSchedulingStep(ucp, first, settled)] : []
   const set = scheduling.length > 0 ? scheduling.map(step => step.id) : settled
   steps.push(
     ...scheduling,
     ...addCertificateNameSteps(ucp, facts, first, set),
-    ...replaceCertificateSteps(topology, ucp, facts, set),
+    ...buildReplaceCertificateSteps(topology, ucp, facts, set),
   )
   const done = new Set(trust.map(step => step.id))
   steps.push(
-    ...setUcpConfigSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
+    ...buildSetUcpConfigSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
       step => !done.has(step.id),
     ),
   )
@@ -124,7 +130,7 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
     .map(besideOthers)
     .map(step =>
       markIfAlreadyMember(
-        isStuck(step.host) ? cancelStuckJoinFirst(step) : step,
+        isStuck(step.host) ? prependCancelOfStuckJoin(step) : step,
         topology,
         ucp,
         first,
@@ -133,7 +139,7 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
     )
 }
 
-function copyCertificatesStep(
+function buildCopyCertificatesStep(
   { ca, cert, key }: CertificateSpec,
   host: HostName,
   needs: readonly StepId[],
@@ -149,19 +155,22 @@ function copyCertificatesStep(
     requires: [{ fact: 'ucp.node', host, is: null }],
     goal: [{ fact: 'ucp.certificates', host, is: { ca: ca.sha256, cert: cert.sha256, key: true } }],
     run: [
-      { exec: writeCertificateCommand('ca.pem', { file: ca.file, sha256: ca.sha256 }), timeoutSeconds: 60 },
       {
-        exec: writeCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }),
+        exec: buildWriteCertificateCommand('ca.pem', { file: ca.file, sha256: ca.sha256 }),
         timeoutSeconds: 60,
       },
-      { exec: writeCertificateCommand('key.pem', key), timeoutSeconds: 60 },
+      {
+        exec: buildWriteCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }),
+        timeoutSeconds: 60,
+      },
+      { exec: buildWriteCertificateCommand('key.pem', key), timeoutSeconds: 60 },
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 2, p90Seconds: 5 },
   }
 }
 
-function installUcpStep(
+function buildInstallUcpStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
@@ -198,47 +207,47 @@ function installUcpStep(
       // An installer container left by a failed run blocks the install and must be inspected first.
       { ...askBootstrapper(host), is: null },
     ],
-    goal: ucpManagerChecks(ucp, host, host),
-    run: [...license, runInstallerOp(installCommand(topology, ucp, host))],
+    goal: buildUcpManagerChecks(ucp, host, host),
+    run: [...license, runInstallerOp(buildInstallCommand(topology, ucp, host))],
     // UCP's agents are still starting when the installer exits.
     withinSeconds: 600,
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
 }
 
-function joinManagerStep(
+function buildJoinManagerStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinSwarmStep(topology, [host, 'manager'], primary, needs, {
+  return buildJoinSwarmStep(topology, [host, 'manager'], primaryManager, needs, {
     title: `Join ${host} as a manager and wait until its UCP is healthy`,
     section: MANAGERS,
-    goal: ucpManagerChecks(ucp, host, primary),
+    goal: buildUcpManagerChecks(ucp, host, primaryManager),
     withinSeconds: 600,
     takes: { p50Seconds: 120, p90Seconds: 300 },
   })
 }
 
-function joinWorkerStep(
+function buildJoinWorkerStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
-  primary: HostName,
+  primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinSwarmStep(topology, [host, 'worker'], primary, needs, {
+  return buildJoinSwarmStep(topology, [host, 'worker'], primaryManager, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
-    goal: ucpWorkerChecks(ucp, host, primary),
+    goal: buildUcpWorkerChecks(ucp, host, primaryManager),
     withinSeconds: 300,
     takes: { p50Seconds: 30, p90Seconds: 180 },
   })
 }
 
-function ensureLicenseStep(
+function buildEnsureLicenseStep(
   ucp: UcpSpec,
   license: { readonly file: string; readonly sha256: string },
   host: HostName,
@@ -258,16 +267,16 @@ function ensureLicenseStep(
     section: SETTINGS,
     host,
     needs,
-    requires: ucpManagerChecks(ucp, host, host).slice(-1),
+    requires: buildUcpManagerChecks(ucp, host, host).slice(-1),
     // Prefer checking the expiry date, because an old licence would also pass the existence check.
-    goal: [end !== undefined ? { ...askLicense(host), is: { expires: end } } : licenseStoredCheck(host)],
+    goal: [end !== undefined ? { ...askLicense(host), is: { expires: end } } : buildLicenseStoredCheck(host)],
     // A fresh install includes the licence. Only an existing UCP needs the API call.
     run:
       lookUpAnswer(askUcpNode(host), facts) === null
         ? []
         : [
             {
-              exec: uploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 }),
+              exec: buildUploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 }),
               timeoutSeconds: 120,
             },
           ],
@@ -276,7 +285,7 @@ function ensureLicenseStep(
   }
 }
 
-function enableAdminSchedulingStep(ucp: UcpSpec, host: HostName, needs: readonly StepId[]): Step {
+function buildEnableAdminSchedulingStep(ucp: UcpSpec, host: HostName, needs: readonly StepId[]): Step {
   return {
     ...stepDefaults,
     id: `ucp.scheduling@${host}`,
@@ -285,11 +294,11 @@ function enableAdminSchedulingStep(ucp: UcpSpec, host: HostName, needs: readonly
     section: SETTINGS,
     host,
     needs,
-    requires: ucpManagerChecks(ucp, host, host).slice(-1),
-    goal: [adminSchedulingCheck(ucp, host)],
+    requires: buildUcpManagerChecks(ucp, host, host).slice(-1),
+    goal: [buildAdminSchedulingCheck(ucp, host)],
     run: [
       {
-        exec: setConfigCommand(
+        exec: buildSetConfigCommand(
           ucp.controllerPort,
           { section: 'scheduling_configuration', key: 'enable_admin_ucp_scheduling', value: 'true' },
           ucp,

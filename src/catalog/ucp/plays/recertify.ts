@@ -2,11 +2,11 @@ import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
-import { backInServiceChecks, waitForPeers } from '../../docker/inService.ts'
+import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { ucpHealthyCheck } from '../cluster.ts'
-import { writeCertificateCommand } from '../commands.ts'
+import { buildUcpHealthyCheck } from '../cluster.ts'
+import { buildWriteCertificateCommand } from '../commands.ts'
 import {
   askOwnCertificate,
   restoreCertificateCommand,
@@ -39,7 +39,7 @@ export function findManagersWithOtherCa(ucp: UcpSpec, facts: Facts): readonly Ho
  * Replaces the certificate on one manager at a time. Returns no steps if the CA changes and DTR is present:
  * `dtr/plays/authority.ts` handles that case.
  */
-export function replaceCertificateSteps(
+export function buildReplaceCertificateSteps(
   topology: Topology,
   ucp: UcpSpec,
   facts: Facts,
@@ -51,13 +51,15 @@ export function replaceCertificateSteps(
   const steps: Step[] = []
   for (const host of ucp.managers.filter(manager => isUcpOnHost(facts, manager))) {
     const last = steps.at(-1)
-    steps.push(replaceCertificateStep(topology, ucp, certificates, facts, host, last ? [last.id] : after))
+    steps.push(
+      buildReplaceCertificateStep(topology, ucp, certificates, facts, host, last ? [last.id] : after),
+    )
   }
   return steps
 }
 
 /** Replaces the certificate on one manager, which is drained from the load balancer for the restart. */
-export function replaceCertificateStep(
+export function buildReplaceCertificateStep(
   topology: Topology,
   ucp: UcpSpec,
   certificates: CertificateSpec,
@@ -71,19 +73,19 @@ export function replaceCertificateStep(
   const enableOps = putBackIntoBalancers(topology, facts, host, ['ucp'])
   const put = (
     name: 'ca.pem' | 'cert.pem' | 'key.pem',
-    content: Parameters<typeof writeCertificateCommand>[1],
+    content: Parameters<typeof buildWriteCertificateCommand>[1],
   ): Op => ({
-    exec: writeCertificateCommand(name, content),
+    exec: buildWriteCertificateCommand(name, content),
     timeoutSeconds: 60,
   })
-  const renewed = [certificateServedCheck(ucp, certificates, host), ucpHealthyCheck(ucp, host)]
+  const renewed = [certificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
   // Do not restart a manager that already has the certificate just because the manager is drained.
   const isDone = renewed.every(check => checkHolds(check, facts))
-  const goal = [...renewed, ...(isDone ? [] : backInServiceChecks(topology, facts, host, ['ucp']))]
+  const goal = [...renewed, ...(isDone ? [] : buildBackInBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [
     ...drainOps,
     { exec: restartControllerCommand, timeoutSeconds: 120 },
-    { await: [ucpHealthyCheck(ucp, host)], withinSeconds: 600 },
+    { await: [buildUcpHealthyCheck(ucp, host)], withinSeconds: 600 },
     ...enableOps,
   ]
   const undo = buildCertificateUndo(ucp, facts, host, tag, restart)
@@ -95,7 +97,7 @@ export function replaceCertificateStep(
     section: 'UCP settings',
     host,
     needs,
-    requires: ucp.managers.map(manager => ucpHealthyCheck(ucp, manager)),
+    requires: ucp.managers.map(manager => buildUcpHealthyCheck(ucp, manager)),
     goal,
     run: [
       ...waitForPeers(topology, facts, host, ['ucp']),
@@ -117,15 +119,15 @@ function buildCertificateUndo(
   ucp: UcpSpec,
   facts: Facts,
   host: HostName,
-  tag: string,
-  restart: readonly Op[],
+  backupTag: string,
+  restartOps: readonly Op[],
 ): Change | undefined {
   const current = lookUpAnswer(askOwnCertificate(ucp, host), facts)
   if (!current?.cert || current.served !== true) return undefined
-  const before: Check = { ...askOwnCertificate(ucp, host), is: current }
+  const oldCertificateCheck: Check = { ...askOwnCertificate(ucp, host), is: current }
   return {
-    goal: [before, ucpHealthyCheck(ucp, host)],
-    run: [{ exec: restoreCertificateCommand(tag), timeoutSeconds: 60 }, ...restart],
+    goal: [oldCertificateCheck, buildUcpHealthyCheck(ucp, host)],
+    run: [{ exec: restoreCertificateCommand(backupTag), timeoutSeconds: 60 }, ...restartOps],
     withinSeconds: 300,
   }
 }

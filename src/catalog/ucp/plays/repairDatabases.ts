@@ -1,15 +1,15 @@
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
-import { unlockKeyRef, withSwarmUnlock } from '../../docker/unlock.ts'
+import { buildUnlockKeyRef, withSwarmUnlock } from '../../docker/unlock.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import {
   type SurvivingManager,
   SURVIVOR_SECTION,
-  seesLeaderCheck,
+  buildSeesLeaderCheck,
 } from '../../swarm/plays/forceNewCluster.ts'
-import { databasesRunningCheck, ucpHealthyCheck } from '../cluster.ts'
-import { nodeAddressRef, repairAuthStoreCommand, rebuildEtcdCommand } from '../repair.ts'
+import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../cluster.ts'
+import { buildNodeAddressRef, buildRepairAuthStoreCommand, buildRebuildEtcdCommand } from '../repair.ts'
 
 /** The surviving manager on which UCP's databases are repaired. */
 export interface DatabaseRepairContext extends SurvivingManager {
@@ -19,10 +19,10 @@ export interface DatabaseRepairContext extends SurvivingManager {
   readonly version: string
 }
 
-const etcdHealthyCheck = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
+const buildEtcdHealthyCheck = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
 
 /** Rebuilds UCP's etcd as a single-member cluster after quorum loss. */
-export function rebuildEtcdStep(
+export function buildRebuildEtcdStep(
   { host, repository, version }: DatabaseRepairContext,
   needs: readonly StepId[],
 ): Step {
@@ -34,14 +34,17 @@ export function rebuildEtcdStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [seesLeaderCheck(host), { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} }],
+    requires: [
+      buildSeesLeaderCheck(host),
+      { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} },
+    ],
     run: [
       {
-        exec: rebuildEtcdCommand(`${repository}/ucp-etcd:${version}`, unlockKeyRef(host)),
+        exec: buildRebuildEtcdCommand(`${repository}/ucp-etcd:${version}`, buildUnlockKeyRef(host)),
         timeoutSeconds: 900,
       },
     ],
-    goal: [etcdHealthyCheck(host)],
+    goal: [buildEtcdHealthyCheck(host)],
     withinSeconds: 300,
     risk: 'irreversible',
     takes: { p50Seconds: 60, p90Seconds: 300 },
@@ -49,7 +52,7 @@ export function rebuildEtcdStep(
 }
 
 /** Reduces UCP's auth store to one replica, then restarts Docker so that all UCP containers reconnect. */
-export function repairAuthStoreStep(alone: DatabaseRepairContext, needs: readonly StepId[]): Step {
+export function buildRepairAuthStoreStep(alone: DatabaseRepairContext, needs: readonly StepId[]): Step {
   const { topology, ucp, host, repository, version } = alone
   return {
     ...stepDefaults,
@@ -59,20 +62,20 @@ export function repairAuthStoreStep(alone: DatabaseRepairContext, needs: readonl
     section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [seesLeaderCheck(host), etcdHealthyCheck(host)],
+    requires: [buildSeesLeaderCheck(host), buildEtcdHealthyCheck(host)],
     run: [
       {
-        exec: repairAuthStoreCommand(`${repository}/ucp-auth:${version}`, nodeAddressRef(host)),
+        exec: buildRepairAuthStoreCommand(`${repository}/ucp-auth:${version}`, buildNodeAddressRef(host)),
         timeoutSeconds: 600,
       },
       // Always try to unlock: without a leader, the autolock setting was unknown at planning time.
       {
-        exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, unlockKeyRef(host)),
+        exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, buildUnlockKeyRef(host)),
         timeoutSeconds: 420,
       },
-      { await: [engineRunningCheck(topology.docker, host), seesLeaderCheck(host)], withinSeconds: 300 },
+      { await: [engineRunningCheck(topology.docker, host), buildSeesLeaderCheck(host)], withinSeconds: 300 },
     ],
-    goal: [ucpHealthyCheck(ucp, host), databasesRunningCheck(host), etcdHealthyCheck(host)],
+    goal: [buildUcpHealthyCheck(ucp, host), buildDatabasesRunningCheck(host), buildEtcdHealthyCheck(host)],
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 120, p90Seconds: 600 },

@@ -3,8 +3,8 @@ import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { askOwnLabels, nodeIdRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { ucpHealthyCheck } from '../cluster.ts'
-import { setConfigCommand } from '../commands.ts'
+import { buildUcpHealthyCheck } from '../cluster.ts'
+import { buildSetConfigCommand } from '../commands.ts'
 import { askUcpConfig, askWebCertificate } from '../facts.ts'
 import { getContentTrustSetting, getContentTrustOffConfig } from '../trust.ts'
 
@@ -14,9 +14,9 @@ const SECTION = 'UCP settings'
 const ADMIN_SCHEDULING_KEY = 'scheduling_configuration.enable_admin_ucp_scheduling'
 
 /** Returns one step per key in `ucp.config`. The steps run in sequence because each rewrites the whole document. */
-export function setUcpConfigSteps(
+export function buildSetUcpConfigSteps(
   ucp: UcpSpec,
-  primary: HostName,
+  primaryManager: HostName,
   hasDtr: boolean,
   after: readonly StepId[],
 ): readonly Step[] {
@@ -28,17 +28,19 @@ export function setUcpConfigSteps(
       const toml = typeof value === 'string' ? JSON.stringify(value) : String(value)
       steps.push({
         ...stepDefaults,
-        id: `ucp.config@${primary}:${section}.${key}`,
+        id: `ucp.config@${primaryManager}:${section}.${key}`,
         kind: 'ucp.config',
         title: `Set ${key} to ${toml} in section [${section}] of UCP's configuration`,
         section: SECTION,
-        host: primary,
+        host: primaryManager,
         needs: last ? [last.id] : after,
-        requires: [ucpHealthyCheck(ucp, primary)],
-        goal: [{ ...askUcpConfig(ucp, primary, section), is: { login: 'ok', settings: { [key]: value } } }],
+        requires: [buildUcpHealthyCheck(ucp, primaryManager)],
+        goal: [
+          { ...askUcpConfig(ucp, primaryManager, section), is: { login: 'ok', settings: { [key]: value } } },
+        ],
         run: [
           {
-            exec: setConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp),
+            exec: buildSetConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp),
             timeoutSeconds: 120,
           },
         ],
@@ -51,15 +53,15 @@ export function setUcpConfigSteps(
 }
 
 /** Returns the step that disables content trust before an upgrade, if the playbook turns content trust off. */
-export function disableContentTrustSteps(
+export function buildDisableContentTrustSteps(
   ucp: UcpSpec,
-  primary: HostName,
+  primaryManager: HostName,
   facts: Facts,
   after: readonly StepId[],
 ): readonly Step[] {
   const trustOffConfig = getContentTrustOffConfig(ucp)
-  return trustOffConfig !== undefined && getContentTrustSetting(ucp, primary, facts) === true
-    ? setUcpConfigSteps({ ...ucp, config: trustOffConfig }, primary, false, after)
+  return trustOffConfig !== undefined && getContentTrustSetting(ucp, primaryManager, facts) === true
+    ? buildSetUcpConfigSteps({ ...ucp, config: trustOffConfig }, primaryManager, false, after)
     : []
 }
 
@@ -70,7 +72,7 @@ export function disableContentTrustSteps(
 export function addCertificateNameSteps(
   ucp: UcpSpec,
   facts: Facts,
-  primary: HostName,
+  primaryManager: HostName,
   after: readonly StepId[],
 ): readonly Step[] {
   if (ucp.certificates) return []
@@ -89,7 +91,7 @@ export function addCertificateNameSteps(
   for (const host of toReissue) {
     const last = steps.at(-1)
     const names = [...new Set([...labelOf(host), ...ucp.sans])]
-    const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, ucpHealthyCheck(ucp, host)]
+    const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, buildUcpHealthyCheck(ucp, host)]
     steps.push({
       ...stepDefaults,
       id: `ucp.sans@${host}`,
@@ -98,7 +100,7 @@ export function addCertificateNameSteps(
       section: SECTION,
       host,
       needs: last ? [last.id] : after,
-      requires: [ucpHealthyCheck(ucp, host)],
+      requires: [buildUcpHealthyCheck(ucp, host)],
       goal,
       ...(joins(host) && { mayFollow: { checks: goal, hosts: [host] } }),
       run: [
@@ -110,7 +112,7 @@ export function addCertificateNameSteps(
             ],
           },
           timeoutSeconds: 60,
-          ...(host === primary ? {} : { on: primary }),
+          ...(host === primaryManager ? {} : { on: primaryManager }),
         },
       ],
       withinSeconds: 600,

@@ -6,22 +6,22 @@ import { noSurroundingHops, type SurroundingHops, type UpgradePath } from '../..
 import { stepDefaults } from '../../os/steps.ts'
 import { askEngine } from '../../docker/preflight.ts'
 import {
-  databasesDownCheck,
-  databasesRunningCheck,
-  ucpHealthyCheck,
-  nodeByNameCheck,
-  ucpVersionCheck,
+  buildDatabasesDownCheck,
+  buildDatabasesRunningCheck,
+  buildUcpHealthyCheck,
+  buildNodeByNameCheck,
+  buildUcpVersionCheck,
 } from '../cluster.ts'
 import {
   runInstallerOp,
   askBootstrapper,
-  releaseWorkerCommand,
-  upgradeCommand,
+  buildReleaseWorkerCommand,
+  buildUpgradeCommand,
   getWorkerBatchSize,
 } from '../commands.ts'
 import { ucpSpecAtVersion, findUcpUpgradePath } from '../hops.ts'
 import { listSwarmNodes, findUnlistedVoters } from '../leavers.ts'
-import { contentTrustOffCheck } from '../trust.ts'
+import { buildContentTrustOffCheck } from '../trust.ts'
 import { getUcpVersion } from '../facts.ts'
 
 /** Returns the oldest UCP version on the playbook's nodes, or undefined if UCP is not installed. */
@@ -48,31 +48,36 @@ function hasUcp(facts: Facts, host: HostName): boolean {
 
 /** Returns the swarm's managers whose engine is stopped. Their UCP version is unknown. */
 function findStoppedManagers(topology: Topology, ucp: UcpSpec, facts: Facts): readonly HostName[] {
-  const listed = listSwarmNodes(ucp, facts).map(node => node.hostname)
+  const swarmHostnames = listSwarmNodes(ucp, facts).map(node => node.hostname)
   return ucp.managers.filter(
-    host => listed.includes(host) && lookUpAnswer(askEngine(topology, host), facts)?.running === false,
+    host =>
+      swarmHostnames.includes(host) && lookUpAnswer(askEngine(topology, host), facts)?.running === false,
   )
 }
 
 /** Waits until freshly started managers are healthy, because an upgrade takes managers down one by one. */
-function waitForManagersStep(
+function buildWaitForManagersStep(
   ucp: UcpSpec,
-  primary: HostName,
+  primaryManager: HostName,
   hosts: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const goal = hosts.flatMap(host => [
-    nodeByNameCheck(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
-    databasesRunningCheck(host),
-    ucpHealthyCheck(ucp, host),
+    buildNodeByNameCheck(primaryManager, host, {
+      role: 'manager',
+      state: 'ready',
+      reachability: 'reachable',
+    }),
+    buildDatabasesRunningCheck(host),
+    buildUcpHealthyCheck(ucp, host),
   ])
   return {
     ...stepDefaults,
-    id: `ucp.nodesBack@${primary}`,
+    id: `ucp.nodesBack@${primaryManager}`,
     kind: 'ucp.nodesBack',
     title: `Wait for ${hosts.join(', ')} to be healthy before the upgrade`,
     section: 'UCP upgrade',
-    host: primary,
+    host: primaryManager,
     needs,
     run: [{ await: goal, withinSeconds: 600 }],
     goal,
@@ -85,11 +90,11 @@ function waitForManagersStep(
  * Upgrades UCP one minor version at a time. With `workersAtOnce`, workers follow each version in batches. `part` counts
  * the versions that other calls handle, for the numbering in step titles.
  */
-export function upgradeUcpSteps(
+export function buildUpgradeUcpSteps(
   topology: Topology,
   ucp: UcpSpec,
   facts: Facts,
-  primary: HostName,
+  primaryManager: HostName,
   after: readonly StepId[],
   part: SurroundingHops = noSurroundingHops,
 ): readonly Step[] {
@@ -97,7 +102,9 @@ export function upgradeUcpSteps(
   if (route?.kind !== 'hops') return []
   const stoppedManagers = route.versions.length === 0 ? [] : findStoppedManagers(topology, ucp, facts)
   const steps: Step[] =
-    stoppedManagers.length === 0 ? [] : [waitForManagersStep(ucp, primary, stoppedManagers, after)]
+    stoppedManagers.length === 0
+      ? []
+      : [buildWaitForManagersStep(ucp, primaryManager, stoppedManagers, after)]
   // Managers that the playbook does not name also count towards quorum.
   const voters = ucp.managers.length + findUnlistedVoters(topology, facts).length
   let from = getOldestUcpVersion(ucp, facts) ?? ''
@@ -108,11 +115,20 @@ export function upgradeUcpSteps(
     const to = ucpSpecAtVersion(ucp, version)
     const title = `Upgrade UCP from ${from} to ${version} with ${to.image}${counted}`
     const isLast = at === of
-    const first = upgradeToVersionStep(to, facts, primary, stoppedManagers, [title, isLast, voters], needs)
+    const first = buildUpgradeToVersionStep(
+      to,
+      facts,
+      primaryManager,
+      stoppedManagers,
+      [title, isLast, voters],
+      needs,
+    )
     steps.push(first)
     needs = [first.id]
     for (const wave of splitWorkersIntoBatches(topology, to, facts)) {
-      const released = wave.map(host => upgradeWorkerStep(to, facts, primary, [host, isLast], needs))
+      const released = wave.map(host =>
+        buildUpgradeWorkerStep(to, facts, primaryManager, [host, isLast], needs),
+      )
       steps.push(...released)
       needs = released.map(step => step.id)
     }
@@ -131,22 +147,25 @@ function splitWorkersIntoBatches(
   if (size === undefined) return []
   const hasReplica = (host: HostName): boolean =>
     dtr?.replicas.some(replica => replica.host === host) === true
-  const present = ucp.workers.filter(host => hasUcp(facts, host))
-  const ordered = [...present.filter(host => !hasReplica(host)), ...present.filter(hasReplica)]
+  const installedWorkers = ucp.workers.filter(host => hasUcp(facts, host))
+  const ordered = [
+    ...installedWorkers.filter(host => !hasReplica(host)),
+    ...installedWorkers.filter(hasReplica),
+  ]
   return Array.from({ length: Math.ceil(ordered.length / size) }, (_, i) =>
     ordered.slice(i * size, (i + 1) * size),
   )
 }
 
-function minVersionCheck(host: HostName, version: string): Check {
+function buildMinVersionCheck(host: HostName, version: string): Check {
   return { fact: 'ucp.reached', host, args: { least: version }, is: { reached: true } }
 }
 
 /** Upgrades a held-back worker by removing its hold label. */
-function upgradeWorkerStep(
+function buildUpgradeWorkerStep(
   ucp: UcpSpec,
   facts: Facts,
-  primary: HostName,
+  primaryManager: HostName,
   [host, isLast]: readonly [HostName, boolean],
   needs: readonly StepId[],
 ): Step {
@@ -160,25 +179,28 @@ function upgradeWorkerStep(
     host,
     needs,
     requires: [
-      nodeByNameCheck(primary, host, { state: 'ready' }),
-      ...managers.flatMap(manager => [minVersionCheck(manager, ucp.version), ucpHealthyCheck(ucp, manager)]),
+      buildNodeByNameCheck(primaryManager, host, { state: 'ready' }),
+      ...managers.flatMap(manager => [
+        buildMinVersionCheck(manager, ucp.version),
+        buildUcpHealthyCheck(ucp, manager),
+      ]),
     ],
     goal: [
-      minVersionCheck(host, ucp.version),
-      ...(isLast ? [ucpVersionCheck(ucp, host)] : []),
-      nodeByNameCheck(primary, host, { state: 'ready' }),
+      buildMinVersionCheck(host, ucp.version),
+      ...(isLast ? [buildUcpVersionCheck(ucp, host)] : []),
+      buildNodeByNameCheck(primaryManager, host, { state: 'ready' }),
     ],
-    run: [{ exec: releaseWorkerCommand(host), on: primary, timeoutSeconds: 60 }],
+    run: [{ exec: buildReleaseWorkerCommand(host), on: primaryManager, timeoutSeconds: 60 }],
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 60, p90Seconds: 600 },
   }
 }
 
-function upgradeToVersionStep(
+function buildUpgradeToVersionStep(
   ucp: UcpSpec,
   facts: Facts,
-  primary: HostName,
+  primaryManager: HostName,
   stoppedManagers: readonly HostName[],
   [title, isLast, voters]: readonly [string, boolean, number],
   needs: readonly StepId[],
@@ -194,29 +216,33 @@ function upgradeToVersionStep(
   const mayPull = listSwarmNodes(ucp, facts).some(({ hostname }) => !named.includes(hostname))
   return {
     ...stepDefaults,
-    id: `ucp.upgrade@${primary}:${version}`,
+    id: `ucp.upgrade@${primaryManager}:${version}`,
     kind: 'ucp.upgrade',
     title: isBatched ? `${title}, managers first` : title,
     section: 'UCP upgrade',
-    host: primary,
+    host: primaryManager,
     needs,
     requires: [
-      { ...askBootstrapper(primary), is: null },
-      contentTrustOffCheck(ucp, primary, facts),
+      { ...askBootstrapper(primaryManager), is: null },
+      buildContentTrustOffCheck(ucp, primaryManager, facts),
       ...managers.flatMap(host => [
-        nodeByNameCheck(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
-        ucpHealthyCheck(ucp, host),
+        buildNodeByNameCheck(primaryManager, host, {
+          role: 'manager',
+          state: 'ready',
+          reachability: 'reachable',
+        }),
+        buildUcpHealthyCheck(ucp, host),
       ]),
-      ...workers.map(host => nodeByNameCheck(primary, host, { state: 'ready' })),
+      ...workers.map(host => buildNodeByNameCheck(primaryManager, host, { state: 'ready' })),
     ],
     // The upgrade stops one manager's databases at a time. With fewer than three managers an outage is unavoidable.
-    during: voters < 3 || last === undefined ? [] : [databasesDownCheck(last)],
+    during: voters < 3 || last === undefined ? [] : [buildDatabasesDownCheck(last)],
     goal: [
-      ...nodes.map(host => minVersionCheck(host, version)),
-      ...(isLast ? nodes.map(host => ucpVersionCheck(ucp, host)) : []),
-      ...managers.map(host => ucpHealthyCheck(ucp, host)),
+      ...nodes.map(host => buildMinVersionCheck(host, version)),
+      ...(isLast ? nodes.map(host => buildUcpVersionCheck(ucp, host)) : []),
+      ...managers.map(host => buildUcpHealthyCheck(ucp, host)),
     ],
-    run: [runInstallerOp(upgradeCommand(ucp, primary, mayPull))],
+    run: [runInstallerOp(buildUpgradeCommand(ucp, primaryManager, mayPull))],
     withinSeconds: 1800,
     risk: 'irreversible',
     lane: 'ucp bootstrapper',

@@ -16,7 +16,7 @@ export function openDirectoryStore(folder: string): RawStore {
       const temporaryPath = `${path}.${String(currentProcessId().pid)}.tmp`
       let file: FileHandle | undefined
       try {
-        await makeFolder(dirname(path))
+        await makePrivateFolderWithParents(dirname(path))
         await rm(temporaryPath, { force: true })
         file = await open(temporaryPath, 'wx', 0o600)
         for await (const piece of bytes) await file.writeFile(piece)
@@ -66,7 +66,7 @@ export function openDirectoryStore(folder: string): RawStore {
 }
 
 /** Creates a folder and its parents. Node's recursive mkdir loops forever on `/proc` and on automounted folders. */
-async function makeFolder(folder: string): Promise<void> {
+async function makePrivateFolderWithParents(folder: string): Promise<void> {
   const make = (): Promise<void> =>
     mkdir(folder, { mode: 0o700 }).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error
@@ -75,7 +75,7 @@ async function makeFolder(folder: string): Promise<void> {
     await make()
   } catch (error) {
     if (errorCodeOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error
-    await makeFolder(dirname(folder))
+    await makePrivateFolderWithParents(dirname(folder))
     await make()
   }
 }

@@ -30,8 +30,8 @@ export async function listSetSummaries(store: Store): Promise<readonly SetSummar
   const names = await store.folders()
   const summaries: SetSummary[] = []
   for (const name of [...names].reverse()) summaries.push(await readSetSummary(store, name))
-  const begunMs = ({ keptAt }: SetSummary): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
-  return summaries.sort((a, b) => begunMs(b) - begunMs(a))
+  const getStartMs = ({ keptAt }: SetSummary): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
+  return summaries.sort((a, b) => getStartMs(b) - getStartMs(a))
 }
 
 export async function readSetSummary(store: Store, name: string): Promise<SetSummary> {
@@ -68,8 +68,13 @@ export async function readSetSummary(store: Store, name: string): Promise<SetSum
  * Returns the complete sets with the playbook's name, newest first. Sets from other hosts come last, since the
  * playbook may be a copy.
  */
-export function filterCompleteSets(topology: Topology, all: readonly SetSummary[]): readonly SetSummary[] {
-  const complete = all.filter(({ set, missing }) => missing.length === 0 && set?.cluster === topology.name)
+export function listCompleteBackupsOwnHostsFirst(
+  topology: Topology,
+  summaries: readonly SetSummary[],
+): readonly SetSummary[] {
+  const complete = summaries.filter(
+    ({ set, missing }) => missing.length === 0 && set?.cluster === topology.name,
+  )
   const isOfTheseHosts = ({ set }: SetSummary): boolean =>
     set?.swarm.host === ''
       ? set.registry?.externalUrl === topology.registry?.externalUrl

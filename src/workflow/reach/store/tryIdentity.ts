@@ -12,10 +12,10 @@ export async function requireWorkingIdentity(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
 ): Promise<void> {
-  const seal = createAgeCipher(recipients, identity, secret)
+  const cipher = createAgeCipher(recipients, identity, secret)
   try {
-    const sealed = await buffer(seal.sealed(Readable.from([Uint8Array.of(0)])))
-    await buffer(seal.opened(Readable.from([sealed])))
+    const ciphertext = await buffer(cipher.sealed(Readable.from([Uint8Array.of(0)])))
+    await buffer(cipher.opened(Readable.from([ciphertext])))
   } catch (error) {
     if (error instanceof Quit || !(error instanceof Error)) throw error
     throw new Quit(
