@@ -5,6 +5,7 @@ import { drillProduct } from './faults/index.ts'
 import { dtr } from './dtr/index.ts'
 import { images, imagesAhead } from './images/index.ts'
 import { loadBalancer } from './loadBalancer/index.ts'
+import { migration } from './migrate/index.ts'
 import { os } from './os/index.ts'
 import type { Product } from './product.ts'
 import { registry } from './registry/index.ts'
@@ -29,6 +30,7 @@ const builtInProducts: readonly Product[] = [
   departure,
   acceptance,
   backup,
+  migration,
 ]
 
 /** All products in dependency order. The playbook's custom steps are inserted between their steps. */

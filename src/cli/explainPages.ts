@@ -1,6 +1,5 @@
 import { products } from '../catalog/index.ts'
 import { certificateRulePages } from '../catalog/ownCertificates.ts'
-import { migrationPages } from '../catalog/migrate/led.ts'
 import { recoverPages } from '../catalog/recover/pages.ts'
 import { rulePages } from '../catalog/rules.ts'
 import { supportPages } from '../catalog/support.ts'
@@ -23,7 +22,6 @@ export const codePages: readonly RulePage[] = [
       ...majorityPages,
       ...backupRequiredPages,
       ...recoverPages,
-      ...migrationPages,
       ...supportPages,
       ...products.flatMap(product => product.pages),
     ].map(page => [page.code, page]),

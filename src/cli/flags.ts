@@ -184,19 +184,82 @@ export const flags = {
     type: 'string',
     requiresArg: true,
   },
-  to: { describe: 'The playbook of the open registry', type: 'string', requiresArg: true },
+  to: {
+    describe:
+      'The new registry: a URL, whose path is put before every repository, or the playbook of the open registry',
+    type: 'string',
+    requiresArg: true,
+  },
   cutover: {
-    describe: 'Copy the last images while DTR refuses pushes, then lead its clients to the open registry',
+    describe: 'Copy the last images, then switch the clients to the new registry',
     type: 'boolean',
     default: false,
   },
   back: {
-    describe: 'Copy what was pushed since to DTR, then lead its clients back there',
+    describe: 'Switch the clients back to the old registry, with what was pushed since',
     type: 'boolean',
     default: false,
   },
   except: {
-    describe: 'Leave these repositories and tags where they are (team/old,team/app:1.0)',
+    describe: "Skip these repositories and tags (team/old,team/app:1.0,'tmp/*')",
+    type: 'string',
+    requiresArg: true,
+  },
+  map: {
+    describe: "Rename repositories by the first rule that matches ('a/*=team/a-*,b/x=team/x')",
+    type: 'string',
+    requiresArg: true,
+  },
+  username: { describe: 'The account at the registry of the URL', type: 'string', requiresArg: true },
+  password: {
+    describe: 'Where to find its password (env:NAME, file:PATH), never the password itself',
+    type: 'string',
+    requiresArg: true,
+  },
+  token: {
+    describe: 'Where to find a bearer token for the registry of the URL (env:NAME, file:PATH)',
+    type: 'string',
+    requiresArg: true,
+  },
+  'credential-helper': {
+    describe: 'Log in with the program docker-credential-NAME (ecr-login, gcr, acr-env)',
+    type: 'string',
+    requiresArg: true,
+  },
+  ca: {
+    describe: 'The authority of the certificate at the URL, as a PEM file',
+    type: 'string',
+    requiresArg: true,
+  },
+  'keep-name': {
+    describe: "Clients keep DTR's name, which will lead to the new registry",
+    type: 'boolean',
+    default: false,
+  },
+  'quiet-time': {
+    describe:
+      'Stop copying from a registry that stays writable when nothing was pushed for this long; by default 60s',
+    type: 'string',
+    requiresArg: true,
+  },
+  'export-settings': {
+    describe: "Write DTR's rights and policies to this file, in Harbor's terms",
+    type: 'string',
+    requiresArg: true,
+  },
+  'import-settings': {
+    describe: 'Create the projects, members and policies of this file in Harbor',
+    type: 'string',
+    requiresArg: true,
+  },
+  clients: { describe: "Report who still uses DTR's name", type: 'boolean', default: false },
+  since: {
+    describe: 'With --clients: how far back to read logs; by default 7d',
+    type: 'string',
+    requiresArg: true,
+  },
+  'kubectl-on': {
+    describe: 'With --clients: the host where kubectl works; by default the first manager',
     type: 'string',
     requiresArg: true,
   },
@@ -255,7 +318,7 @@ export const flags = {
 
 export type FlagName = keyof typeof flags
 
-const LIST_FLAGS: readonly FlagName[] = ['without', 'only', 'balancer', 'count', 'except']
+const LIST_FLAGS: readonly FlagName[] = ['without', 'only', 'balancer', 'count', 'except', 'map']
 
 /** Finds a list flag that was given twice. The parser would silently drop the first occurrence. */
 export function findRepeatedListFlag(argv: readonly string[]): FlagName | undefined {

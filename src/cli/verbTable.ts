@@ -1,5 +1,6 @@
 import { drillVerb } from './drillVerb.ts'
 import type { FlagName } from './flags.ts'
+import { migrateVerb } from './migrateVerb.ts'
 import { teamVerb } from './teamVerb.ts'
 import type { VerbEntry } from './verbEntry.ts'
 
@@ -269,15 +270,7 @@ export const verbTable: readonly VerbEntry[] = [
     needs: 'a playbook',
     load: async () => (await import('./verbs/collect.ts')).collect,
   },
-  {
-    typed: 'migrate <file>',
-    does: 'Copy the images of DTR to the open registry while clients push; then lead the clients there, or back',
-    words: { file: { describe: "DTR's playbook" } },
-    flags: ['to', 'cutover', 'back', 'except', 'dry-run', 'yes', 'json', ...running, 'set'],
-    instead: { 'dry-run': { describe: 'Show what would be copied, or the plan, and stop' } },
-    needs: "DTR's playbook",
-    load: async () => (await import('./verbs/migrate.ts')).migrate,
-  },
+  migrateVerb,
   {
     typed: 'restore <file>',
     does: 'Rebuild the cluster from a backup set; asks for the name of the cluster',

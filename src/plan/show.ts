@@ -40,11 +40,18 @@ export function showOp(op: Op): string {
   return escapeToOneLine(showTransfer(op))
 }
 
-function showCopy({ copy, into, also, except, last }: ImageCopy): string {
+function showCopy({ copy, into, also, except, last, ...op }: ImageCopy): string {
   const untagged = also.length === 0 ? '' : `, and ${also.length} without a tag`
   const exclusions = except.length === 0 ? '' : `, but ${except.join(', ')}`
   const precondition = last ? `when ${copy.url} refuses pushes, ` : ''
-  return `${precondition}copy every image that ${into.url} misses from ${copy.url}${untagged}${exclusions}; compare every digest`
+  const details = [
+    ...(op.only ? [`only ${op.only.join(', ')}`] : []),
+    ...(op.map ? [`rename${op.reverse ? ' back' : ''} by ${op.map.join(', ')}`] : []),
+    ...(op.keepNewer ? [`keep tags that were pushed to ${into.url}`] : []),
+    ...(op.quietSeconds === undefined ? [] : [`repeat until nothing was pushed for ${op.quietSeconds} s`]),
+    'compare every digest',
+  ]
+  return `${precondition}copy every image that ${into.url} misses from ${copy.url}${untagged}${exclusions}; ${details.join('; ')}`
 }
 
 function showTransfer(op: Transfer): string {

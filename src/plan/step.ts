@@ -129,11 +129,15 @@ export interface FileUpload {
 export interface ImageRegistry {
   /** The URL that clients use, such as 'https://registry.example.com'. Every member's certificate must be valid for it. */
   readonly url: string
-  /** The members as 'address:port'. If one refuses the connection, the next is tried. */
+  /** The members as 'address:port'. If one refuses the connection, the next is tried. If empty, the URL is used. */
   readonly members: readonly string[]
   /** The CA certificate in PEM format. Defaults to the controller's trust store. */
   readonly ca?: Value
   readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
+  /** A bearer token, in place of `login`. */
+  readonly token?: { readonly secret: string }
+  /** Name of a credential helper on the controller, in place of `login`. It is asked again when its login expires. */
+  readonly helper?: string
   /**
    * Path of a vendor API that lists repositories and creates them before the first push. Defaults to the catalog of the
    * distribution API.
@@ -152,6 +156,16 @@ export interface ImageCopy {
   readonly also: readonly string[]
   /** Repositories or tags to skip, such as 'team/app' or 'team/app:1.0'. */
   readonly except: readonly string[]
+  /** Limits the copy to these repositories. Like in `except`, `*` stands for any text. */
+  readonly only?: readonly string[]
+  /** Renames repositories by the first rule that matches, such as 'a/*=team/a-*'. Repositories without a rule are skipped. */
+  readonly map?: readonly string[]
+  /** Applies `map` from right to left. `except` and `only` then refer to the names in the target registry. */
+  readonly reverse?: true
+  /** Leaves a tag alone if it names an image in the target registry that the source registry does not have. */
+  readonly keepNewer?: true
+  /** Repeats the copy until the source registry has received nothing new for this long. */
+  readonly quietSeconds?: number
   /** Marks the final copy, which starts only when every reachable member of the source registry refuses pushes. */
   readonly last?: true
   /** The host under which the copy is reported. The copy itself runs on the controller. */

@@ -34,11 +34,9 @@ export async function runCopyOp(
       'run the command on a machine that reaches both registries',
     )
   const request = {
+    ...op,
     copy: await resolveRegistryAccess(op.copy, world, late),
     into: await resolveRegistryAccess(op.into, world, late),
-    also: op.also,
-    except: op.except,
-    ...(op.last && { last: true as const }),
   }
   const shown = showOp(op)
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
@@ -84,13 +82,14 @@ export async function runCopyOp(
 
 /** Resolves a registry's CA and password references. */
 export async function resolveRegistryAccess(
-  { ca, login, ...rest }: ImageRegistry,
+  { ca, login, token, ...rest }: ImageRegistry,
   world: World,
   late: LateFactReader,
 ): Promise<OpenImageRegistry> {
   return {
     ...rest,
     ...(ca !== undefined && { ca: await bindValue(ca, world, late) }),
+    ...(token && { token: await bindValue(token, world, late) }),
     ...(login && {
       login: { username: login.username, password: await bindValue(login.password, world, late) },
     }),
@@ -110,11 +109,13 @@ function formatCopyResult({
   failed,
   broken,
   others,
+  kept = [],
 }: CopyResult): readonly string[] {
   return [
     `${compared} of ${images} digests compared and the same, ${copied} images copied now, ${formatBytes(bytes)}`,
     ...failed.map(({ image, why }) => `not copied: ${image}: ${why}`),
     ...broken.map(({ image, why }) => `cannot be pulled from the first registry either: ${image}: ${why}`),
+    ...kept.map(tag => `left as it is, because it was pushed to the other registry since: ${tag}`),
     ...(others.length === 0
       ? []
       : [

@@ -33,6 +33,8 @@ export interface CopyResult {
   readonly broken: readonly SkippedImage[]
   /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
+  /** Tags that `keepNewer` left alone. Absent if there are none. */
+  readonly kept?: readonly string[]
 }
 
 export interface CopyOptions {
@@ -46,13 +48,14 @@ export interface CopyOptions {
 }
 
 /** A registry whose CA and password references are resolved. */
-export type OpenImageRegistry = Omit<ImageRegistry, 'ca' | 'login'> & {
+export type OpenImageRegistry = Omit<ImageRegistry, 'ca' | 'login' | 'token'> & {
+  readonly token?: string
   readonly ca?: string
   readonly login?: { readonly username: string; readonly password: string }
 }
 
 /** A copy request whose registry credentials are resolved. */
-export interface OpenImageCopy extends Pick<ImageCopy, 'also' | 'except' | 'last'> {
+export interface OpenImageCopy extends Omit<ImageCopy, 'copy' | 'into' | 'on' | 'timeoutSeconds'> {
   readonly copy: OpenImageRegistry
   readonly into: OpenImageRegistry
 }

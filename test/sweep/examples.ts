@@ -229,7 +229,7 @@ function stageOf(estate: Estate, file: SimulationSetup['file']): SimulationSetup
   }
 }
 
-async function planned(
+export async function planned(
   name: string,
   topology: Topology,
   digest: Digest,

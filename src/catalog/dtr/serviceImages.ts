@@ -30,6 +30,9 @@ export const serviceImagesFact: Fact<readonly string[]> = {
   },
 }
 
-export function askServiceImages({ ucp, dtr }: DtrTopology): Question<readonly string[]> {
-  return factQuery(serviceImagesFact, ucp.managers[0] ?? '', { registry: new URL(dtr.externalUrl).host })
+export function askServiceImages(
+  { ucp, dtr }: DtrTopology,
+  url = dtr.externalUrl,
+): Question<readonly string[]> {
+  return factQuery(serviceImagesFact, ucp.managers[0] ?? '', { registry: new URL(url).host })
 }

@@ -19,7 +19,7 @@ export function withDtrBackend(topology: Topology, members?: { readonly [name: s
 }
 
 /** Returns where the load balancers send DTR's clients: 'both' if they disagree, undefined if unknown. */
-export function findActiveBackend(
+function findActiveBackend(
   topology: Topology,
   registryTopology: Topology,
   spec: RegistrySpec,
@@ -51,7 +51,7 @@ export function findActiveBackend(
   return usesRegistry.size === 2 ? 'both' : usesRegistry.has(true) ? 'the open registry' : 'DTR'
 }
 
-export const migrationPages: readonly RulePage[] = [
+export const activeBackendPages: readonly RulePage[] = [
   {
     code: 'RB1062',
     severity: 'error',
@@ -69,20 +69,10 @@ export function checkActiveBackend(
   spec: RegistrySpec,
   facts: Facts,
 ): readonly Finding[] {
-  // Copying images works without a managed load balancer.
-  if (way === 'copy' && !topology.loadBalancer?.dtr) return []
   const active = findActiveBackend(topology, registryTopology, spec, facts)
   const wanted = way === 'back' ? 'the open registry' : 'DTR'
   if (active === wanted) return []
   const found = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const
-  if (!topology.loadBalancer?.dtr)
-    return [
-      {
-        ...found,
-        message: "no balancer of this playbook leads DTR's clients, so nobody can be led elsewhere",
-        help: 'make DTR read-only, run `runbook migrate` once more, and point the name in DNS to the open registry',
-      },
-    ]
   return [
     {
       ...found,

@@ -15,8 +15,8 @@ export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
     what: 'teams',
     path: 'teamAccess',
     nameOf: ({ team, accessLevel }) => {
-      const { name } = (team ?? {}) as Entry
-      return typeof name === 'string' ? `${name} (${formatScalar(accessLevel)})` : undefined
+      const { name, id } = (team ?? {}) as Entry
+      return `${formatScalar(name ?? id)} (${formatScalar(accessLevel)})`
     },
   },
   {
@@ -27,7 +27,7 @@ export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
   {
     what: 'webhooks',
     path: 'webhooks',
-    nameOf: ({ type, endpoint }) => `${formatScalar(type)} to ${formatScalar(endpoint)}`,
+    nameOf: ({ type, endpoint }) => `${formatScalar(type)} to ${showWebhookTarget(formatScalar(endpoint))}`,
   },
   { what: 'pruning policies', path: 'pruningPolicies', nameOf: ({ id }) => formatScalar(id) },
   {
@@ -36,6 +36,11 @@ export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
     nameOf: ({ targetRepository, id }) => `to ${formatScalar(targetRepository ?? id)}`,
   },
 ]
+
+/** Shows only the server of a webhook, because the rest of its URL is often a secret. */
+export function showWebhookTarget(url: string): string {
+  return URL.canParse(url) ? new URL(url).host : '?'
+}
 
 function formatScalar(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '?'

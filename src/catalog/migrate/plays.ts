@@ -1,6 +1,6 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { ImageCopy, ImageRegistry, Step, StepId } from '../../plan/step.ts'
-import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import type { ImageCopy, Step, StepId, Value } from '../../plan/step.ts'
+import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { readOnlyModeStep } from '../dtr/plays/readOnly.ts'
 import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
 import { askServiceImages } from '../dtr/serviceImages.ts'
@@ -11,6 +11,7 @@ import { askMember } from '../registry/facts.ts'
 import { refusePushesStep, allowPushesSteps } from '../registry/plays/collect.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
 import { withDtrBackend } from './led.ts'
+import type { Selection } from './names.ts'
 import {
   TEST_IMAGE_REPOSITORY,
   describeDtrEndpoint,
@@ -18,14 +19,19 @@ import {
   memberEndpoints,
 } from './registries.ts'
 
-const [IMAGES, CLOSED, CUTOVER, AFTERWARDS] = ['Images', 'Read-only moment', 'Cutover', 'Afterwards'] as const
+export const SECTIONS = {
+  images: 'Images',
+  closed: 'Read-only moment',
+  cutover: 'Cutover',
+  afterwards: 'Afterwards',
+} as const
 /** Timeout of the first copy, during which clients can still push. */
 const FIRST_COPY_TIMEOUT_SECONDS = 48 * 3600
 /** Timeout of the final copy, during which pushes are blocked. */
 const FINAL_COPY_TIMEOUT_SECONDS = 3600
 
 /** The options of a migration. The plan uses DTR's playbook, extended by the open registry's hosts. */
-export interface Migration {
+export interface Migration extends Pick<Selection, 'except' | 'only'> {
   /** 'copy' only copies images; it does not redirect clients or change hosts. */
   readonly way: 'copy' | 'cutover' | 'back'
   /** The open registry's playbook, with file paths relative to DTR's playbook. */
@@ -33,7 +39,6 @@ export interface Migration {
   readonly spec: RegistrySpec
   /** Untagged images to copy too, such as 'team/app@sha256:…'. */
   readonly also: readonly string[]
-  readonly except: readonly string[]
 }
 
 /**
@@ -53,7 +58,7 @@ export function createMigrationPlay(migration: Migration): Play {
 function buildCutoverSteps(
   context: Context,
   wanted: DtrTopology,
-  { young, spec, also, except }: Migration,
+  { young, spec, also, except, only }: Migration,
 ): readonly Step[] {
   const donor = chooseDonorReplica(wanted, context.facts)
   const transfer = {
@@ -61,9 +66,10 @@ function buildCutoverSteps(
     into: describeRegistryEndpoint(young, spec),
     also: [...new Set([...also, ...listImagesInUse(wanted, context.facts)])].sort(),
     except,
+    ...(only && { only }),
   }
   const first = copyImagesStep(donor.host, transfer, context.after)
-  const trusted = trustRegistrySteps(context, wanted, spec)
+  const trusted = trustRegistrySteps(context, wanted, spec.certificates?.ca)
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
@@ -72,29 +78,35 @@ function buildCutoverSteps(
       requires: spec.hosts.map(host => ({ ...askMember(spec, host), is: { serves: true, readOnly: false } })),
     },
   )
-  const closed = {
-    ...readOnlyModeStep(wanted, donor, true, finalStepIds([first, ...trusted, ...before])),
-    ...{ title: 'Have DTR refuse pushes', section: CLOSED },
-    risk: 'interrupts' as const,
-    takes: { p50Seconds: 2, p90Seconds: 30 },
-  }
-  const last = copyImagesStep(donor.host, transfer, [closed.id], true)
-  const switched = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
+  const closed = closeDtrStep(wanted, donor, finalStepIds([first, ...trusted, ...before]))
+  const last = copyImagesStep(donor.host, { ...transfer, last: true }, [closed.id])
+  const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
   const opened = {
     ...readOnlyModeStep(wanted, donor, false, finalStepIds([last, ...switched])),
-    ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: AFTERWARDS },
+    ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: SECTIONS.afterwards },
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
   return [first, ...trusted, ...before, closed, last, ...switched, opened]
 }
 
-/** Installs the open registry's CA on all engines before that registry starts answering under DTR's name. */
-function trustRegistrySteps(
+export function closeDtrStep(wanted: DtrTopology, donor: ReplicaSpec, needs: readonly StepId[]): Step {
+  return {
+    ...readOnlyModeStep(wanted, donor, true, needs),
+    title: 'Have DTR refuse pushes',
+    section: SECTIONS.closed,
+    risk: 'interrupts',
+    takes: { p50Seconds: 2, p90Seconds: 30 },
+  }
+}
+
+/** Installs the new registry's CA on all engines before that registry starts answering under DTR's name. */
+export function trustRegistrySteps(
   context: Context,
   { topology, dtr }: DtrTopology,
-  { certificates }: RegistrySpec,
+  ca: Value | undefined,
 ): readonly Step[] {
-  if (certificates === undefined || certificates.ca.sha256 === dtr.certificates?.ca.sha256) return []
+  if (ca === undefined) return []
+  if (typeof ca === 'object' && 'sha256' in ca && ca.sha256 === dtr.certificates?.ca.sha256) return []
   const name = new URL(dtr.externalUrl).host
   const folder = `/etc/docker/certs.d/${name}`
   const place = { path: `${folder}/open-registry.crt`, mode: '0644' }
@@ -102,15 +114,15 @@ function trustRegistrySteps(
     ...stepDefaults,
     id: `registry.trust@${host}`,
     kind: 'registry.trust',
-    title: `Make ${host} trust the open registry as ${name}`,
-    section: IMAGES,
+    title: `Make ${host} trust the new registry as ${name}`,
+    section: SECTIONS.images,
     host,
     needs: context.after,
     run: [
       { exec: { argv: ['install', '-d', '-m', '0755', folder] }, timeoutSeconds: 30 },
-      { write: place.path, content: certificates.ca, mode: place.mode },
+      { write: place.path, content: ca, mode: place.mode },
     ],
-    goal: [buildFileContentCheck(place, certificates.ca, host)],
+    goal: [buildFileContentCheck(place, ca, host)],
     withinSeconds: 10,
     takes: { p50Seconds: 1, p90Seconds: 5 },
     undo: { run: [], goal: [], withinSeconds: 0 },
@@ -120,7 +132,7 @@ function trustRegistrySteps(
 function buildSwitchBackSteps(
   context: Context,
   wanted: DtrTopology,
-  { young, spec, also, except }: Migration,
+  { young, spec, also, except, only }: Migration,
 ): readonly Step[] {
   const donor = chooseDonorReplica(wanted, context.facts)
   const registryContext = { ...context, topology: young }
@@ -129,6 +141,7 @@ function buildSwitchBackSteps(
     into: describeDtrEndpoint(wanted, donor),
     also: [...new Set([...also, ...listImagesInUse(wanted, context.facts)])].sort(),
     except: [...except, TEST_IMAGE_REPOSITORY],
+    ...(only && { only }),
   }
   const first = copyImagesStep(donor.host, transfer, context.after)
   const { before, then } = planCutover(
@@ -142,13 +155,13 @@ function buildSwitchBackSteps(
   const closed: Step[] = []
   for (const host of spec.hosts) {
     const needs = closed.length === 0 ? finalStepIds([first, ...before]) : finalStepIds(closed)
-    closed.push({ ...refusePushesStep(registryContext, spec, host, needs), section: CLOSED })
+    closed.push({ ...refusePushesStep(registryContext, spec, host, needs), section: SECTIONS.closed })
   }
-  const last = copyImagesStep(donor.host, transfer, finalStepIds(closed), true)
-  const switched = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
+  const last = copyImagesStep(donor.host, { ...transfer, last: true }, finalStepIds(closed))
+  const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
   const opened = allowPushesSteps(registryContext, spec, finalStepIds([last, ...switched])).map(step => ({
     ...step,
-    section: AFTERWARDS,
+    section: SECTIONS.afterwards,
   }))
   return [first, ...before, ...closed, last, ...switched, ...opened]
 }
@@ -158,33 +171,28 @@ function listImagesInUse(wanted: DtrTopology, facts: Facts): readonly string[] {
   return lookUpAnswer(askServiceImages(wanted), facts) ?? []
 }
 
-function copyImagesStep(
+export function copyImagesStep(
   host: string,
-  transfer: { readonly copy: ImageRegistry; readonly into: ImageRegistry } & Pick<
-    ImageCopy,
-    'also' | 'except'
-  >,
+  transfer: Omit<ImageCopy, 'timeoutSeconds'>,
   needs: readonly StepId[],
-  isLast = false,
 ): Step {
   const names = `${new URL(transfer.copy.url).host} to ${new URL(transfer.into.url).host}`
+  const isLast = transfer.last === true
+  const [name, section, title] =
+    transfer.quietSeconds !== undefined
+      ? ['rest', SECTIONS.afterwards, `Copy from ${names} until no client pushes to the former any more`]
+      : isLast
+        ? ['last', SECTIONS.closed, `Copy the last images from ${names}, and compare every digest`]
+        : ['first', SECTIONS.images, `Copy what is missing from ${names}`]
   return {
     ...stepDefaults,
-    id: `registry.copy@${host}:${isLast ? 'last' : 'first'}`,
+    id: `registry.copy@${host}:${name}`,
     kind: 'registry.copy',
-    title: isLast
-      ? `Copy the last images from ${names}, and compare every digest`
-      : `Copy what is missing from ${names}`,
-    section: isLast ? CLOSED : IMAGES,
+    title,
+    section,
     host,
     needs,
-    run: [
-      {
-        ...transfer,
-        ...(isLast && { last: true as const }),
-        timeoutSeconds: isLast ? FINAL_COPY_TIMEOUT_SECONDS : FIRST_COPY_TIMEOUT_SECONDS,
-      },
-    ],
+    run: [{ ...transfer, timeoutSeconds: isLast ? FINAL_COPY_TIMEOUT_SECONDS : FIRST_COPY_TIMEOUT_SECONDS }],
     // The step has no goal, because only the copy itself can detect missing images.
     goal: [],
     opaque: true,
@@ -195,6 +203,6 @@ function copyImagesStep(
 }
 
 /** Returns the ids of the steps on which no other given step depends. */
-function finalStepIds(steps: readonly Step[]): readonly StepId[] {
+export function finalStepIds(steps: readonly Step[]): readonly StepId[] {
   return steps.filter(({ id }) => !steps.some(({ needs }) => needs.includes(id))).map(({ id }) => id)
 }

@@ -1,52 +1,111 @@
-import { factQuery } from '../../plan/fact.ts'
+import { factQuery, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { caFact } from '../dtr/facts.ts'
-import { askCluster, askPing, asDtrTopology } from '../dtr/questions.ts'
+import { askCluster, askPing, asDtrTopology, type DtrTopology } from '../dtr/questions.ts'
 import { askServiceImages } from '../dtr/serviceImages.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import { askBalancer, askExternalMembers } from '../loadBalancer/facts.ts'
-import type { Product } from '../product.ts'
+import type { Play, Product } from '../product.ts'
+import { type ClientSearch, listClientQueries } from './clients.ts'
+import {
+  buildHandoverSteps,
+  buildReturnSteps,
+  checkNotes,
+  type Handover,
+  listHandoverQueries,
+  switchesBalancer,
+} from './handover.ts'
 import { checkActiveBackend } from './led.ts'
 import { createMigrationPlay, type Migration } from './plays.ts'
+import { describeRegistryEndpoint } from './registries.ts'
 
-/** Returns the products for `migrate`. Only DTR is active, and its play is the whole migration. */
+/** Returns the products for a migration to the open registry behind DTR's balancer. */
 export function productsForMigration(migration: Migration): readonly Product[] {
-  const play = createMigrationPlay(migration)
+  const { way, young, spec } = migration
+  // This cutover leaves no note, but must respect the note of another one.
+  const asCopy = {
+    way: 'copy',
+    target: describeRegistryEndpoint(young, spec),
+    selection: migration,
+    quietSeconds: 0,
+  } as const
+  return activateDtrOnly({
+    asks: wanted => [
+      ...listDtrQueries(wanted),
+      ...listHandoverQueries(wanted, asCopy),
+      ...[wanted.topology, young].flatMap(playbook => balancerQueries(playbook)),
+    ],
+    play: createMigrationPlay(migration),
+    findings: (wanted, facts) => [
+      ...checkActiveBackend(way, wanted.topology, young, spec, facts),
+      ...checkNotes(wanted, asCopy, facts),
+    ],
+  })
+}
+
+/** Returns the products for every other migration out of DTR. */
+export function productsForHandover(handover: Handover): readonly Product[] {
+  const { way } = handover
+  return activateDtrOnly({
+    asks: wanted => [
+      ...listDtrQueries(wanted),
+      ...listHandoverQueries(wanted, handover),
+      ...(way !== 'copy' && switchesBalancer(wanted.topology, handover)
+        ? balancerQueries(wanted.topology)
+        : []),
+    ],
+    play(context) {
+      const wanted = asDtrTopology(context.topology)
+      if (!wanted || way === 'copy') return []
+      return (way === 'cutover' ? buildHandoverSteps : buildReturnSteps)(context, wanted, handover)
+    },
+    findings: (wanted, facts) => checkNotes(wanted, handover, facts),
+  })
+}
+
+/** Returns products that only read how to reach DTR, or with `search` who its clients are. */
+export function productsForReading(search?: ClientSearch): readonly Product[] {
+  return activateDtrOnly({
+    asks: wanted => (search ? listClientQueries(wanted, search) : listDtrQueries(wanted)),
+  })
+}
+
+/** Disables all products but DTR, whose play is the whole migration. */
+function activateDtrOnly(parts: {
+  readonly asks: (wanted: DtrTopology) => readonly FactRef[]
+  readonly play?: Play
+  readonly findings?: (wanted: DtrTopology, facts: Facts) => readonly Finding[]
+}): readonly Product[] {
   return products.map(product => {
     if (product.name !== 'dtr') return disableProduct(product)
     return {
       ...disableProduct(product),
       wanted: topology => topology.dtr !== undefined,
-      asks: topology => [
-        ...replicaQueries(topology),
-        ...usedImageQueries(topology),
-        ...[topology, migration.young].flatMap(playbook => balancerQueries(playbook)),
-      ],
-      plays: { converge: play },
-      findings: (topology, facts) =>
-        checkActiveBackend(migration.way, topology, migration.young, migration.spec, facts),
+      asks(topology) {
+        const wanted = asDtrTopology(topology)
+        return wanted ? parts.asks(wanted) : []
+      },
+      plays: { converge: parts.play ?? (() => []) },
+      findings(topology, facts) {
+        const wanted = asDtrTopology(topology)
+        return (wanted && parts.findings?.(wanted, facts)) ?? []
+      },
     }
   })
 }
 
-function replicaQueries(topology: Topology): readonly FactRef[] {
-  const wanted = asDtrTopology(topology)
-  return (wanted?.dtr.replicas ?? []).flatMap(replica =>
-    wanted
-      ? [
-          askPing(replica),
-          askCluster(wanted, replica),
-          factQuery(caFact, replica.host, { port: replica.httpsPort }),
-        ]
-      : [],
-  )
-}
-
-function usedImageQueries(topology: Topology): readonly FactRef[] {
-  const wanted = asDtrTopology(topology)
-  return wanted ? [askServiceImages(wanted)] : []
+function listDtrQueries(wanted: DtrTopology): readonly FactRef[] {
+  return [
+    ...wanted.dtr.replicas.flatMap(replica => [
+      askPing(replica),
+      askCluster(wanted, replica),
+      factQuery(caFact, replica.host, { port: replica.httpsPort }),
+    ]),
+    askServiceImages(wanted),
+  ]
 }
 
 function balancerQueries(topology: Topology): readonly FactRef[] {

@@ -1,183 +1,133 @@
-import { formatCopyProgress } from '../../run/copyOp.ts'
-import type { CopyResult } from '../../run/images.ts'
-import { sanitizeOutput } from '../../views/clean.ts'
-import { formatComparison, formatCopyResult, formatTitledList } from '../../workflow/images/copyText.ts'
-import { pluralize } from '../../views/layout.ts'
+import { productsForReading } from '../../catalog/migrate/products.ts'
+import { describeRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../catalog/migrate/registries.ts'
 import { quote } from '../../plan/quote.ts'
-import { type MigrationPlaybooks, mergeMigrationPlaybooks } from '../../workflow/migrationPlaybooks.ts'
-import { type OpenMigration, openMigration } from '../../workflow/images/copyAll.ts'
-import { switchClients } from '../../workflow/images/switchClients.ts'
-import type { UnmigratedData } from '../../workflow/images/leftBehind.ts'
+import { accessDtr, accessRegistry, quitOnRegistryError, requireDtr } from '../../workflow/migrate/access.ts'
+import { type ClientsArgs, reportClients } from '../../workflow/migrate/clients.ts'
+import { compareAndCopy } from '../../workflow/migrate/copyPasses.ts'
+import { type Destination, loadDestination, parseQuietTime } from '../../workflow/migrate/destination.ts'
+import { describeUnmigratedData, listUnmigratedData } from '../../workflow/migrate/leftBehind.ts'
+import {
+  formatFlagName,
+  formatOptions,
+  type MigrationOptions,
+  parseRemoteRegistry,
+  parseSelection,
+  requireNewFile,
+} from '../../workflow/migrate/options.ts'
+import { requireOpenRegistry } from '../../workflow/migrate/playbooks.ts'
+import { exportSettings, importSettings } from '../../workflow/migrate/settings.ts'
+import { loadSettingsFile } from '../../workflow/migrate/settingsFile.ts'
+import { switchClients } from '../../workflow/migrate/switchClients.ts'
 import { requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { exitNow, handleInterrupts } from '../../workflow/terminal/signals.ts'
 
-export interface MigrateArgs extends RunArgs {
-  /** Playbook of the DTR cluster to migrate from. */
+export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
+  /** DTR's playbook, or with `--from` that of the open registry. */
   readonly file: string
-  /** Playbook of the open-source registry to migrate to. */
+  /** The URL of a registry, or the playbook of the open registry. */
   readonly to?: string
+  /** The URL of a registry. */
+  readonly from?: string
   readonly cutover: boolean
   readonly back: boolean
-  readonly except?: string
+  readonly clients?: boolean
+  readonly exportSettings?: string
+  readonly importSettings?: string
   readonly yes: boolean
-  readonly json: boolean
 }
 
-/** Interval between progress lines when the output is not a terminal. */
-const PROGRESS_INTERVAL_MS = 30_000
-const REDRAW_MS = 200
+/** Groups of flags of which at most one may be given. */
+const EXCLUSIVE_FLAGS = [
+  ['cutover', 'back', 'clients', 'exportSettings', 'importSettings'],
+  ['from', 'to'],
+  ['from', 'clients', 'exportSettings', 'importSettings'],
+  ['from', 'keepName'],
+  ['json', 'exportSettings', 'importSettings'],
+] as const
 
-/** Copies images from DTR to the open-source registry. With `--cutover` or `--back`, also switches the clients over. */
+/** Moves images, settings and clients out of DTR, or images into the open registry. */
 export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
-  const { file, to, cutover, back } = args
-  if (to === undefined)
-    throw new Quit(
-      'usage',
-      '--to names the playbook of the open registry, and is missing',
-      `runbook migrate ${file} --to REGISTRY.yml`,
-    )
-  if (cutover && back)
-    throw new Quit('usage', '--cutover and --back cannot be combined', 'leave one of the two out')
-  const old = await loadValidPlaybook(file, io)
-  // `--set` values apply only to the DTR playbook.
-  const { set: _, ...plain } = io
-  const both = mergeMigrationPlaybooks(old, await loadValidPlaybook(to, plain))
-  const except = (args.except ?? '')
-    .split(',')
-    .map(name => name.trim())
-    .filter(Boolean)
-  if (cutover || back)
-    return switchClients(both, { ...args, to, except, way: cutover ? 'cutover' : 'back' }, io)
-  return compareAndCopyImages(both, { ...args, to }, except, io)
+  requireConsistentFlags(args)
+  const { file, to, from } = args
+  const playbook = await loadValidPlaybook(file, io)
+  if (from !== undefined) return takeOverFrom(from, playbook, args, io)
+  requireDtr(playbook)
+  if (to === undefined) {
+    if (args.clients === true) return reportClients(playbook, undefined, args, io)
+    const example = `runbook migrate ${quote(file)} --to https://HOST, or --to REGISTRY.yml for the open registry`
+    throw new Quit('usage', '--to names the new registry, and is missing', example)
+  }
+  const destination = await loadDestination(playbook, to, args, io)
+  const command = `runbook migrate ${quote(file)} --to ${quote(to)}${formatOptions(args)}`
+  if (args.clients === true) return reportClients(playbook, destination, args, io)
+  if (args.cutover || args.back)
+    return switchClients(destination, { ...args, to, way: args.cutover ? 'cutover' : 'back' }, io)
+  if (args.importSettings !== undefined) {
+    const projects = loadSettingsFile(args.importSettings, io.cwd)
+    return importSettings(await accessRegistry(destination.target, playbook, io), projects, args, io)
+  }
+  if (args.exportSettings !== undefined) {
+    requireNewFile(args.exportSettings, args.force === true, io)
+    const { dtr } = await accessDtr(playbook, productsForReading(), io)
+    await exportSettings(dtr, destination.selection, args.exportSettings, io)
+    io.err(`review the file\nnext: ${command} --import-settings ${quote(args.exportSettings)}\n`)
+    return exits.ok
+  }
+  const code = await copyFromDtr(destination, args, io)
+  if (!args.dryRun)
+    io.err(`repeat this command as often as you like before the cutover\nnext: ${command} --cutover\n`)
+  return code
 }
 
-async function compareAndCopyImages(
-  both: MigrationPlaybooks,
-  args: MigrateArgs & { readonly to: string },
-  except: readonly string[],
+function requireConsistentFlags(args: MigrateArgs): void {
+  for (const group of EXCLUSIVE_FLAGS) {
+    const given = group.filter(name => args[name] !== undefined && args[name] !== false).map(formatFlagName)
+    if (given.length > 1)
+      throw new Quit('usage', `${given.join(' and ')} cannot be combined`, 'give only one of them')
+  }
+  const stray = (['out', 'since', 'kubectlOn'] as const).find(name => args[name] !== undefined)
+  if (stray !== undefined && args.clients !== true)
+    throw new Quit('usage', `${formatFlagName(stray)} needs --clients`)
+}
+
+async function copyFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
+  const { old, target, selection, openRegistry } = destination
+  const into = await accessRegistry(target, old, io)
+  const { dtr, used } = await accessDtr(old, destination.products('copy'), io)
+  const data = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
+  const text = describeUnmigratedData(data, used, openRegistry?.spec)
+  return compareAndCopy({ copy: dtr, into, also: used ?? [], ...selection }, { data, text }, args, io)
+}
+
+/** Copies from any registry into the open registry, or back. This changes no host, so it needs neither plan nor lock. */
+async function takeOverFrom(
+  from: string,
+  playbook: ValidPlaybook,
+  args: MigrateArgs,
   io: Io,
 ): Promise<number> {
-  const opened = await openMigration(both, { except, parallel: args.parallel }, io)
-  const names = { from: getUrlHost(opened.what.copy.url), into: getUrlHost(opened.what.into.url) }
-  const print = args.json ? io.err : io.out
-  const compared = await runPassWithProgress('comparing', opened, { look: true }, io)
-  const behind = await opened.behind()
-  print(formatComparison(compared, names))
-  print(describeUnmigratedData(behind, opened.used, both))
-  const printJson = (done: CopyResult, isDry: boolean): void => {
-    if (!args.json) return
-    const document = { format: 'runbook.migration/1', ...names, dryRun: isDry, ...done, behind }
-    io.out(`${JSON.stringify(document)}\n`)
+  const spec = requireOpenRegistry(playbook)
+  const { registry, prefix } = parseRemoteRegistry('--from', from, args, io.cwd)
+  const selection = parseSelection(args, prefix === '' ? undefined : `${prefix}/*=*`)
+  const other = await accessRegistry(registry, playbook, io)
+  const own = await accessRegistry(describeRegistryEndpoint(playbook.topology, spec), playbook, io)
+  const isSwitch = args.cutover || args.back
+  const what = {
+    ...selection,
+    also: [],
+    ...(args.back ? { copy: own, into: other, reverse: true as const } : { copy: other, into: own }),
+    ...(args.back && { except: [...selection.except, `*${TEST_IMAGE_REPOSITORY}`] }),
+    ...(isSwitch && { keepNewer: true as const, quietSeconds: parseQuietTime(args) }),
   }
-  if (args.dryRun) {
-    printJson(compared, true)
-    return compared.failed.length > 0 ? exits.failed : exits.ok
-  }
-  if (compared.copied > 0 && !args.yes) await confirmCopy(compared.copied, names, io)
-  const done = compared.copied > 0 ? await runPassWithProgress('copying', opened, {}, io) : compared
-  if (compared.copied > 0) print(formatCopyResult(done, names))
-  printJson(done, false)
-  if (done.failed.length > 0)
-    throw new Quit(
-      'failed',
-      `${pluralize(done.failed.length, 'image')} could not be copied; nothing was changed in ${names.from}`,
-      'mend that, or leave them behind with --except, then give the same command again: what was copied stays',
+  const text =
+    'not copied: accounts, rights, policies, and images without a tag, such as signatures attached as referrers\n'
+  const code = await compareAndCopy(what, { data: { left: [], untold: [] }, text }, args, io)
+  if (!args.dryRun && !isSwitch)
+    io.err(
+      `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --from ${quote(from)}${formatOptions(args)} --cutover\n`,
     )
-  io.err(
-    `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --to ${quote(args.to)} --cutover\n`,
-  )
-  return exits.ok
-}
-
-function getUrlHost(url: string): string {
-  return new URL(url).host
-}
-
-async function confirmCopy(
-  images: number,
-  names: { readonly from: string; readonly into: string },
-  io: Io,
-): Promise<void> {
-  if (!io.interactive)
-    throw new Quit(
-      'unanswered',
-      'copying needs confirmation, but there is no terminal to ask on; nothing was copied',
-      'add --yes to confirm in advance',
-    )
-  const question = `\nCopy ${pluralize(images, 'image')} to ${names.into}? ${names.from} goes on as it is. [y/N] `
-  if (!/^\s*y(es)?\s*$/i.test(await io.question(question)))
-    throw new Quit('unanswered', 'not agreed to; nothing was copied')
-}
-
-/** Runs one compare or copy pass and shows its progress. Ctrl-C stops the pass immediately. */
-async function runPassWithProgress(
-  activity: string,
-  { copy }: OpenMigration,
-  options: { readonly look?: boolean },
-  io: Io,
-): Promise<CopyResult> {
-  const stream = io.terminal?.stream
-  let lastPrintMs = io.clock.now()
-  const interrupt = handleInterrupts(
-    () => undefined,
-    signal => exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted),
-  )
-  try {
-    return await copy({
-      ...options,
-      signal: interrupt.signal,
-      onState(state) {
-        const nowMs = io.clock.now()
-        if (nowMs - lastPrintMs < (stream ? REDRAW_MS : PROGRESS_INTERVAL_MS)) return
-        lastPrintMs = nowMs
-        const line = `${activity}: ${formatCopyProgress(state)}`
-        if (stream) stream.write(`\r\u001b[2K${line.slice(0, stream.columns - 1)}`)
-        else io.err(`${line}\n`)
-      },
-    })
-  } catch (error) {
-    const by = interrupt.stoppedBy()
-    if (by === undefined) throw error
-    throw new Quit(
-      by === 'SIGTERM' ? 'terminated' : 'interrupted',
-      `stopped while ${activity}; no image is there by half`,
-      'give the same command again: what was copied stays',
-    )
-  } finally {
-    interrupt.release()
-    stream?.write('\r\u001b[2K')
-  }
-}
-
-/** Lists the data that the migration does not copy. */
-function describeUnmigratedData(
-  { left, untold }: UnmigratedData,
-  used: readonly string[] | undefined,
-  { spec }: MigrationPlaybooks,
-): string {
-  const kinds = [...new Set(left.map(({ what }) => what))]
-  const users = Object.keys(spec.users ?? {})
-  return [
-    'what does not come along:',
-    ...kinds.flatMap(what =>
-      formatTitledList(
-        `  ${what}`,
-        left
-          .filter(entry => entry.what === what)
-          .map(({ repository, names }) => `  ${repository}: ${names.join(', ')}`),
-      ),
-    ),
-    ...untold.map(({ what, code }) => `  ${what}: DTR did not list them (${code}); look there`),
-    `  accounts and their rights: ${users.length === 0 ? 'anybody may pull and push' : `each of ${users.join(', ')} may pull and push everything`}`,
-    '  access tokens, scan results, and the history of events',
-    used === undefined
-      ? '  images without a tag: the manager did not say which ones its services use'
-      : `  images without a tag, but for ${used.length} that services of the swarm use: no registry lists them`,
-  ]
-    .map(line => `${sanitizeOutput(line)}\n`)
-    .join('')
+  return code
 }

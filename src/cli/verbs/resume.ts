@@ -202,6 +202,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
           cutover: by.way === 'cutover',
           back: by.way === 'back',
           ...(by.except !== undefined && { except: by.except }),
+          ...by.options,
         },
         io,
       )

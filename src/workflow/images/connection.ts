@@ -3,17 +3,21 @@ import { isIP } from 'node:net'
 import { checkServerIdentity, rootCertificates } from 'node:tls'
 import type { buildConnector, Dispatcher } from 'undici'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import type { Clock } from '../../run/world.ts'
-import { sendWithRetries } from '../reach/http/retry.ts'
+import { type Clock, monotonicMs } from '../../run/world.ts'
+import { requestedDelayMs, sendWithRetries } from '../reach/http/retry.ts'
 
 /** An HTTP request to a registry. */
 export interface RegistryRequest {
-  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Absolute URL, or a path on the registry. */
   readonly at: string
   readonly headers?: { readonly [name: string]: string }
   /** Request body. Strings and buffers can be retried, but streams cannot. */
   readonly body?: string | Buffer | Readable
+  /** A body to send as JSON. */
+  readonly json?: object
+  /** True if the request must not be repeated after it may have taken effect. */
+  readonly isOnce?: true
   /** Timeout for receiving the response headers. */
   readonly withinMs?: number
   /** Lowers the total time spent waiting between retries for this request. */
@@ -47,15 +51,54 @@ const HEADERS_TIMEOUT_MS = 60_000
 /** Timeout for an open connection on which no body data arrives. */
 const BODY_TIMEOUT_MS = 120_000
 const DEFAULT_RETRY_WAIT_MS = 60_000
+/** A request waits this many times longer for a rate limit than for a failure: 15 minutes by default. */
+const RATE_LIMIT_PATIENCE = 15
 
 /**
  * Opens a pool that connects directly to the registry's replicas, bypassing its DNS name and skipping replicas that are
- * down. Redirect targets such as object stores are reached normally.
+ * down. A registry without members, and redirect targets such as object stores, are reached by name and through the proxy.
  */
 export async function connectToRegistry(
-  { url, members, ca }: OpenImageRegistry,
+  registry: OpenImageRegistry,
   { clock, most, signal, waitMs = DEFAULT_RETRY_WAIT_MS }: RegistryConnectionOptions,
 ): Promise<RegistryConnection> {
+  const { send, close } = await createSender(registry, most, signal)
+  const stoppableClock = {
+    now: () => clock.now(),
+    sleep: (ms: number) => sleepUnlessAborted(clock, ms, signal),
+  }
+  /** `Retry-After` holds for all requests, not just for the one that got it. */
+  let pausedUntilMs = 0
+  return {
+    async call(call) {
+      let last: RegistryResponse | undefined
+      const ownWaitMs = hasStreamBody(call) ? 0 : Math.min(waitMs, call.waitMs ?? waitMs)
+      const isRepeatable = !hasStreamBody(call) && call.isOnce !== true
+      const policy = { isRepeatable, waitMs: ownWaitMs, rateLimitWaitMs: ownWaitMs * RATE_LIMIT_PATIENCE }
+      try {
+        return await sendWithRetries(stoppableClock, policy, async () => {
+          await last?.body.dump()
+          await stoppableClock.sleep(pausedUntilMs - monotonicMs(clock))
+          last = await send(call)
+          const delayMs = last.status === 429 ? requestedDelayMs(last, clock.now()) : 0
+          if (delayMs <= waitMs * RATE_LIMIT_PATIENCE)
+            pausedUntilMs = Math.max(pausedUntilMs, monotonicMs(clock) + delayMs)
+          return last
+        })
+      } catch (error) {
+        if (signal?.aborted === true) throw error
+        throw noResponseError(registry, error, isRepeatable)
+      }
+    },
+    close,
+  }
+}
+
+async function createSender(
+  { url, members, ca }: OpenImageRegistry,
+  connections: number,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly send: RegistryConnection['call']; readonly close: () => Promise<void> }> {
   const { default: undici } = await import('undici')
   const registryUrl = new URL(url)
   const common = { headersTimeout: HEADERS_TIMEOUT_MS, bodyTimeout: BODY_TIMEOUT_MS }
@@ -64,52 +107,36 @@ export async function connectToRegistry(
     registryUrl,
     undici.buildConnector(buildTlsOptions(registryUrl, ca)),
   )
-  const agents = {
-    own: new undici.Agent({ ...common, connections: most, connect }),
-    others: new undici.EnvHttpProxyAgent({
-      ...common,
-      ...(ca !== undefined && { connect: { ca: [...rootCertificates, ca] } }),
-    }),
-  }
-  const send = async ({
-    method,
-    at,
-    headers = {},
-    body,
-    withinMs,
-  }: RegistryRequest): Promise<RegistryResponse> => {
-    const target = new URL(at, registryUrl)
-    const answer = await undici.request(target, {
-      method,
-      headers,
-      dispatcher: target.host === registryUrl.host ? agents.own : agents.others,
-      ...(body !== undefined && { body }),
-      ...(withinMs !== undefined && { headersTimeout: withinMs }),
-      ...(signal !== undefined && { signal }),
-    })
-    return { status: answer.statusCode, headers: toHeaders(answer.headers), body: answer.body }
-  }
+  const trust = ca === undefined ? undefined : { ca: [...rootCertificates, ca] }
+  const direct = new undici.Agent({ ...common, connections, connect })
+  const byName = new undici.EnvHttpProxyAgent({
+    ...common,
+    ...(trust && { connect: trust, requestTls: trust }),
+  })
   return {
-    async call(call) {
-      let last: RegistryResponse | undefined
-      try {
-        // Registry requests are safe to retry, unless the body is a stream that has been consumed.
-        const patience = hasStreamBody(call)
-          ? { isRepeatable: false, waitMs: 0 }
-          : { isRepeatable: true, waitMs: Math.min(waitMs, call.waitMs ?? waitMs) }
-        return await sendWithRetries(clock, patience, async () => {
-          await last?.body.dump()
-          last = await send(call)
-          return last
-        })
-      } catch (error) {
-        if (signal?.aborted === true) throw error
-        throw noResponseError(registryUrl, members, error, !hasStreamBody(call))
-      }
+    async send({ method, at, headers = {}, json, body = json && JSON.stringify(json), withinMs }) {
+      const target = new URL(at, registryUrl)
+      const answer = await undici.request(target, {
+        method,
+        headers: { ...headers, ...(json && { 'content-type': 'application/json' }) },
+        dispatcher: members.length > 0 && target.host === registryUrl.host ? direct : byName,
+        ...(body !== undefined && { body }),
+        ...(withinMs !== undefined && { headersTimeout: withinMs }),
+        ...(signal !== undefined && { signal }),
+      })
+      return { status: answer.statusCode, headers: toHeaders(answer.headers), body: answer.body }
     },
     async close() {
-      await Promise.all([agents.own.destroy(), agents.others.destroy()])
+      await Promise.all([direct.destroy(), byName.destroy()])
     },
+  }
+}
+
+/** Sleeps a second at a time, so that Ctrl-C ends a long wait. */
+export async function sleepUnlessAborted(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  for (let leftMs = ms; leftMs > 0; leftMs -= 1000) {
+    signal?.throwIfAborted()
+    await clock.sleep(Math.min(leftMs, 1000))
   }
 }
 
@@ -165,19 +192,20 @@ function toHeaders(raw: Dispatcher.ResponseData['headers']): Headers {
  * @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy
  */
 function noResponseError(
-  registryUrl: URL,
-  members: readonly string[],
+  { url, members }: OpenImageRegistry,
   error: unknown,
   isGeneral: boolean,
 ): RegistryError {
+  const { host, hostname } = new URL(url)
   const { message, code = '' } = error as NodeJS.ErrnoException
-  const reason = message === '' ? code : message
-  const isCertificate = /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code)
+  const isByName = members.length === 0
+  const certificateHelp = `its certificate has to be for ${hostname}, and signed by ${isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"}`
+  const networkHelp = isByName
+    ? 'check the URL, DNS, firewalls and the variables https_proxy and no_proxy'
+    : 'this machine has to reach one of its members by these addresses: look at firewalls, and whether they run'
   return new RegistryError(
-    `${registryUrl.host} does not answer (${members.join(', ')}): ${reason}`,
-    isCertificate
-      ? `its certificate has to be for ${registryUrl.hostname}, and signed by the 'ca' of its playbook`
-      : 'this machine has to reach one of its members by these addresses: look at firewalls, and whether they run',
+    `${host} does not answer${isByName ? '' : ` (${members.join(', ')})`}: ${message === '' ? code : message}`,
+    /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code) ? certificateHelp : networkHelp,
     { isGeneral, isDown: isConnectionFailure(error) },
   )
 }

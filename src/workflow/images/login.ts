@@ -6,12 +6,18 @@ import {
   type RegistryResponse,
   type RegistryConnection,
 } from './connection.ts'
+import { askCredentialHelper } from './credentialHelper.ts'
 
-/** Marks requests to DTR's own API, which always uses basic authentication instead of tokens. */
+/** Marks requests to a vendor's own API, which uses basic authentication instead of tokens. */
 export const OWN_API = 'own'
 
 /** Minimum token lifetime, also assumed for tokens without `expires_in`. */
 const MIN_TOKEN_SECONDS = 60
+
+/** User name with which a credential helper marks its secret as an OAuth refresh token. */
+const REFRESH_TOKEN_USER = '<token>'
+
+type Login = OpenImageRegistry['login']
 
 interface Token {
   readonly text: string
@@ -55,71 +61,116 @@ export interface AuthenticatedClient {
  * Creates a client that uses basic authentication or bearer tokens, as the registry demands. A streamed upload cannot
  * be retried, so an earlier request must have fetched its token.
  */
-export function createAuthenticatedClient(
-  wire: RegistryConnection,
-  { url, login }: OpenImageRegistry,
+export async function createAuthenticatedClient(
+  connection: RegistryConnection,
+  registry: OpenImageRegistry,
   clock: Clock,
-): AuthenticatedClient {
-  const registryUrl = new URL(url)
-  const basic = login && `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`
+): Promise<AuthenticatedClient> {
+  const registryUrl = new URL(registry.url)
+  const { helper } = registry
+  let login = helper === undefined ? registry.login : await askCredentialHelper(helper, registryUrl.host)
+  let renewal: Promise<Login> | undefined
   const tokens = new Map<string, Token>()
   /** Set once the registry asks for bearer tokens. Basic authentication is no longer sent after that. */
   let isBearer = false
 
   const getAuthorization = (purpose: string): string | undefined => {
-    if (purpose === OWN_API) return basic
+    if (registry.token !== undefined) return `Bearer ${registry.token}`
+    if (purpose === OWN_API) return formatBasicLogin(login)
     const token = tokens.get(purpose)
     if (token !== undefined && token.untilMs > clock.now()) return `Bearer ${token.text}`
-    return isBearer ? undefined : basic
+    return isBearer ? undefined : formatBasicLogin(login)
   }
   const send = (purpose: string, call: RegistryRequest): Promise<RegistryResponse> => {
-    const key = isRegistryHost(call.at, registryUrl) ? getAuthorization(purpose) : undefined
-    return wire.call({
-      ...call,
-      headers: { ...call.headers, ...(key !== undefined && { authorization: key }) },
-    })
+    const authorization = getAuthorization(purpose)
+    return connection.call({ ...call, headers: { ...call.headers, ...(authorization && { authorization }) } })
   }
-  const fetchToken = async ({ realm, service, scope }: Challenge): Promise<Token> => {
-    if (!URL.canParse(realm) || (registryUrl.protocol === 'https:' && !realm.startsWith('https:')))
-      throw new RegistryError(
-        `${registryUrl.host} sends logins to '${realm}', which is no https address`,
-        'nothing was sent there; look at its settings',
-        { isGeneral: true },
-      )
-    const at = new URL(realm)
-    if (service !== '') at.searchParams.set('service', service)
-    for (const scopeName of scope.split(' ').filter(Boolean)) at.searchParams.append('scope', scopeName)
-    if (login) at.searchParams.set('account', login.username)
-    const headers = basic === undefined ? {} : { authorization: basic }
-    const reply = await wire.call({ method: 'GET', at: at.href, headers })
-    const text = await reply.body.text()
-    const token = reply.status === 200 ? parseTokenResponse(text, clock.now()) : undefined
-    if (token === undefined) throw loginRejectedError(registryUrl, login?.username, reply.status, text)
-    return token
+  const sendWithToken = async (purpose: string, call: RegistryRequest): Promise<RegistryResponse> => {
+    const reply = await send(purpose, call)
+    if (reply.status !== 401) return reply
+    const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
+    const body = await reply.body.text()
+    if (challenge?.scheme !== 'bearer' || registry.token !== undefined)
+      throw loginRejectedError({ ...registry, ...(login && { login }) }, reply.status, body)
+    isBearer = true
+    tokens.set(
+      purpose,
+      await fetchToken(connection, { ...registry, ...(login && { login }) }, challenge, clock),
+    )
+    if (hasStreamBody(call)) throw interruptedUploadError(registryUrl)
+    return send(purpose, call)
   }
   return {
     async call(purpose, call) {
-      const reply = await send(purpose, call)
-      if (reply.status !== 401 || !isRegistryHost(call.at, registryUrl)) return reply
-      const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
-      const body = await reply.body.text()
-      if (challenge?.scheme !== 'bearer')
-        throw loginRejectedError(registryUrl, login?.username, reply.status, body)
-      isBearer = true
-      tokens.set(purpose, await fetchToken(challenge))
-      if (hasStreamBody(call))
-        throw new RegistryError(
-          `${registryUrl.host} wanted another login in the middle of an upload`,
-          'the upload is begun again',
-          { status: reply.status },
-        )
-      return send(purpose, call)
+      if (new URL(call.at, registryUrl).origin !== registryUrl.origin) return connection.call(call)
+      if (helper === undefined) return sendWithToken(purpose, call)
+      // Logins of clouds expire within hours. Amazon's registry reports that with 403.
+      const used = login
+      const result = await sendWithToken(purpose, call).catch((error: unknown) => {
+        if (error instanceof RegistryError && [400, 401, 403].includes(error.status ?? 0)) return error
+        throw error
+      })
+      if (!(result instanceof RegistryError) && result.status !== 403) return result
+      if (login === used) {
+        renewal ??= askCredentialHelper(helper, registryUrl.host).finally(() => (renewal = undefined))
+        login = await renewal
+      }
+      if (!(result instanceof RegistryError)) await result.body.dump()
+      if (hasStreamBody(call)) throw interruptedUploadError(registryUrl)
+      tokens.delete(purpose)
+      return sendWithToken(purpose, call)
     },
   }
 }
 
-function isRegistryHost(target: string, registryUrl: URL): boolean {
-  return new URL(target, registryUrl).host === registryUrl.host
+function formatBasicLogin(login: Login): string | undefined {
+  if (login === undefined || login.username === REFRESH_TOKEN_USER) return undefined
+  return `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`
+}
+
+function interruptedUploadError({ host }: URL): RegistryError {
+  const message = `${host} asked for a new login in the middle of an upload`
+  return new RegistryError(message, 'run the same command again', { status: 401 })
+}
+
+/** @see https://distribution.github.io/distribution/spec/auth/token/ and …/spec/auth/oauth/ */
+async function fetchToken(
+  connection: RegistryConnection,
+  registry: OpenImageRegistry,
+  { realm, service, scope }: Challenge,
+  clock: Clock,
+): Promise<Token> {
+  const { url, login } = registry
+  if (!URL.canParse(realm) || (url.startsWith('https:') && !realm.startsWith('https:')))
+    throw new RegistryError(
+      `${new URL(url).host} sends logins to '${realm}', which is no https address`,
+      'nothing was sent there; look at its settings',
+      { isGeneral: true },
+    )
+  let call: RegistryRequest
+  if (login?.username === REFRESH_TOKEN_USER) {
+    const form = {
+      grant_type: 'refresh_token',
+      refresh_token: login.password,
+      client_id: 'runbook',
+      service,
+      scope,
+    }
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+    call = { method: 'POST', at: realm, headers, body: new URLSearchParams(form).toString() }
+  } else {
+    const at = new URL(realm)
+    if (service !== '') at.searchParams.set('service', service)
+    for (const scopeName of scope.split(' ').filter(Boolean)) at.searchParams.append('scope', scopeName)
+    if (login) at.searchParams.set('account', login.username)
+    const authorization = formatBasicLogin(login)
+    call = { method: 'GET', at: at.href, headers: authorization === undefined ? {} : { authorization } }
+  }
+  const reply = await connection.call(call)
+  const text = await reply.body.text()
+  const token = reply.status === 200 ? parseTokenResponse(text, clock.now()) : undefined
+  if (token === undefined) throw loginRejectedError(registry, reply.status, text)
+  return token
 }
 
 function parseTokenResponse(text: string, nowMs: number): Token | undefined {
@@ -140,16 +191,19 @@ function parseTokenResponse(text: string, nowMs: number): Token | undefined {
 }
 
 function loginRejectedError(
-  registryUrl: URL,
-  username: string | undefined,
+  { url, members, login, token }: OpenImageRegistry,
   status: number,
   body: string,
 ): RegistryError {
-  return new RegistryError(
-    `${registryUrl.host} does not let ${username === undefined ? 'us in without a login' : `'${username}' in`}: it answers ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
-    username === undefined
+  const isAnonymous = login === undefined && token === undefined
+  const who = login ? `'${login.username}' in` : isAnonymous ? 'us in without a login' : 'this token in'
+  const loginHelp =
+    members.length > 0
       ? 'its playbook has to name a user'
-      : 'see whether the password of the playbook is still the right one',
+      : 'add --username NAME --password env:NAME, --token env:NAME or --credential-helper NAME'
+  return new RegistryError(
+    `${new URL(url).host} does not let ${who}: it answers ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
+    isAnonymous ? loginHelp : "check the password or token, and the account's permissions",
     { isGeneral: true, status },
   )
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { PassThrough, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import type { RepositoryPair } from '../../catalog/migrate/names.ts'
 import { RegistryError } from '../../run/images.ts'
 import { forEachConcurrently } from './concurrency.ts'
 import {
@@ -28,7 +29,7 @@ export class IncompleteImageError extends Error {
 /** Copies single images from one registry to another. */
 export interface ImageTransfer {
   /** Uploads the layers that the target registry lacks, then the image's manifest. */
-  readonly image: (repository: string, reference: string, digest: string) => Promise<void>
+  readonly image: (names: RepositoryPair, reference: string, digest: string) => Promise<void>
   readonly sentBytes: () => number
 }
 
@@ -40,11 +41,12 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
   const layerLocations = new Map<string, Promise<string | undefined>>()
 
   const prepare = (repository: string): Promise<void> => {
-    const known = prepared.get(repository) ?? into.prepare(repository)
+    const known = prepared.get(repository) ?? into.repositories.prepare(repository)
     prepared.set(repository, known)
     return known
   }
-  const blob = async (repository: string, part: Part): Promise<void> => {
+  const blob = async (names: RepositoryPair, part: Part): Promise<void> => {
+    const repository = names.target
     const { digest } = part
     const before = layerLocations.get(digest)
     const transfer = (async () => {
@@ -52,7 +54,7 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
       const place = await before
       if (place === repository || (await into.hasBlob(repository, digest))) return repository
       if (place !== undefined && (await into.mount(repository, digest, place))) return repository
-      await send(repository, part)
+      await send(names, part)
       return repository
     })()
     layerLocations.delete(digest)
@@ -64,16 +66,16 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
     if (layerLocations.size > MAX_CACHED_LAYERS && oldest !== undefined) layerLocations.delete(oldest)
     await transfer
   }
-  const send = async (repository: string, { digest, isForeign }: Part): Promise<void> => {
+  const send = async ({ source, target }: RepositoryPair, { digest, isForeign }: Part): Promise<void> => {
     for (let left = MAX_UPLOAD_ATTEMPTS - 1; ; left--) {
-      const download = await from.blob(repository, digest)
+      const download = await from.blob(source, digest)
       if (download === null) {
         if (isForeign) return
         throw new IncompleteImageError(`${from.host} does not have its layer ${digest}`)
       }
       const measured = measureStream(download.body)
       try {
-        await into.upload(repository, digest, measured.body, download.bytes)
+        await into.upload(target, digest, measured.body, download.bytes)
         sent += measured.bytes()
         return
       } catch (error) {
@@ -91,8 +93,13 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
       }
     }
   }
-  const image = async (repository: string, reference: string, digest: string, depth = 0): Promise<void> => {
-    const manifest = await from.manifest(repository, digest)
+  const image = async (
+    names: RepositoryPair,
+    reference: string,
+    digest: string,
+    depth = 0,
+  ): Promise<void> => {
+    const manifest = await from.manifest(names.source, digest)
     if (manifest === null) throw new IncompleteImageError(`${from.host} does not have its manifest ${digest}`)
     if (digest.startsWith('sha256:') && computeManifestDigest(manifest.bytes) !== digest)
       throw new IncompleteImageError(`${from.host} gives another manifest for ${digest} than was pushed`)
@@ -102,13 +109,13 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
         `its manifest ${digest} (${manifest.type}) cannot be read`,
         'push the image again',
       )
-    await prepare(repository)
+    await prepare(names.target)
     // If the target already has the manifest, it also has all the layers.
-    if ((await into.digestOf(repository, digest)) === null) {
-      for (const child of parts.manifests) await image(repository, child.digest, child.digest, depth + 1)
-      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => blob(repository, part))
+    if ((await into.digestOf(names.target, digest)) === null) {
+      for (const child of parts.manifests) await image(names, child.digest, child.digest, depth + 1)
+      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => blob(names, part))
     }
-    await into.put(repository, reference, { ...manifest, digest }).catch((error: unknown) => {
+    await into.put(names.target, reference, { ...manifest, digest }).catch((error: unknown) => {
       const advice = getManifestRejectionAdvice(manifest)
       if (advice === undefined || !(error instanceof RegistryError)) throw error
       const { message, status = 0 } = error

@@ -1,6 +1,6 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { monotonicMs } from '../../run/world.ts'
-import { openRegistry, type Registry } from './registry.ts'
+import { withRegistry, type Registry } from './registry.ts'
 import type { RegistryConnectionOptions } from './connection.ts'
 
 /** Time allowed for all registry replicas to pick up the read-only setting, which may involve restarts. */
@@ -17,7 +17,7 @@ export async function waitUntilReadOnly(
   from: Registry,
   options: RegistryConnectionOptions,
 ): Promise<void> {
-  const repository = await getFirstItem(from.repositories())
+  const repository = await getFirstItem(from.repositories.list())
   if (repository === undefined) return
   const untilMs = monotonicMs(options.clock) + READ_ONLY_TIMEOUT_MS
   for (const member of registry.members) {
@@ -39,18 +39,16 @@ async function acceptsPushes(
   repository: string,
   options: RegistryConnectionOptions,
 ): Promise<boolean> {
-  let client: Registry | undefined
   try {
-    client = await openRegistry(member, { ...options, most: 1, waitMs: 0 })
-    return await client.takesPushes(repository)
+    return await withRegistry(member, { ...options, most: 1, waitMs: 0 }, client =>
+      client.takesPushes(repository),
+    )
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error
     // A 5xx status means the replica is restarting, so keep polling.
     if (error.status !== undefined && error.status >= 500) return true
     if (error.isDown) return false
     throw error
-  } finally {
-    await client?.close()
   }
 }
 

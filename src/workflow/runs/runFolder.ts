@@ -6,6 +6,7 @@ import { quote } from '../../plan/quote.ts'
 import type { Digest, FactRef, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { type JournalContents, readJournal } from '../../run/journal.ts'
+import type { MigrationOptions } from '../migrate/options.ts'
 import { Quit } from '../terminal/exit.ts'
 import { requireSupportedPlatform } from '../terminal/platform.ts'
 import { RUNS_DIR } from '../terminal/options.ts'
@@ -52,7 +53,9 @@ export type PlanCommand =
       readonly verb: 'migrate'
       readonly way: 'cutover' | 'back'
       readonly to: string
+      /** Only in runs of older versions; now among the options. */
       readonly except?: string
+      readonly options?: MigrationOptions
     }
 
 /** Returns the command to suggest after a successful run. */

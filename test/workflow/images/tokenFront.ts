@@ -1,6 +1,15 @@
 import { randomBytes, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
+import {
+  createServer,
+  type IncomingMessage,
+  request,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import { text as readText } from 'node:stream/consumers'
 import type { AddressInfo } from 'node:net'
 
 const files = new URL('../../../playbooks/files/', import.meta.url)
@@ -18,6 +27,12 @@ export const tokenAuth = (front: string): object => ({
   },
 })
 
+interface Place {
+  readonly address?: string
+  readonly port?: number
+  readonly tls?: { readonly cert: string; readonly key: string }
+}
+
 /**
  * What stands in front of a registry that wants tokens: gives them out by name and password, lists repositories by an API of its own, a page at
  * a time, and passes everything else on.
@@ -29,26 +44,32 @@ export class TokenFront {
   instead: (message: IncomingMessage, response: ServerResponse) => boolean = () => false
   /** Its own list of repositories; a push to any other is refused. */
   readonly repositories: string[] = []
+  /** Allows pushes to any repository. */
+  createsOnPush = false
   private server: Server | undefined
+  private scheme = 'http'
 
   get url(): string {
-    return `http://${this.member}`
+    return `${this.scheme}://${this.member}`
   }
   get member(): string {
-    return `127.0.0.1:${String((this.server?.address() as AddressInfo).port)}`
+    const { address, port } = this.server?.address() as AddressInfo
+    return `${address}:${String(port)}`
   }
 
-  async start(): Promise<void> {
-    this.server = createServer((message, response) => {
+  async start({ address = '127.0.0.1', port = 0, tls }: Place = {}): Promise<void> {
+    const listener: RequestListener = (message, response) => {
       this.seen.push(`${message.method ?? ''} ${message.url ?? ''}`)
       if (this.instead(message, response)) return
       const { pathname, searchParams } = new URL(message.url ?? '/', 'http://front')
-      if (pathname === '/auth/token') this.token(message, response, searchParams.getAll('scope'))
+      if (pathname === '/auth/token') void this.token(message, response, searchParams)
       else if (pathname.startsWith('/api/')) this.api(message, response, pathname, searchParams)
       else this.pass(message, response)
-    })
-    const { server } = this
-    await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+    }
+    const server = tls ? createTlsServer(tls, listener) : createServer(listener)
+    this.server = server
+    if (tls) this.scheme = 'https'
+    await new Promise<void>((resolve, reject) => server.once('error', reject).listen(port, address, resolve))
   }
   /** Where the registry is. */
   registryPort = 0
@@ -58,18 +79,21 @@ export class TokenFront {
     this.server?.close()
   }
 
-  private isKnown({ headers }: IncomingMessage): boolean {
-    return headers.authorization === `Basic ${Buffer.from('admin:pass word').toString('base64')}`
-  }
-
-  private token(message: IncomingMessage, response: ServerResponse, scopes: readonly string[]): void {
-    if (!this.isKnown(message)) {
+  /** Takes the password by basic authentication, or as a refresh token in a form. */
+  private async token(
+    message: IncomingMessage,
+    response: ServerResponse,
+    query: URLSearchParams,
+  ): Promise<void> {
+    const form = message.method === 'POST' ? new URLSearchParams(await readText(message)) : undefined
+    const scopes = (form ?? query).getAll('scope').flatMap(scope => scope.split(' '))
+    if (form ? form.get('refresh_token') !== 'pass word' : !isKnown(message)) {
       json(response, 401, { errors: [{ code: 'UNAUTHORIZED', message: 'incorrect username or password' }] })
       return
     }
     const access = scopes.map(scope => {
       const [type = '', name = '', actions = ''] = scope.split(':')
-      const isListed = this.repositories.includes(name)
+      const isListed = this.createsOnPush || this.repositories.includes(name)
       return { type, name, actions: isListed ? actions.split(',') : [] }
     })
     const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
@@ -87,7 +111,7 @@ export class TokenFront {
     path: string,
     search: URLSearchParams,
   ): void {
-    if (!this.isKnown(message)) {
+    if (!isKnown(message)) {
       response.setHeader('www-authenticate', 'Basic realm="front"')
       json(response, 401, {})
       return
@@ -124,11 +148,16 @@ export class TokenFront {
       from.pipe(response)
     })
     asked.once('error', () => response.destroy())
+    message.once('error', () => asked.destroy())
     message.pipe(asked)
   }
 }
 
-function json(response: ServerResponse, status: number, body: object): void {
+export function isKnown({ headers }: IncomingMessage): boolean {
+  return headers.authorization === `Basic ${Buffer.from('admin:pass word').toString('base64')}`
+}
+
+export function json(response: ServerResponse, status: number, body: object): void {
   response.writeHead(status, { 'content-type': 'application/json' })
   response.end(JSON.stringify(body))
 }

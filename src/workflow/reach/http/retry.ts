@@ -5,6 +5,8 @@ export interface RetryPolicy {
   readonly isRepeatable: boolean
   /** Maximum total time spent waiting between retries. */
   readonly waitMs: number
+  /** Replaces `waitMs` while the server reports a rate limit. */
+  readonly rateLimitWaitMs?: number
   /** Detects transient errors that the status code alone does not reveal. */
   readonly isPassing?: (answer: object) => boolean
 }
@@ -20,10 +22,10 @@ const LONGEST_WAIT_MS = 30_000
  */
 export async function sendWithRetries<Answer extends Pick<Response, 'status' | 'headers'>>(
   clock: Clock,
-  { isRepeatable, waitMs, isPassing }: RetryPolicy,
+  { isRepeatable, waitMs, rateLimitWaitMs = waitMs, isPassing }: RetryPolicy,
   send: () => Promise<Answer>,
 ): Promise<Answer> {
-  let remainingMs = waitMs
+  let waitedMs = 0
   for (let backoffMs = FIRST_WAIT_MS; ; backoffMs = Math.min(2 * backoffMs, LONGEST_WAIT_MS)) {
     const result = await send().then(
       answer => ({ answer }),
@@ -39,11 +41,12 @@ export async function sendWithRetries<Answer extends Pick<Response, 'status' | '
     // Add jitter, so that clients that failed together do not retry together.
     const jitteredMs = backoffMs * (0.75 + Math.random() / 2)
     const wait = Math.max(jitteredMs, 'answer' in result ? requestedDelayMs(result.answer, clock.now()) : 0)
-    if (!mayRetry || wait > remainingMs) {
+    const limitMs = 'answer' in result && isRateLimited(result.answer) ? rateLimitWaitMs : waitMs
+    if (!mayRetry || waitedMs + wait > limitMs) {
       if ('error' in result) throw result.error
       return result.answer
     }
-    remainingMs -= wait
+    waitedMs += wait
     await clock.sleep(wait)
   }
 }
@@ -62,7 +65,7 @@ function isRateLimited({ status, headers }: ResponseHead): boolean {
 }
 
 /** Returns the delay that the server requests, or 0 if there is none. */
-function requestedDelayMs({ headers }: ResponseHead, now: number): number {
+export function requestedDelayMs({ headers }: ResponseHead, now: number): number {
   const after = headers.get('retry-after') ?? ''
   if (/^\d+$/.test(after)) return Number(after) * 1000
   const until = Date.parse(after)

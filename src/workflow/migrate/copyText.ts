@@ -11,28 +11,25 @@ export function formatComparison(
   { repositories, images, same, copied, broken, others, failed }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
-  return [
+  return formatLines([
     `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${same} are in ${names.into} already, ${copied} are missing there or differ`,
     ...formatTitledList(`could not be compared`, failed.map(formatImageFailure)),
     ...formatBrokenImages(broken, names.from),
     ...formatTitledList(`only in ${names.into}, and left there`, others),
-  ]
-    .map(line => `${sanitizeOutput(line)}\n`)
-    .join('')
+  ])
 }
 
 /** Summarizes the result of copying the images. */
 export function formatCopyResult(
-  { images, copied, compared, bytes, failed, broken }: CopyResult,
+  { images, copied, compared, bytes, failed, broken, kept = [] }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
-  return [
+  return formatLines([
     `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests compared and the same`,
     ...formatTitledList('not copied', failed.map(formatImageFailure)),
+    ...formatTitledList(`pushed to ${names.into} since, so these tags were left as they are`, kept),
     ...formatBrokenImages(broken, names.from),
-  ]
-    .map(line => `${sanitizeOutput(line)}\n`)
-    .join('')
+  ])
 }
 
 function formatBrokenImages(broken: readonly SkippedImage[], from: string): readonly string[] {
@@ -50,4 +47,9 @@ export function formatTitledList(heading: string, lines: readonly string[]): rea
     ...lines.slice(0, MAX_NAMES_SHOWN).map(line => `  ${line}`),
     ...(omitted > 0 ? [`  and ${omitted} more; --json names all`] : []),
   ]
+}
+
+/** Joins lines that hold text from other programs. */
+export function formatLines(lines: readonly string[]): string {
+  return lines.map(line => `${sanitizeOutput(line)}\n`).join('')
 }

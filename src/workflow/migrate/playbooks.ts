@@ -1,8 +1,8 @@
 import { isAbsolute, join, relative } from 'node:path'
-import type { Host } from '../plan/step.ts'
-import type { RegistrySpec, Topology } from '../playbook/topology.ts'
-import type { ValidPlaybook } from './reach/load.ts'
-import { Quit } from './terminal/exit.ts'
+import type { Host } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import type { ValidPlaybook } from '../reach/load.ts'
+import { Quit } from '../terminal/exit.ts'
 
 /** The DTR playbook and the registry playbook of a migration, merged for one run. */
 export interface MigrationPlaybooks {
@@ -15,22 +15,8 @@ export interface MigrationPlaybooks {
 
 /** Merges the two playbooks of a migration. @throws Quit if either is of the wrong kind, or their hosts conflict */
 export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlaybook): MigrationPlaybooks {
-  if (source.topology.dtr === undefined || source.topology.ucp === undefined)
-    throw new Quit('usage', `${source.file} has no 'dtr'`, 'runbook migrate DTR.yml --to REGISTRY.yml')
   const rebasedTarget = rebasePaths(target.topology, target.folder, source.folder)
-  const { registry: spec } = rebasedTarget
-  if (spec === undefined)
-    throw new Quit(
-      'usage',
-      `${target.file} has no 'registry'`,
-      'write a playbook for the open registry, and apply it: docs/registry.md',
-    )
-  if (spec.mirrorOf !== undefined)
-    throw new Quit(
-      'usage',
-      `${target.file} declares a registry mirror, and images cannot be pushed to a mirror`,
-      "delete 'mirrorOf'",
-    )
+  const spec = requireOpenRegistry({ ...target, topology: rebasedTarget })
   const hosts = mergeHosts(source, { ...target, topology: rebasedTarget })
   requireSeparateBalancers(source, target)
   const { ssh } = source.topology
@@ -52,6 +38,23 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
     young: { ...rebasedTarget, hosts },
     spec,
   }
+}
+
+/** @throws Quit unless the playbook declares an open registry that takes pushes */
+export function requireOpenRegistry({ file, topology: { registry: spec } }: ValidPlaybook): RegistrySpec {
+  if (spec === undefined)
+    throw new Quit(
+      'usage',
+      `${file} has no 'registry'`,
+      'write a playbook for the open registry, and apply it: docs/registry.md',
+    )
+  if (spec.mirrorOf !== undefined)
+    throw new Quit(
+      'usage',
+      `${file} declares a registry mirror, and images cannot be pushed to a mirror`,
+      "delete 'mirrorOf'",
+    )
+  return spec
 }
 
 function mergeHosts(source: ValidPlaybook, target: ValidPlaybook): Topology['hosts'] {

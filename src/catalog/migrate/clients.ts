@@ -1,0 +1,197 @@
+import { factQuery, lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { quote } from '../../plan/quote.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { DtrTopology } from '../dtr/questions.ts'
+import {
+  balancerClientsFact,
+  kubernetesFact,
+  type RegistryClient,
+  registryClientsFact,
+  SERVICE_IMAGE,
+  servicesFact,
+  type Workload,
+} from './clientFacts.ts'
+import { isTagExcepted, pairRepositories, type Selection } from './names.ts'
+
+export interface ClientSearch {
+  readonly sinceSeconds: number
+  /** The host on which `kubectl` reaches the cluster. */
+  readonly kubectlHost: string
+}
+
+/** Everything that still uses DTR's name. */
+export interface ClientReport {
+  readonly requests: readonly RegistryClient[]
+  /** Connections by client address, from the balancers. */
+  readonly connections: { readonly [address: string]: number }
+  readonly workloads: readonly Workload[]
+  /** Sources that could not be read, with the reason. */
+  readonly unread: readonly string[]
+}
+
+function buildQuestions({ topology, ucp, dtr }: DtrTopology, { sinceSeconds, kubectlHost }: ClientSearch) {
+  const seconds = String(sinceSeconds)
+  const { loadBalancer } = topology
+  const balancers = loadBalancer?.kind === 'haproxy' && loadBalancer.dtr ? loadBalancer.hosts : []
+  return {
+    registries: dtr.replicas.map(({ host, id }) => factQuery(registryClientsFact, host, { id, seconds })),
+    balancers: balancers.map(host => factQuery(balancerClientsFact, host, { seconds })),
+    services: ucp.managers.map(host => factQuery(servicesFact, host)),
+    kubernetes: factQuery(kubernetesFact, kubectlHost),
+  }
+}
+
+export function listClientQueries(wanted: DtrTopology, search: ClientSearch): readonly FactRef[] {
+  return Object.values(buildQuestions(wanted, search)).flat()
+}
+
+export function buildClientReport(wanted: DtrTopology, search: ClientSearch, facts: Facts): ClientReport {
+  const questions = buildQuestions(wanted, search)
+  const unread: string[] = []
+  const requests = new Map<string, RegistryClient>()
+  for (const question of questions.registries) {
+    const rows = lookUpAnswer(question, facts)
+    if (!rows) unread.push(`the log of DTR on ${question.host}: \`docker logs\` of its registry failed`)
+    for (const row of rows ?? []) {
+      const key = `${row.address} ${row.user} ${row.repository}`
+      const { pulls = 0, pushes = 0 } = requests.get(key) ?? {}
+      requests.set(key, { ...row, pulls: pulls + row.pulls, pushes: pushes + row.pushes })
+    }
+  }
+  const connections: { [address: string]: number } = {}
+  if (questions.balancers.length === 0)
+    unread.push('the logs of balancers: only those of an HAProxy in the playbook are read')
+  for (const question of questions.balancers) {
+    const counts = lookUpAnswer(question, facts)
+    if (!counts) unread.push(`the log of HAProxy on ${question.host}: \`journalctl\` failed`)
+    for (const [address, count] of Object.entries(counts ?? {}))
+      connections[address] = (connections[address] ?? 0) + count
+  }
+  const services = questions.services.map(question => lookUpAnswer(question, facts)).find(Boolean)
+  if (!services) unread.push('swarm services: no manager could list them')
+  const objects = lookUpAnswer(questions.kubernetes, facts)
+  if (!objects)
+    unread.push(
+      `Kubernetes: ${objects === null ? 'there is no kubectl' : '`kubectl get` failed'} on ${search.kubectlHost}; name a host where it works with --kubectl-on HOST`,
+    )
+  return {
+    requests: [...requests].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row),
+    connections,
+    workloads: [...(services ?? []), ...(objects ?? [])].filter(
+      ({ image }) => stripDtrName(wanted, image) !== undefined,
+    ),
+    unread,
+  }
+}
+
+/** Returns the part of an image reference after DTR's name, or undefined if the image is of another registry. */
+function stripDtrName({ dtr }: DtrTopology, image: string): string | undefined {
+  const { host, port } = new URL(dtr.externalUrl)
+  const start = [`${host}/`, ...(port === '' ? [`${host}:443/`] : [])].find(text => image.startsWith(text))
+  return start === undefined ? undefined : image.slice(start.length)
+}
+
+export function describeWorkload({ kind, namespace, name, container }: Workload): string {
+  return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}${container === undefined ? '' : `, container ${container}`}`
+}
+
+/** The registry that clients change to. */
+export interface ClientTarget {
+  readonly host: string
+  readonly selection: Selection
+  /** The CA certificate as text, or as the path of a file. */
+  readonly ca?: { readonly content: string } | { readonly source: string }
+}
+
+/** Builds playbook steps that move each workload to the target. `manual` lists the workloads that get no step. */
+export function buildClientSteps(
+  wanted: DtrTopology,
+  { workloads }: ClientReport,
+  { kubectlHost }: ClientSearch,
+  { host, selection, ca }: ClientTarget,
+): { readonly steps: readonly object[]; readonly manual: readonly string[] } {
+  const folder = `/etc/docker/certs.d/${host}`
+  const trust = {
+    name: `Trust ${host}`,
+    hosts: wanted.topology.docker.hosts,
+    steps: [
+      { name: 'Folder for the certificate', file: { path: folder, state: 'directory', mode: '0755' } },
+      { name: 'Certificate', file: { path: `${folder}/ca.crt`, mode: '0644', ...ca } },
+    ],
+  }
+  const steps: object[] = ca ? [trust] : []
+  const manual: string[] = []
+  for (const workload of workloads) {
+    // The strict pattern also keeps expressions of a playbook out of the steps.
+    const [, repository = '', tag, digest = ''] =
+      /^([\w./-]+)(?::([\w.-]+))?(@\w+:[0-9a-f]+)?$/.exec(stripDtrName(wanted, workload.image) ?? '') ?? []
+    const [names] = pairRepositories([repository], selection).pairs
+    const name = describeWorkload(workload)
+    if (names === undefined || isTagExcepted(names, tag ?? 'latest', selection))
+      manual.push(`${name}: ${workload.image} is not copied`)
+    else if (['job', 'pod'].includes(workload.kind))
+      manual.push(`${name}: change the file that it was created from`)
+    else {
+      const image = `${host}/${names.target}${tag === undefined ? '' : `:${tag}`}${digest}`
+      const isService = workload.kind === 'service'
+      steps.push({
+        name: `Move ${name}`,
+        hosts: [isService ? (wanted.ucp.managers[0] ?? '') : kubectlHost],
+        ...(steps.length > 0 && { after: (steps.at(-1) as { readonly name: string }).name }),
+        risk: 'interrupts',
+        command: isService ? buildServiceCommand(workload, image) : buildKubernetesCommand(workload, image),
+      })
+    }
+  }
+  return { steps, manual }
+}
+
+const joinCommands = (...commands: readonly (readonly string[])[]): string =>
+  commands.map(words => words.map(word => quote(word)).join(' ')).join(' && ')
+
+/** Pulls first, because the swarm accepts an image that it cannot pull and then stops working tasks. */
+function buildServiceCommand({ name, image: oldImage }: Workload, image: string): object {
+  const update = [
+    'docker',
+    'service',
+    'update',
+    '--quiet',
+    '--no-resolve-image',
+    '--with-registry-auth',
+    '--image',
+  ]
+  return {
+    shell: joinCommands(['docker', 'pull', image], [...update, image, name]),
+    goal: { argv: ['docker', 'service', 'inspect', '--format', SERVICE_IMAGE, name], output: image },
+    undo: { argv: [...update, oldImage, name] },
+  }
+}
+
+function buildKubernetesCommand(
+  { kind, namespace = '', name, container = '', image: oldImage }: Workload,
+  image: string,
+): object {
+  const kubectl = ['kubectl', '--namespace', namespace]
+  const setImage = (to: string): readonly string[] => [
+    ...kubectl,
+    'set',
+    'image',
+    `${kind}/${name}`,
+    `${container}=${to}`,
+  ]
+  const images = ['containers', 'initContainers'].map(
+    list => `{.spec..${list}[?(@.name=="${container}")].image}`,
+  )
+  const hasRollout = ['deployment', 'statefulset', 'daemonset'].includes(kind)
+  return {
+    shell: joinCommands(
+      setImage(image),
+      ...(hasRollout ? [[...kubectl, 'rollout', 'status', `${kind}/${name}`]] : []),
+    ),
+    goal: {
+      argv: [...kubectl, 'get', `${kind}/${name}`, '--output', `jsonpath=${images.join('')}`],
+      output: image,
+    },
+    undo: { argv: setImage(oldImage) },
+  }
+}

@@ -1,0 +1,70 @@
+import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import type { DtrTopology } from '../dtr/questions.ts'
+import { textArg } from '../os/text.ts'
+
+/** Written to DTR's hosts at a cutover, so that no later copy replaces newer images by DTR's older ones. */
+export const NOTE_PATH = '/etc/runbook-dtr-moved'
+
+/** The direction of the last switch of clients, and the registry that they had moved to. */
+export type MigrationNote = { readonly way: 'cutover' | 'back'; readonly target: string }
+
+export function formatNote({ way, target }: MigrationNote): string {
+  return `${way} ${target}\n`
+}
+
+export const noteFact: Fact<MigrationNote> = {
+  name: 'migrate.note',
+  about: `The note ${NOTE_PATH} of a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
+  scope: 'host',
+  quick: true,
+  probe: () => ({ argv: ['sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', NOTE_PATH] }),
+  parse({ code, stdout }) {
+    if (code === 0 && stdout === '') return null
+    const [, way, target] = /^(cutover|back) (.+)\n$/.exec(stdout) ?? []
+    return code !== 0 || target === undefined
+      ? undefined
+      : { way: way === 'back' ? 'back' : 'cutover', target }
+  },
+}
+
+export const askNote = (host: string): Question<MigrationNote> => factQuery(noteFact, host)
+
+/** Only DTR has "Healthy" in its answer to /_ping. Three tries reveal a balancer that has both registries in its pool. */
+const answeredByScript = `for try in 1 2 3; do
+  ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
+  case $? in 126|127) exit 127 ;; esac
+  case $ping in
+    *'"Healthy"'*) echo DTR; continue ;;
+    *' '[2-4][0-9][0-9]) ;;
+    *) echo nobody; break ;;
+  esac
+  case $(curl -sk --max-time 4 -o /dev/null -w '%{http_code}' "$1/v2/") in
+    200|401) echo another registry ;;
+    *) echo nobody; break ;;
+  esac
+done`
+
+export type AnsweredBy = 'DTR' | 'another registry' | 'both' | 'nobody'
+
+export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
+  name: 'migrate.answeredBy',
+  about:
+    "The registry that a host reaches under DTR's name, args {url}: {by: 'DTR', 'another registry', 'both' or 'nobody'}.",
+  subject: (args, host) => `${textArg(args, 'url')} as ${host} reaches it`,
+  reason: (seen, host) =>
+    `${host} gets its answer from ${seen?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
+  scope: 'cluster',
+  probe: args => ({
+    argv: ['sh', '-c', answeredByScript, 'runbook-migrate-answered-by', textArg(args, 'url')],
+  }),
+  parse({ code, stdout }) {
+    const answers = new Set(stdout.split('\n').filter(Boolean))
+    if (code !== 0 || answers.size === 0) return undefined
+    if (answers.has('nobody')) return { by: 'nobody' }
+    return { by: answers.size > 1 ? 'both' : answers.has('DTR') ? 'DTR' : 'another registry' }
+  },
+}
+
+export function askAnsweredBy({ dtr }: DtrTopology, host: string): Question<{ readonly by: AnsweredBy }> {
+  return factQuery(answeredByFact, host, { url: new URL(dtr.externalUrl).origin })
+}

@@ -1,0 +1,250 @@
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef, ImageRegistry, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { readOnlyModeStep } from '../dtr/plays/readOnly.ts'
+import { askPing, chooseDonorReplica, type DtrTopology } from '../dtr/questions.ts'
+import { askServiceImages } from '../dtr/serviceImages.ts'
+import { type CutoverSteps, planCutover } from '../loadBalancer/cutover.ts'
+import { stepDefaults } from '../os/steps.ts'
+import type { Context } from '../product.ts'
+import { askAnsweredBy, askNote, formatNote, type MigrationNote, NOTE_PATH } from './facts.ts'
+import { withDtrBackend } from './led.ts'
+import type { Selection } from './names.ts'
+import { closeDtrStep, copyImagesStep, finalStepIds, SECTIONS, trustRegistrySteps } from './plays.ts'
+import { describeDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
+
+/** Time that the operator has for changing DNS or the balancer. `resume` waits as long again. */
+const ARRIVAL_SECONDS = 3600
+
+/** A migration in which some clients may keep reaching the old registry, so that DTR stays read-only afterwards. */
+export interface Handover {
+  readonly way: 'copy' | 'cutover' | 'back'
+  readonly target: ImageRegistry
+  readonly selection: Selection
+  /** Addresses, by server name, that take over DTR's name. Absent if clients change to the target's own name. */
+  readonly servers?: { readonly [name: string]: string }
+  /** The way back ends when the target has received nothing new for this long. */
+  readonly quietSeconds: number
+}
+
+/** True if the plan itself changes the balancer. Otherwise it tells the operator what to change. */
+export function switchesBalancer({ loadBalancer }: Topology, { servers }: Handover): boolean {
+  return servers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
+}
+
+export function listHandoverQueries(
+  wanted: DtrTopology,
+  { way, servers, target }: Handover,
+): readonly FactRef[] {
+  return [
+    ...wanted.dtr.replicas.map(({ host }) => askNote(host)),
+    ...(way !== 'copy' && servers
+      ? wanted.topology.docker.hosts.map(host => askAnsweredBy(wanted, host))
+      : []),
+    ...(way === 'back' ? [askServiceImages(wanted, target.url)] : []),
+  ]
+}
+
+/** Copies, makes DTR read-only for good, copies the rest, and switches DTR's name if clients keep it. */
+export function buildHandoverSteps(
+  context: Context,
+  wanted: DtrTopology,
+  handover: Handover,
+): readonly Step[] {
+  const { target, selection, servers } = handover
+  const donor = chooseDonorReplica(wanted, context.facts)
+  const also = lookUpAnswer(askServiceImages(wanted), context.facts) ?? []
+  const transfer = { copy: describeDtrEndpoint(wanted, donor), into: target, also, ...selection }
+  // After the note, clients may have pushed to the target, so a second cutover copies nothing.
+  const isCopied = listNotes(wanted, context.facts).length > 0
+  const first = isCopied ? [] : [copyImagesStep(donor.host, transfer, context.after)]
+  const trusted = servers ? trustRegistrySteps(context, wanted, target.ca) : []
+  const { before, then } = planNameSwitch({ ...context, after: finalStepIds(first) }, wanted, handover)
+  const closed = closeDtrStep(wanted, donor, finalStepIds([...first, ...trusted, ...before]))
+  const last = isCopied ? [] : [copyImagesStep(donor.host, { ...transfer, last: true }, [closed.id])]
+  const noted = noteSteps(wanted, handover, finalStepIds([closed, ...last]))
+  return [...first, ...trusted, ...before, closed, ...last, ...noted, ...then(finalStepIds(noted))]
+}
+
+/**
+ * Returns clients to DTR. No standard makes the other registry read-only, so its images are copied until none arrive any
+ * more, and tags that clients have pushed to DTR meanwhile are kept.
+ */
+export function buildReturnSteps(context: Context, wanted: DtrTopology, handover: Handover): readonly Step[] {
+  const { target, selection, quietSeconds } = handover
+  const donor = chooseDonorReplica(wanted, context.facts)
+  const transfer = {
+    ...{ copy: target, into: describeDtrEndpoint(wanted, donor), ...selection },
+    also: listReturningImages(wanted, handover, context.facts),
+    except: [...selection.except, TEST_IMAGE_REPOSITORY],
+    ...({ reverse: true, keepNewer: true } as const),
+  }
+  const isClosed = listNotes(wanted, context.facts).some(({ way }) => way === 'cutover')
+  const { goal, run, withinSeconds } = readOnlyModeStep(wanted, donor, true, [])
+  const opened = {
+    ...readOnlyModeStep(wanted, donor, false, context.after),
+    ...{
+      title: 'Have DTR take pushes again',
+      section: SECTIONS.images,
+      takes: { p50Seconds: 2, p90Seconds: 30 },
+    },
+    ...(isClosed && { undo: { goal, run, withinSeconds } }),
+  }
+  const first = copyImagesStep(donor.host, transfer, [opened.id])
+  const { before, then } = planNameSwitch({ ...context, after: [first.id] }, wanted, handover)
+  const noted = noteSteps(wanted, handover, finalStepIds([first, ...before]))
+  const switched = then(finalStepIds(noted))
+  const rest = copyImagesStep(
+    donor.host,
+    { ...transfer, quietSeconds },
+    finalStepIds([...noted, ...switched]),
+  )
+  const cleared = wanted.dtr.replicas.map(({ host }): Step => ({
+    ...stepDefaults,
+    id: `migrate.clear@${host}`,
+    kind: 'migrate.clear',
+    title: `Remove the note of the cutover from ${host}`,
+    section: SECTIONS.afterwards,
+    host,
+    needs: [rest.id],
+    run: [{ exec: { argv: ['rm', '-f', NOTE_PATH] }, timeoutSeconds: 30 }],
+    goal: [{ ...askNote(host), is: null }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }))
+  return [opened, first, ...before, ...noted, ...switched, rest, ...cleared]
+}
+
+/** Lists the target's images that swarm services name by digest, under its own name or under DTR's. */
+function listReturningImages(
+  wanted: DtrTopology,
+  { target, servers }: Handover,
+  facts: Facts,
+): readonly string[] {
+  const questions = [askServiceImages(wanted, target.url), ...(servers ? [askServiceImages(wanted)] : [])]
+  return [...new Set(questions.flatMap(question => lookUpAnswer(question, facts) ?? []))].sort()
+}
+
+/** These steps have no undo: from here on, clients may push to the other registry. */
+function noteSteps(wanted: DtrTopology, handover: Handover, needs: readonly StepId[]): readonly Step[] {
+  const note = {
+    way: handover.way === 'back' ? 'back' : 'cutover',
+    target: describeTarget(handover),
+  } as const
+  const destination = note.way === 'back' ? 'DTR' : new URL(handover.target.url).host
+  return wanted.dtr.replicas.map(({ host }) => ({
+    ...stepDefaults,
+    id: `migrate.note@${host}`,
+    kind: 'migrate.note',
+    title: `Note on ${host} that clients now push to ${destination}`,
+    section: SECTIONS.cutover,
+    host,
+    needs,
+    run: [{ write: NOTE_PATH, content: formatNote(note), mode: '0644' }],
+    goal: [{ ...askNote(host), is: note }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }))
+}
+
+/** Plans moving DTR's name to the other side, and waiting until every engine arrives there. */
+function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handover): CutoverSteps {
+  const { servers, way } = handover
+  if (servers === undefined) return { before: [], then: () => [] }
+  const { topology, dtr } = wanted
+  const [atDtr, atTarget] = [withDtrBackend(topology), withDtrBackend(topology, servers)]
+  const isManaged = switchesBalancer(topology, handover)
+  const dtrAnswers = dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } }))
+  const balancer: CutoverSteps = !isManaged
+    ? { before: [], then: () => [] }
+    : planCutover(
+        context,
+        way === 'back'
+          ? { from: atTarget, to: atDtr, requires: dtrAnswers }
+          : { from: atDtr, to: atTarget, requires: [] },
+      )
+  // Hosts that cannot reach the name today are no clients.
+  const clients = topology.docker.hosts.filter(
+    host => lookUpAnswer(askAnsweredBy(wanted, host), context.facts)?.by !== 'nobody',
+  )
+  const hosts = clients.length > 0 ? clients : topology.docker.hosts
+  const goal = hosts.map(host => ({
+    ...askAnsweredBy(wanted, host),
+    is: { by: way === 'back' ? 'DTR' : 'another registry' },
+  }))
+  const donor = chooseDonorReplica(wanted, context.facts)
+  const addresses = (
+    way === 'back' ? describeDtrEndpoint(wanted, donor).members : Object.values(servers)
+  ).join(', ')
+  const name = new URL(dtr.externalUrl).host
+  return {
+    before: balancer.before,
+    then(needs) {
+      const switched = balancer.then(needs).map(step => ({ ...step, section: SECTIONS.cutover }))
+      const arrived: Step = {
+        ...stepDefaults,
+        id: `migrate.arrive@${donor.host}`,
+        kind: 'migrate.arrive',
+        title: isManaged
+          ? `Wait until every engine reaches ${addresses} as ${name}`
+          : `Wait for you to point ${name} at ${addresses}, in DNS or at your balancer`,
+        section: SECTIONS.cutover,
+        host: donor.host,
+        needs: switched.length > 0 ? finalStepIds(switched) : needs,
+        run: [{ await: goal, withinSeconds: ARRIVAL_SECONDS }],
+        goal,
+        withinSeconds: 60,
+        takes: isManaged ? { p50Seconds: 2, p90Seconds: 30 } : { p50Seconds: 120, p90Seconds: 900 },
+      }
+      return [...switched, arrived]
+    },
+  }
+}
+
+/** Identifies a cutover by the flags that the way back has to repeat. */
+function describeTarget({ target, selection: { map }, servers }: Handover): string {
+  return [target.url, ...(map ? [`--map ${map.join(',')}`] : []), ...(servers ? ['--keep-name'] : [])].join(
+    ' ',
+  )
+}
+
+function listNotes({ dtr }: DtrTopology, facts: Facts): readonly MigrationNote[] {
+  return dtr.replicas.flatMap(({ host }) => lookUpAnswer(askNote(host), facts) ?? [])
+}
+
+export const handoverPages: readonly RulePage[] = [
+  {
+    code: 'RB1250',
+    severity: 'error',
+    title: 'An earlier cutover does not allow this migration',
+    why: `A cutover leaves the note ${NOTE_PATH} on DTR's hosts. Clients push to the other registry from then on, so another copy from DTR would replace newer images by older ones. The way back has to use the same names as the cutover.`,
+    fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
+  },
+]
+
+/** Refuses a migration that contradicts the note of an earlier cutover. */
+export function checkNotes(wanted: DtrTopology, handover: Handover, facts: Facts): readonly Finding[] {
+  const found = { code: 'RB1250', severity: 'error', path: ['dtr'] } as const
+  if (wanted.dtr.replicas.every(({ host }) => lookUpAnswer(askNote(host), facts) === undefined))
+    return [
+      {
+        ...found,
+        message: `no host of DTR could tell whether a cutover has left ${NOTE_PATH}`,
+        help: 'check the hosts with `runbook status FILE`',
+      },
+    ]
+  const conflict = listNotes(wanted, facts).find(({ way, target }) =>
+    handover.way === 'copy'
+      ? target.split(' ')[0] === handover.target.url
+      : target !== describeTarget(handover) || (way === 'back' && handover.way === 'cutover'),
+  )
+  if (conflict === undefined) return []
+  return [
+    {
+      ...found,
+      message: `DTR's clients ${conflict.way === 'back' ? 'have not finished returning from' : 'were moved to'} ${conflict.target}`,
+      help: 'to return to DTR with what was pushed since, repeat the command of that cutover with --back in place of --cutover',
+    },
+  ]
+}

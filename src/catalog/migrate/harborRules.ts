@@ -1,0 +1,73 @@
+import { matchesSubset } from '../../plan/check.ts'
+import type { Json } from '../../plan/step.ts'
+import { getProperty, stringOrEmpty } from '../os/text.ts'
+import type { RepositorySettings } from './harborSettings.ts'
+
+const joinPatterns = (patterns: readonly string[]): string =>
+  patterns.length === 1 ? patterns.join('') : `{${patterns.join(',')}}`
+
+/** Selects tags in some repositories, for a rule of immutability or retention. */
+function buildSelectors(repositories: readonly string[], exceptTags: readonly string[] = []) {
+  const tags =
+    exceptTags.length === 0
+      ? { decoration: 'matches', pattern: '**' }
+      : { decoration: 'excludes', pattern: joinPatterns(exceptTags) }
+  return {
+    tag_selectors: [{ kind: 'doublestar', ...tags }],
+    scope_selectors: {
+      repository: [{ kind: 'doublestar', decoration: 'repoMatches', pattern: joinPatterns(repositories) }],
+    },
+  }
+}
+
+/** Reduces a rule to the parts that runbook sets, since Harbor adds ids and defaults. */
+function summarizeRule(rule: Json | undefined): {
+  readonly action: Json
+  readonly repositories: readonly string[]
+} {
+  const describeSelector = (list: Json | undefined): readonly string[] => {
+    const [first] = Array.isArray(list) ? (list as readonly Json[]) : []
+    return ['decoration', 'pattern'].map(name => stringOrEmpty(getProperty(first, name)))
+  }
+  const [decoration, pattern = ''] = describeSelector(
+    getProperty(getProperty(rule, 'scope_selectors'), 'repository'),
+  )
+  const action = {
+    template: stringOrEmpty(getProperty(rule, 'template')),
+    count: getProperty(getProperty(rule, 'params'), 'latestPushedK') ?? null,
+    tags: describeSelector(getProperty(rule, 'tag_selectors')).join(' '),
+  }
+  const isActive = getProperty(rule, 'disabled') !== true && decoration === 'repoMatches'
+  return { action, repositories: isActive ? pattern.replaceAll(/^\{|\}$/g, '').split(',') : [] }
+}
+
+/** Returns the repositories of a rule for which no existing rule does the same. */
+export function listUncovered(rule: Json, existing: readonly Json[]): readonly string[] {
+  const { action, repositories } = summarizeRule(rule)
+  const covered = existing
+    .map(summarizeRule)
+    .flatMap(other => (matchesSubset(action, other.action) ? other.repositories : []))
+  return covered.includes('**') ? [] : repositories.filter(name => !covered.includes(name))
+}
+
+export function buildImmutabilityRule(repositories: readonly string[]) {
+  return { action: 'immutable', template: 'immutable_template', ...buildSelectors(repositories) }
+}
+
+/** Returns one rule for each group of repositories with the same pruning, since Harbor allows only 15 rules. */
+export function buildRetentionRules(repositories: {
+  readonly [name: string]: RepositorySettings
+}): readonly Json[] {
+  const groups = new Map<string, RepositorySettings & { readonly names: readonly string[] }>()
+  for (const [name, settings] of Object.entries(repositories)) {
+    const { keepLatest, deleteTags = [] } = settings
+    const key = [keepLatest, ...deleteTags].join(' ')
+    if (key !== '') groups.set(key, { ...settings, names: [...(groups.get(key)?.names ?? []), name] })
+  }
+  return [...groups.values()].map(({ keepLatest, deleteTags, names }) => ({
+    action: 'retain',
+    template: keepLatest === undefined ? 'always' : 'latestPushedK',
+    params: keepLatest === undefined ? {} : { latestPushedK: keepLatest },
+    ...buildSelectors(names, deleteTags),
+  }))
+}

@@ -1,0 +1,238 @@
+import { showWebhookTarget } from './left.ts'
+import { pairRepositories, type Selection } from './names.ts'
+
+/** DTR's access levels, lowest first. */
+export const ACCESS_LEVELS = ['read-only', 'read-write', 'admin'] as const
+
+/** The right of one account to one repository. */
+export interface Grant {
+  readonly user: string
+  readonly level: (typeof ACCESS_LEVELS)[number]
+  /** The reason for the right, such as 'team dev/backend'. */
+  readonly through: string
+}
+
+export interface PolicyRule {
+  readonly field: string
+  readonly operator: string
+  readonly values: readonly string[]
+}
+
+export interface DtrMirror {
+  readonly direction: 'pull' | 'push'
+  readonly url: string
+  readonly remoteRepository: string
+  /** True if the mirror filters or renames tags. */
+  readonly isSelective: boolean
+}
+
+export interface DtrRepository {
+  readonly name: string
+  readonly description: string
+  readonly isPublic: boolean
+  readonly scansOnPush: boolean
+  readonly isImmutable: boolean
+  /** 0 for no limit. */
+  readonly tagLimit: number
+  readonly grants: readonly Grant[]
+  /** Each enabled pruning policy deletes the tags that match all its rules. */
+  readonly pruning: readonly (readonly PolicyRule[])[]
+  readonly mirrors: readonly DtrMirror[]
+  /** The target repositories of promotion policies. */
+  readonly promotions: readonly string[]
+}
+
+export interface DtrSettings {
+  readonly repositories: readonly DtrRepository[]
+  /** `scope` is a repository, a namespace, or '' for all. */
+  readonly webhooks: readonly { readonly event: string; readonly scope: string; readonly url: string }[]
+  /** Lists that DTR did not give, with the reason. */
+  readonly unread: readonly string[]
+}
+
+/** Harbor's roles, and their ids in its API. */
+export const HARBOR_ROLES = { guest: 3, developer: 2, maintainer: 4, projectAdmin: 1 } as const
+const ROLE_BY_LEVEL = ['guest', 'developer', 'projectAdmin'] as const
+
+export interface RepositorySettings {
+  readonly description?: string
+  readonly immutable?: boolean
+  readonly keepLatest?: number
+  /** Patterns of tags to delete. */
+  readonly deleteTags?: readonly string[]
+}
+
+export interface Webhook {
+  readonly url: string
+  readonly events: readonly string[]
+  readonly enabled?: boolean
+}
+
+export interface Mirror extends Omit<DtrMirror, 'isSelective'> {
+  readonly repository: string
+}
+
+export interface ProjectSettings {
+  readonly public?: boolean
+  readonly scanOnPush?: boolean
+  readonly members?: { readonly [user: string]: keyof typeof HARBOR_ROLES }
+  readonly repositories?: { readonly [name: string]: RepositorySettings }
+  readonly webhooks?: readonly Webhook[]
+  readonly mirrors?: readonly Mirror[]
+}
+
+export type HarborProjects = { readonly [name: string]: ProjectSettings }
+
+/** DTR's settings in Harbor's terms. */
+export interface Conversion {
+  readonly projects: HarborProjects
+  /** The reasons for each membership, by 'project/user'. */
+  readonly reasons: ReadonlyMap<string, string>
+  /** Settings without a counterpart, one sentence each. */
+  readonly notMigrated: readonly string[]
+}
+
+/** A repository with its name inside a Harbor project. */
+type Placed = DtrRepository & { readonly inProject: string }
+
+const HARBOR_EVENTS: { readonly [dtrEvent: string]: string } = {
+  TAG_PUSH: 'PUSH_ARTIFACT',
+  MANIFEST_PUSH: 'PUSH_ARTIFACT',
+  TAG_PULL: 'PULL_ARTIFACT',
+  MANIFEST_PULL: 'PULL_ARTIFACT',
+  TAG_DELETE: 'DELETE_ARTIFACT',
+  MANIFEST_DELETE: 'DELETE_ARTIFACT',
+  SCAN_COMPLETED: 'SCANNING_COMPLETED',
+  SCAN_FAILED: 'SCANNING_FAILED',
+}
+
+/** Converts the settings. Harbor has rights and visibility per project, so a project gets only what holds for all its repositories. */
+export function convertSettings(dtr: DtrSettings, selection: Selection): Conversion {
+  const notMigrated = dtr.unread.map(reason => `not read: ${reason}`)
+  const byName = new Map(dtr.repositories.map(repository => [repository.name, repository]))
+  const { pairs, problems } = pairRepositories([...byName.keys()].sort(), selection)
+  notMigrated.push(...problems)
+  const groups = new Map<string, Placed[]>()
+  for (const { source, target } of pairs) {
+    const [project = '', ...rest] = target.split('/')
+    const repository = byName.get(source)
+    if (repository === undefined || rest.length === 0)
+      notMigrated.push(`${source}: its new name '${target}' has no project`)
+    else groups.set(project, [...(groups.get(project) ?? []), { ...repository, inProject: rest.join('/') }])
+  }
+  const reasons = new Map<string, string>()
+  const note = (text: string): void => void notMigrated.push(text)
+  const projects = [...groups].map(([project, repositories]): [string, ProjectSettings] => {
+    const isPublic = repositories.every(repository => repository.isPublic)
+    for (const { name, isPublic: wasPublic, promotions } of repositories) {
+      if (wasPublic && !isPublic)
+        note(`${name}: is public, but project ${project} also has private repositories`)
+      for (const target of promotions) note(`${name}: promotion to ${target}; Harbor has no promotions`)
+    }
+    const members = convertGrants(project, repositories, note)
+    for (const { user, reason } of members) reasons.set(`${project}/${user}`, reason)
+    return [
+      project,
+      {
+        public: isPublic,
+        scanOnPush: repositories.some(({ scansOnPush }) => scansOnPush),
+        members: Object.fromEntries(members.map(({ user, role }) => [user, role])),
+        repositories: Object.fromEntries(
+          repositories.map(entry => [entry.inProject, convertRepository(entry, note)]),
+        ),
+        webhooks: convertWebhooks(dtr.webhooks, project, repositories, note),
+        mirrors: repositories.flatMap(entry => convertMirrors(entry, note)),
+      },
+    ]
+  })
+  return { projects: Object.fromEntries(projects), reasons, notMigrated: [...new Set(notMigrated)] }
+}
+
+type Note = (text: string) => void
+
+function convertGrants(project: string, repositories: readonly Placed[], note: Note) {
+  const byUser = new Map<string, { ranks: Map<string, number>; through: Set<string> }>()
+  for (const { name, grants } of repositories)
+    for (const { user, level, through } of grants) {
+      const rights = byUser.get(user) ?? { ranks: new Map<string, number>(), through: new Set<string>() }
+      rights.ranks.set(name, Math.max(rights.ranks.get(name) ?? 0, ACCESS_LEVELS.indexOf(level)))
+      rights.through.add(through)
+      byUser.set(user, rights)
+    }
+  return [...byUser]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([user, { ranks, through }]) => {
+      const lowest = Math.min(
+        ...repositories.map(({ name, isPublic }) => ranks.get(name) ?? (isPublic ? 0 : -1)),
+      )
+      const role = ROLE_BY_LEVEL[lowest]
+      const lost = [...ranks]
+        .filter(([, rank]) => rank > lowest)
+        .map(([name, rank]) => `${ACCESS_LEVELS[rank] ?? ''} on ${name}`)
+      if (lost.length > 0)
+        note(`${user}: ${lost.join(', ')}; the role would hold for all of project ${project}`)
+      return role === undefined ? [] : [{ user, role, reason: [...through].sort().join(', ') }]
+    })
+}
+
+/** Patterns for the operators 'equals', 'starts with' and 'ends with'. */
+const TAG_PATTERNS: { readonly [operator: string]: string } = { eq: '%', sw: '%*', ew: '*%' }
+
+function convertRepository(
+  { name, description, isImmutable, tagLimit, pruning }: Placed,
+  note: Note,
+): RepositorySettings {
+  const deleteTags = pruning.flatMap(rules => {
+    const [rule] = rules
+    const pattern = rules.length === 1 && rule?.field === 'tag' ? TAG_PATTERNS[rule.operator] : undefined
+    const [value = '', ...more] = rule?.values ?? []
+    if (pattern !== undefined && more.length === 0 && /^[\w.-]+$/.test(value))
+      return [pattern.replace('%', value)]
+    const condition = rules.map(({ field, operator, values }) => `${field} ${operator} ${values.join(',')}`)
+    note(`${name}: pruning of tags where ${condition.join(' and ')}`)
+    return []
+  })
+  return {
+    ...(description !== '' && { description }),
+    ...(isImmutable && { immutable: true }),
+    ...(tagLimit > 0 && { keepLatest: tagLimit }),
+    ...(deleteTags.length > 0 && { deleteTags }),
+  }
+}
+
+/** Webhooks start disabled, because Harbor sends another payload, and for every repository of the project. */
+function convertWebhooks(
+  webhooks: DtrSettings['webhooks'],
+  project: string,
+  repositories: readonly Placed[],
+  note: Note,
+): readonly Webhook[] {
+  const eventsByUrl = new Map<string, Set<string>>()
+  for (const { event, scope, url } of webhooks) {
+    const covered = repositories.filter(
+      ({ name }) => scope === '' || name === scope || name.startsWith(`${scope}/`),
+    )
+    if (covered.length === 0) continue
+    const harborEvent = HARBOR_EVENTS[event]
+    const subject = `${scope === '' ? 'all repositories' : scope}: webhook ${event} to ${showWebhookTarget(url)}`
+    if (harborEvent === undefined) note(`${subject}; Harbor has no such event`)
+    else {
+      eventsByUrl.set(url, (eventsByUrl.get(url) ?? new Set<string>()).add(harborEvent))
+      if (covered.length < repositories.length)
+        note(`${subject} is limited to these; in Harbor it reports all of project ${project}`)
+    }
+  }
+  return [...eventsByUrl].map(([url, events]) => ({ url, events: [...events].sort(), enabled: false }))
+}
+
+function convertMirrors({ name, inProject, mirrors }: Placed, note: Note): readonly Mirror[] {
+  return mirrors.flatMap(({ isSelective, ...mirror }) => {
+    const keepsName = mirror.remoteRepository.split('/').at(-1) === inProject.split('/').at(-1)
+    if (!isSelective && keepsName) return [{ repository: inProject, ...mirror }]
+    const reason = isSelective
+      ? 'it filters or renames tags'
+      : "Harbor's replication cannot rename a repository"
+    note(`${name}: ${mirror.direction} mirror of ${mirror.url}/${mirror.remoteRepository}; ${reason}`)
+    return []
+  })
+}

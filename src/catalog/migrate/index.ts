@@ -1,0 +1,66 @@
+import type { KindPage } from '../../plan/kind.ts'
+import type { CommandModel } from '../../twin/estate.ts'
+import { disableProduct } from '../idle.ts'
+import { MIGRATED_POOL } from '../loadBalancer/pools.ts'
+import { exit } from '../os/model.ts'
+import type { Product } from '../product.ts'
+import { balancerClientsFact, kubernetesFact, registryClientsFact, servicesFact } from './clientFacts.ts'
+import { answeredByFact, NOTE_PATH, noteFact } from './facts.ts'
+import { handoverPages } from './handover.ts'
+import { activeBackendPages } from './led.ts'
+
+const migrationKinds: readonly KindPage[] = [
+  {
+    kind: 'migrate.note',
+    title: "Note on DTR's hosts where clients push",
+    when: '`runbook migrate FILE --to URL` with `--cutover` or `--back`, before clients change sides.',
+    does: `Writes ${NOTE_PATH}. While it exists, no image is copied from DTR to that registry (RB1250).`,
+    care: 'A rollback stops here, because clients may push to the other registry from now on.',
+  },
+  {
+    kind: 'migrate.arrive',
+    title: "Wait until DTR's name leads to the other registry",
+    when: "In a cutover or on the way back, if clients keep DTR's name.",
+    does: 'Requests the name from every host with an engine until the expected side answers. Unless the playbook manages the balancer, you change DNS or the balancer during this step.',
+    care: 'Waits for an hour, and `runbook resume` for another. Clients that still reach DTR after a cutover can pull, but not push.',
+  },
+  {
+    kind: 'migrate.clear',
+    title: 'Remove the note of a cutover',
+    when: 'At the end of `runbook migrate FILE --to URL --back`.',
+    does: `Deletes ${NOTE_PATH}, which allows a new migration.`,
+    care: 'Interrupts nobody.',
+  },
+]
+
+/** In a simulation, DTR's name leads elsewhere if a balancer has the migrated pool, or `shared.dtrNameMoved` is set. */
+const migrationModel: CommandModel = ({ argv }, host, estate) => {
+  switch (argv[3]) {
+    case 'runbook-migrate-note':
+      return exit(0, estate.hosts[host]?.files[NOTE_PATH]?.content ?? '')
+    case 'runbook-migrate-answered-by': {
+      const files = Object.values(estate.hosts).flatMap(({ files: byPath }) => Object.entries(byPath))
+      const isMoved =
+        estate.shared['dtrNameMoved'] === true ||
+        files.some(([path, { content }]) => /\.(cfg|conf)$/.test(path) && content.includes(MIGRATED_POOL))
+      return exit(0, isMoved ? 'another registry\n' : 'DTR\n')
+    }
+    case 'runbook-migrate-kubernetes':
+      return exit(0, 'none\n')
+    case 'runbook-migrate-registry-log':
+    case 'runbook-migrate-balancer-log':
+    case 'runbook-migrate-services':
+      return exit(0, 'end\n')
+    default:
+      return undefined
+  }
+}
+
+/** The facts, pages and simulation of `runbook migrate`. No playbook wants this product; see products.ts. */
+export const migration: Product = disableProduct({
+  name: 'migration',
+  facts: [noteFact, answeredByFact, registryClientsFact, balancerClientsFact, servicesFact, kubernetesFact],
+  pages: [...activeBackendPages, ...handoverPages],
+  kinds: migrationKinds,
+  model: migrationModel,
+})

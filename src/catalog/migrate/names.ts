@@ -1,0 +1,90 @@
+import type { ImageCopy } from '../../plan/step.ts'
+
+/** Selects the repositories of a copy and names them in the target registry. */
+export type Selection = Pick<ImageCopy, 'except' | 'only' | 'map' | 'reverse'>
+
+/** The names of one repository in the source and in the target registry. */
+export interface RepositoryPair {
+  readonly source: string
+  readonly target: string
+}
+
+/** @see https://github.com/opencontainers/distribution-spec/blob/main/spec.md#pulling-manifests */
+const NAME_PART = /^[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*$/
+
+export function isRepositoryName(name: string): boolean {
+  return name.split('/').every(part => NAME_PART.test(part))
+}
+
+/** True for a rule 'OLD=NEW' whose sides are repository names with the same number of `*`. */
+export function isMapRule(rule: string): boolean {
+  const [from = [], to = [], ...rest] = rule.split('=').map(side => side.split('*'))
+  return (
+    rest.length === 0 &&
+    from.length === to.length &&
+    [from, to].every(side => isRepositoryName(side.join('x')))
+  )
+}
+
+/** Returns the text that each `*` of the pattern stands for, or undefined if the name does not match. */
+function matchPattern(pattern: string, name: string): readonly string[] | undefined {
+  const parts = pattern.split('*').map(part => part.replaceAll(/[^\w/-]/g, '\\$&'))
+  return new RegExp(`^${parts.join('(.*)')}$`).exec(name)?.slice(1)
+}
+
+/** Renames a repository by the first rule that matches. Returns undefined if there are rules and none matches. */
+export function renameRepository(
+  name: string,
+  { map, reverse }: Pick<Selection, 'map' | 'reverse'>,
+): string | undefined {
+  if (map === undefined) return name
+  for (const rule of map) {
+    const [from = '', to = ''] = reverse ? rule.split('=').reverse() : rule.split('=')
+    const texts = matchPattern(from, name)
+    if (texts)
+      return to
+        .split('*')
+        .map((part, i) => part + (texts[i] ?? ''))
+        .join('')
+  }
+  return undefined
+}
+
+const matchesAny = (patterns: readonly string[], name: string): boolean =>
+  patterns.some(pattern => matchPattern(pattern, name) !== undefined)
+
+export function isTagExcepted(
+  { source, target }: RepositoryPair,
+  tag: string,
+  { except, reverse }: Selection,
+): boolean {
+  return matchesAny(except, `${reverse ? target : source}:${tag}`)
+}
+
+/** Selects and renames repositories. `problems` lists invalid names, and repositories that would be merged. */
+export function pairRepositories(
+  sources: readonly string[],
+  selection: Selection,
+): { readonly pairs: readonly RepositoryPair[]; readonly problems: readonly string[] } {
+  const { except, only = ['*'], reverse } = selection
+  const pairs = new Map<string, RepositoryPair>()
+  const problems: string[] = []
+  for (const source of sources) {
+    const target = renameRepository(source, selection)
+    if (target === undefined) continue
+    const oldName = reverse ? target : source
+    if (!matchesAny(only, oldName) || matchesAny(except, oldName)) continue
+    const rival = pairs.get(target)
+    if (!isRepositoryName(target))
+      problems.push(`${source} would be named '${target}', which is no repository name`)
+    else if (rival) problems.push(`${rival.source} and ${source} would both be named ${target}`)
+    else pairs.set(target, { source, target })
+  }
+  return { pairs: [...pairs.values()], problems }
+}
+
+/** Returns the source repositories if `only` names them all without `*`. The registry then need not list its repositories. */
+export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
+  if (only === undefined || only.some(name => name.includes('*'))) return undefined
+  return reverse && map ? only.flatMap(name => renameRepository(name, { map }) ?? []) : only
+}

@@ -1,0 +1,53 @@
+import type { VerbEntry } from './verbEntry.ts'
+
+export const migrateVerb: VerbEntry = {
+  typed: 'migrate <file>',
+  does: 'Move images, settings and clients from DTR to any registry, or images from any registry to the open one',
+  words: { file: { describe: "DTR's playbook; with --from, that of the open registry" } },
+  flags: [
+    'to',
+    'from',
+    'map',
+    'only',
+    'except',
+    'username',
+    'password',
+    'token',
+    'credential-helper',
+    'ca',
+    'cutover',
+    'back',
+    'keep-name',
+    'quiet-time',
+    'export-settings',
+    'import-settings',
+    'clients',
+    'since',
+    'kubectl-on',
+    'out',
+    'force',
+    'dry-run',
+    'yes',
+    'json',
+    'output',
+    'parallel',
+    'runs-dir',
+    'lock-timeout',
+    'despite-freeze',
+    'set',
+  ],
+  instead: {
+    from: {
+      describe: 'The URL of the old registry; only repositories below its path are copied, without that path',
+    },
+    only: {
+      describe: "Copy only these repositories (team/app,'ops/*'); without *, the registry need not list them",
+    },
+    out: {
+      describe: 'With --clients and --to: write a playbook that moves the workloads to the new registry',
+    },
+    'dry-run': { describe: 'Show what would be copied or changed, and stop' },
+  },
+  needs: 'a playbook',
+  load: async () => (await import('./verbs/migrate.ts')).migrate,
+}

@@ -1,0 +1,101 @@
+import { getProperty, stringOrEmpty } from '../../catalog/os/text.ts'
+import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
+import type { RegistryConnection } from './connection.ts'
+import { OWN_API } from './login.ts'
+import { type CheckedRequest, discardBody, hasStatus, listEntries } from './requests.ts'
+
+/** Listing and creating repositories, which the distribution specification leaves to each vendor. */
+export interface RepositoryApi {
+  readonly vendor: 'DTR' | 'Harbor' | 'other'
+  /** Lists all repository names, such as 'team/app'. */
+  readonly list: () => AsyncIterable<string>
+  /** False if the repository is known to be missing. DTR and Harbor answer 401, not 404, for its tags. */
+  readonly mayExist: (repository: string) => Promise<boolean>
+  /** Creates what the registry requires before the first push. It is private. */
+  readonly prepare: (repository: string) => Promise<void>
+}
+
+export const PAGE_SIZE = 500
+export const HARBOR_API = '/api/v2.0'
+/** Harbor's largest page. */
+export const HARBOR_PAGE = 'page_size=100'
+
+/** Chooses the API by the plan, or for a registry outside of any playbook by asking whether it is Harbor. */
+export async function chooseRepositoryApi(
+  { repositories, members }: OpenImageRegistry,
+  connection: RegistryConnection,
+  request: CheckedRequest,
+): Promise<RepositoryApi> {
+  if (repositories !== undefined) return createDtrApi(request, repositories)
+  if (members.length > 0) return createCatalogApi(request)
+  const reply = await connection.call({ method: 'GET', at: `${HARBOR_API}/ping`, waitMs: 5000 })
+  const isHarbor = /^"?Pong"?\s*$/.test(await reply.body.text()) && reply.status === 200
+  return isHarbor ? createHarborApi(request) : createCatalogApi(request)
+}
+
+function createCatalogApi(request: CheckedRequest): RepositoryApi {
+  return {
+    vendor: 'other',
+    async *list() {
+      try {
+        const path = `/v2/_catalog?n=${String(PAGE_SIZE)}`
+        for await (const name of listEntries(request, 'all', path, 'repositories')) yield stringOrEmpty(name)
+      } catch (error) {
+        if (!hasStatus(error, 401, 403, 404, 405)) throw error
+        const help =
+          'this registry does not list its repositories for this login; name them: --only team/app,team/web'
+        throw new RegistryError(error.message, help, { isGeneral: true })
+      }
+    },
+    mayExist: () => Promise.resolve(true),
+    prepare: () => Promise.resolve(),
+  }
+}
+
+function createDtrApi(request: CheckedRequest, path: string): RepositoryApi {
+  const mayExist = async (repository: string): Promise<boolean> =>
+    (await discardBody(request(OWN_API, { method: 'GET', at: `${path}/${repository}` }, [200, 404])))
+      .status === 200
+  return {
+    vendor: 'DTR',
+    async *list() {
+      const first = `${path}?pageSize=${String(PAGE_SIZE)}`
+      for await (const entry of listEntries(request, OWN_API, first, 'repositories'))
+        yield ['namespace', 'name'].map(member => stringOrEmpty(getProperty(entry, member))).join('/')
+    },
+    mayExist,
+    async prepare(repository) {
+      if (await mayExist(repository)) return
+      const [namespace = '', ...rest] = repository.split('/')
+      const json = { name: rest.join('/'), visibility: 'private' }
+      await discardBody(request(OWN_API, { method: 'POST', at: `${path}/${namespace}`, json }, [200, 201]))
+    },
+  }
+}
+
+/** Harbor keeps its catalog for administrators, and takes pushes only into projects that exist. */
+function createHarborApi(request: CheckedRequest): RepositoryApi {
+  const knownProjects = new Set<string>()
+  const getProject = (repository: string): string => repository.split('/')[0] ?? ''
+  const mayExist = async (repository: string): Promise<boolean> => {
+    const project = getProject(repository)
+    if (knownProjects.has(project)) return true
+    const at = `${HARBOR_API}/projects?project_name=${project}`
+    const { status } = await discardBody(request(OWN_API, { method: 'HEAD', at }, [200, 404]))
+    if (status === 200) knownProjects.add(project)
+    return status === 200
+  }
+  return {
+    vendor: 'Harbor',
+    async *list() {
+      for await (const entry of listEntries(request, OWN_API, `${HARBOR_API}/repositories?${HARBOR_PAGE}`))
+        yield stringOrEmpty(getProperty(entry, 'name'))
+    },
+    mayExist,
+    async prepare(repository) {
+      if (await mayExist(repository)) return
+      const json = { project_name: getProject(repository), metadata: { public: 'false' } }
+      await discardBody(request(OWN_API, { method: 'POST', at: `${HARBOR_API}/projects`, json }, [201, 409]))
+    },
+  }
+}

@@ -1,0 +1,85 @@
+import { chooseDonorReplica, asDtrTopology, type DtrTopology } from '../../catalog/dtr/questions.ts'
+import { askServiceImages } from '../../catalog/dtr/serviceImages.ts'
+import { describeDtrEndpoint } from '../../catalog/migrate/registries.ts'
+import type { Product } from '../../catalog/product.ts'
+import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
+import type { ImageRegistry } from '../../plan/step.ts'
+import { UnboundValueError } from '../../run/bind.ts'
+import { resolveRegistryAccess } from '../../run/copyOp.ts'
+import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { connectWorld } from '../reach/connect.ts'
+import type { ValidPlaybook } from '../reach/load.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../reach/readHosts.ts'
+import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+
+export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
+  const wanted = asDtrTopology(topology)
+  if (wanted) return wanted
+  throw new Quit(
+    'usage',
+    `${file} has no 'dtr'`,
+    "name DTR's playbook; `runbook init` writes one for a cluster that runs",
+  )
+}
+
+/**
+ * Reads from the hosts how to reach DTR, and changes nothing.
+ * @returns `used`: images that swarm services name by digest, or undefined if the manager could not list them
+ * @throws Quit if a rule of `products` refuses, for example because clients push to the new registry already
+ */
+export async function accessDtr(
+  playbook: ValidPlaybook,
+  products: readonly Product[],
+  io: Io,
+): Promise<{ readonly dtr: OpenImageRegistry; readonly used: readonly string[] | undefined }> {
+  const wanted = requireDtr(playbook)
+  const { world, sessions, seen } = await readHosts(
+    playbook,
+    products,
+    'look',
+    io,
+    undefined,
+    wanted.ucp.adminPassword,
+  )
+  await sessions.closeAll()
+  // Unreachable replicas are acceptable, since any running replica can serve the images.
+  requireReachable(
+    seen,
+    wanted.dtr.replicas.map(({ host }) => host),
+  )
+  requireNoErrorFindings(seen)
+  const endpoint = describeDtrEndpoint(wanted, chooseDonorReplica(wanted, seen.facts))
+  return {
+    dtr: await quitOnRegistryError(resolveRegistryAccess(endpoint, world, readFrom(seen.facts))),
+    used: lookUpAnswer(askServiceImages(wanted), seen.facts) ?? undefined,
+  }
+}
+
+const readFrom = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) =>
+  Promise.resolve(facts.get(factKey(ref)))
+
+/** Reads the secrets and files of a registry whose access needs no host. */
+export async function accessRegistry(
+  registry: ImageRegistry,
+  { topology, folder }: ValidPlaybook,
+  io: Io,
+): Promise<OpenImageRegistry> {
+  const secret = await fetchSecrets(listSecretReferences(registry), { env: io.env, folder })
+  const world = connectWorld({ hosts: {}, ssh: topology.ssh, folder, products: [], secret, may: 'look', io })
+  return resolveRegistryAccess(registry, world, readFrom(new Map()))
+}
+
+export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> {
+  try {
+    return await operation
+  } catch (error) {
+    if (error instanceof RegistryError)
+      throw new Quit('unreachable', sanitizeOutput(error.message), error.help)
+    if (error instanceof UnboundValueError)
+      throw new Quit('unreachable', error.message, 'a replica of DTR has to be up: `runbook status FILE`')
+    throw error
+  }
+}

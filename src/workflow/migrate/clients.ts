@@ -1,0 +1,166 @@
+import { dirname, resolve } from 'node:path'
+import { Document } from 'yaml'
+import type { DtrTopology } from '../../catalog/dtr/questions.ts'
+import {
+  buildClientReport,
+  buildClientSteps,
+  type ClientReport,
+  type ClientSearch,
+  describeWorkload,
+} from '../../catalog/migrate/clients.ts'
+import { productsForReading } from '../../catalog/migrate/products.ts'
+import { quote } from '../../plan/quote.ts'
+import { readText } from '../../playbook/read.ts'
+import { parseYaml } from '../../playbook/yaml.ts'
+import { alignColumns, pluralize } from '../../views/layout.ts'
+import type { ValidPlaybook } from '../reach/load.ts'
+import { readHosts, requireReachable } from '../reach/readHosts.ts'
+import { writeOutputFile } from '../review/planFile.ts'
+import { exits, Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { parseDurationFlag } from '../terminal/seconds.ts'
+import { requireDtr } from './access.ts'
+import { formatLines } from './copyText.ts'
+import type { Destination } from './destination.ts'
+import { requireNewFile } from './options.ts'
+
+export interface ClientsArgs {
+  readonly since?: string
+  readonly kubectlOn?: string
+  /** The playbook to write. */
+  readonly out?: string
+  readonly force?: boolean
+  readonly json: boolean
+}
+
+/** The sections of DTR's playbook that say how to reach its hosts. */
+const HOST_SECTIONS = ['ssh', 'hosts']
+
+/** Reports who still uses DTR's name. With `--out`, also writes a playbook that moves them to the destination. */
+export async function reportClients(
+  playbook: ValidPlaybook,
+  destination: Destination | undefined,
+  args: ClientsArgs,
+  io: Io,
+): Promise<number> {
+  const wanted = requireDtr(playbook)
+  const { since = '7d', kubectlOn = wanted.ucp.managers[0] ?? '', out } = args
+  const hostNames = Object.keys(playbook.topology.hosts)
+  if (!hostNames.includes(kubectlOn))
+    throw new Quit(
+      'usage',
+      `--kubectl-on '${kubectlOn}' is no host of ${playbook.file}`,
+      `its hosts are ${hostNames.join(', ')}`,
+    )
+  if (out !== undefined) {
+    if (destination === undefined)
+      throw new Quit('usage', '--out needs --to, the registry that clients change to')
+    if (dirname(resolve(io.cwd, out)) !== playbook.folder)
+      throw new Quit(
+        'usage',
+        `${out} has to be in the folder of ${playbook.file}, because it names the same keys and files`,
+      )
+    requireNewFile(out, args.force === true && resolve(io.cwd, out) !== playbook.path, io)
+  }
+  const search = { sinceSeconds: parseDurationFlag(since, '--since'), kubectlHost: kubectlOn }
+  const { sessions, seen } = await readHosts(playbook, productsForReading(search), 'look', io)
+  await sessions.closeAll()
+  if (seen.facts.size === 0) requireReachable(seen)
+  const found = buildClientReport(wanted, search, seen.facts)
+  const report = {
+    ...found,
+    unread: [...[...seen.unreachable].map(([host, { message }]) => `${host}: ${message}`), ...found.unread],
+  }
+  io.out(
+    args.json
+      ? `${JSON.stringify({ format: 'runbook.clients/1', since, ...report })}\n`
+      : formatClientReport(wanted, report, since),
+  )
+  if (out !== undefined && destination !== undefined)
+    writeClientPlaybook(playbook, destination, { report, search, out }, io)
+  return exits.ok
+}
+
+function formatClientReport({ topology, dtr }: DtrTopology, report: ClientReport, since: string): string {
+  const { requests, connections, workloads, unread } = report
+  const withHostName = (address: string): string => {
+    const host = Object.values(topology.hosts).find(candidate => candidate.address === address)
+    return host === undefined ? address : `${address} (${host.name})`
+  }
+  const table = (
+    title: string,
+    head: readonly string[],
+    rows: readonly (readonly string[])[],
+  ): readonly string[] =>
+    rows.length === 0
+      ? [`${title}: none`]
+      : [`${title}:`, ...alignColumns([head, ...rows]).map(line => `  ${line}`)]
+  return formatLines([
+    ...table(
+      `Requests in DTR's log of the last ${since}`,
+      ['address', 'account', 'repository', 'pulls', 'pushes'],
+      requests.map(row => [
+        withHostName(row.address),
+        row.user || '-',
+        row.repository,
+        String(row.pulls),
+        String(row.pushes),
+      ]),
+    ),
+    ...table(
+      `Connections in the balancers' logs of the last ${since}`,
+      ['address', 'connections'],
+      Object.entries(connections).map(([address, count]) => [withHostName(address), String(count)]),
+    ),
+    ...table(
+      `Workloads that name ${new URL(dtr.externalUrl).host}`,
+      ['workload', 'image'],
+      workloads.map(workload => [describeWorkload(workload), workload.image.replace(/@.*/, '')]),
+    ),
+    ...(unread.length === 0
+      ? []
+      : ['Not read, so the lists above may lack clients:', ...unread.map(reason => `  ${reason}`)]),
+  ])
+}
+
+function writeClientPlaybook(
+  playbook: ValidPlaybook,
+  { target, selection }: Destination,
+  {
+    report,
+    search,
+    out,
+  }: { readonly report: ClientReport; readonly search: ClientSearch; readonly out: string },
+  io: Io,
+): void {
+  const wanted = requireDtr(playbook)
+  const { host } = new URL(target.url)
+  const { ca } = target
+  const certificate =
+    typeof ca === 'string' ? { content: ca } : ca && 'file' in ca ? { source: ca.file } : undefined
+  const { steps, manual } = buildClientSteps(wanted, report, search, {
+    host,
+    selection,
+    ...(certificate && { ca: certificate }),
+  })
+  io.err(formatLines(manual.map(line => `by hand: ${line}`)))
+  if (steps.length === 0) {
+    io.err(`no step is needed, so ${out} was not written\n`)
+    return
+  }
+  const source = readText(playbook.path)
+  const sections = Object.entries((typeof source === 'string' && parseYaml(source).root?.value) || {})
+  const document = new Document({
+    runbook: 1,
+    name: `${playbook.topology.name}-clients`,
+    ...Object.fromEntries(sections.filter(([name]) => HOST_SECTIONS.includes(name))),
+    steps,
+  })
+  document.commentBefore = ` Moves the workloads of ${playbook.topology.name} to ${host}, one after another. \`runbook rollback\` moves them back.
+ First log in as root on ${wanted.ucp.managers[0] ?? ''}, with an account that may only pull: docker login ${host}
+ Kubernetes objects need an image pull secret for ${host}. Change your stack files and manifests, too.`
+  writeOutputFile(out, document.toString({ lineWidth: 0 }), io)
+  io.err(
+    `${out}: ${pluralize(steps.length, 'step')}; read its first lines\nnext: runbook plan ${quote(out)}\n`,
+  )
+}

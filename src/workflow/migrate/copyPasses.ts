@@ -1,0 +1,108 @@
+import { formatCopyProgress } from '../../run/copyOp.ts'
+import type { CopyProgress, CopyResult, OpenImageCopy } from '../../run/images.ts'
+import { pluralize } from '../../views/layout.ts'
+import { createImageCopier } from '../images/copyImages.ts'
+import { exits, Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { exitNow, handleInterrupts } from '../terminal/signals.ts'
+import { quitOnRegistryError } from './access.ts'
+import { formatComparison, formatCopyResult } from './copyText.ts'
+import type { UnmigratedData } from './leftBehind.ts'
+import { confirmAction } from './options.ts'
+
+/** Interval between progress lines when the output is not a terminal. */
+const PROGRESS_INTERVAL_MS = 30_000
+const REDRAW_MS = 200
+
+export interface CopyArgs {
+  readonly dryRun: boolean
+  readonly yes: boolean
+  readonly json: boolean
+  readonly parallel: number
+}
+
+/**
+ * Compares two registries, asks, and copies what is missing.
+ * @param behind the data that does not come along, as JSON and as text
+ * @throws Quit if an image could not be copied
+ */
+export async function compareAndCopy(
+  what: OpenImageCopy,
+  behind: { readonly data: UnmigratedData; readonly text: string },
+  args: CopyArgs,
+  io: Io,
+): Promise<number> {
+  const names = { from: new URL(what.copy.url).host, into: new URL(what.into.url).host }
+  const print = args.json ? io.err : io.out
+  const { quietSeconds, ...once } = what
+  let result = await runPassWithProgress(once, { look: true, parallel: args.parallel }, io)
+  print(formatComparison(result, names) + behind.text)
+  if (!args.dryRun && (result.copied > 0 || quietSeconds !== undefined)) {
+    if (!args.yes) await confirmAction(`Copy ${pluralize(result.copied, 'image')} to ${names.into}`, io)
+    if (quietSeconds !== undefined) {
+      if (result.copied > 0)
+        print(formatCopyResult(await runPassWithProgress(once, { parallel: args.parallel }, io), names))
+      io.err(
+        `now switch the clients to ${names.into}; copying goes on until ${names.from} has received nothing for ${String(quietSeconds)} s\n`,
+      )
+    }
+    result = await runPassWithProgress(what, { parallel: args.parallel }, io)
+    print(formatCopyResult(result, names))
+  }
+  if (args.json) {
+    const document = {
+      format: 'runbook.migration/1',
+      ...names,
+      dryRun: args.dryRun,
+      ...result,
+      behind: behind.data,
+    }
+    io.out(`${JSON.stringify(document)}\n`)
+  }
+  if (result.failed.length === 0) return exits.ok
+  if (args.dryRun) return exits.failed
+  throw new Quit(
+    'failed',
+    `${pluralize(result.failed.length, 'image')} could not be copied; nothing was changed in ${names.from}`,
+    'mend that, or leave them behind with --except, then give the same command again: what was copied stays',
+  )
+}
+
+/** Runs one compare or copy pass and shows its progress. Ctrl-C stops the pass immediately. */
+async function runPassWithProgress(
+  what: OpenImageCopy,
+  options: { readonly look?: boolean; readonly parallel: number },
+  io: Io,
+): Promise<CopyResult> {
+  const activity = options.look ? 'comparing' : 'copying'
+  const stream = io.terminal?.stream
+  let lastPrintMs = io.clock.now()
+  const interrupt = handleInterrupts(
+    () => undefined,
+    signal => exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted),
+  )
+  const onState = (state: CopyProgress): void => {
+    const nowMs = io.clock.now()
+    if (nowMs - lastPrintMs < (stream ? REDRAW_MS : PROGRESS_INTERVAL_MS)) return
+    lastPrintMs = nowMs
+    const line = `${activity}: ${formatCopyProgress(state)}`
+    if (stream) stream.write(`\r\u001b[2K${line.slice(0, stream.columns - 1)}`)
+    else io.err(`${line}\n`)
+  }
+  try {
+    return await quitOnRegistryError(
+      createImageCopier(io.clock)(what, { ...options, signal: interrupt.signal, onState }),
+    )
+  } catch (error) {
+    const by = interrupt.stoppedBy()
+    if (by === undefined) throw error
+    throw new Quit(
+      by === 'SIGTERM' ? 'terminated' : 'interrupted',
+      `stopped while ${activity}; no image is half copied`,
+      'give the same command again: what was copied stays',
+    )
+  } finally {
+    interrupt.release()
+    stream?.write('\r\u001b[2K')
+  }
+}

@@ -1,0 +1,287 @@
+import { createHash } from 'node:crypto'
+import {
+  buildImmutabilityRule,
+  buildRetentionRules,
+  listUncovered,
+} from '../../catalog/migrate/harborRules.ts'
+import {
+  HARBOR_ROLES,
+  type HarborProjects,
+  type Mirror,
+  type ProjectSettings,
+} from '../../catalog/migrate/harborSettings.ts'
+import { showWebhookTarget } from '../../catalog/migrate/left.ts'
+import { getProperty, parseJson, stringOrEmpty } from '../../catalog/os/text.ts'
+import { matchesSubset } from '../../plan/check.ts'
+import type { Json } from '../../plan/step.ts'
+import { OWN_API } from '../images/login.ts'
+import { HARBOR_API, HARBOR_PAGE } from '../images/repositoryApis.ts'
+import { type CheckedRequest, discardBody, listEntries } from '../images/requests.ts'
+
+/** A difference between the settings file and Harbor. Without `apply`, a person has to resolve it. */
+export interface HarborChange {
+  readonly title: string
+  readonly apply?: () => Promise<unknown>
+  /** True for the creation of a project, after which its other changes are planned again. */
+  readonly createsProject?: true
+}
+
+interface Harbor {
+  readonly get: (path: string) => Promise<Json | undefined>
+  readonly list: (path: string) => Promise<readonly Json[]>
+  readonly send: (method: 'POST' | 'PUT', path: string, json: object) => Promise<unknown>
+}
+
+/** One project of the file, and its state in Harbor. */
+interface Project extends ProjectSettings {
+  readonly name: string
+  /** Undefined if Harbor does not have the project. */
+  readonly current: Json | undefined
+  readonly path: string
+  /** Lists a collection below the project; empty if the project is missing. */
+  readonly list: (collection: string) => Promise<readonly Json[]>
+}
+
+/** @see https://github.com/goharbor/harbor/blob/main/api/v2.0/swagger.yaml */
+function createHarborClient(request: CheckedRequest): Harbor {
+  // Without this header, Harbor takes a project name of digits for an id.
+  const byName: CheckedRequest = (purpose, call, statuses) =>
+    request(purpose, { ...call, headers: { 'x-is-resource-name': 'true' } }, statuses)
+  return {
+    get: async path =>
+      parseJson(await (await byName(OWN_API, { method: 'GET', at: HARBOR_API + path }, [200])).body.text()),
+    async list(path) {
+      const entries: Json[] = []
+      for await (const entry of listEntries(byName, OWN_API, `${HARBOR_API}${path}?${HARBOR_PAGE}`))
+        entries.push(entry)
+      return entries
+    },
+    send: (method, path, json) =>
+      discardBody(
+        byName(
+          OWN_API,
+          { method, at: HARBOR_API + path, json, ...(method === 'POST' && { isOnce: true }) },
+          [200, 201],
+        ),
+      ),
+  }
+}
+
+/** Compares the file with Harbor, and only reads. No change deletes anything. */
+export async function planHarborChanges(
+  request: CheckedRequest,
+  projects: HarborProjects,
+): Promise<readonly HarborChange[]> {
+  const harbor = createHarborClient(request)
+  const existing = await harbor.list('/projects')
+  const hasMirrors = Object.values(projects).some(({ mirrors = [] }) => mirrors.length > 0)
+  const policies = hasMirrors ? await harbor.list('/replication/policies') : []
+  const changes: HarborChange[] = []
+  for (const [name, settings] of Object.entries(projects)) {
+    const current = existing.find(entry => getProperty(entry, 'name') === name)
+    const path = `/projects/${name}`
+    const list = async (collection: string) =>
+      current === undefined ? [] : harbor.list(`${path}/${collection}`)
+    const project = { ...settings, name, current, path, list }
+    const repositories = await list('repositories')
+    const own = [
+      ...planProject(harbor, project, repositories),
+      ...planDescriptions(harbor, project, repositories),
+      ...(await planImmutability(harbor, project)),
+      ...(await planRetention(harbor, project)),
+      ...(await planWebhooks(harbor, project)),
+      ...(settings.mirrors ?? []).flatMap(mirror => planMirror(harbor, name, mirror, policies)),
+      // Members come last, because the file may lower the role of the account that makes these changes.
+      ...(await planMembers(harbor, project)),
+    ]
+    changes.push(...own.map(change => ({ ...change, title: `${name}: ${change.title}` })))
+  }
+  return changes
+}
+
+function planProject(
+  harbor: Harbor,
+  project: Project,
+  repositories: readonly Json[],
+): readonly HarborChange[] {
+  const { name, current, path } = project
+  const [isPublic, scans] = [project.public === true, project.scanOnPush === true]
+  const visibility = isPublic ? 'public' : 'private'
+  if (current === undefined) {
+    const json = { project_name: name, metadata: { public: String(isPublic), auto_scan: String(scans) } }
+    const title = `create the project, ${visibility}${scans ? ', with scan on push' : ''}`
+    return [{ title, createsProject: true, apply: () => harbor.send('POST', '/projects', json) }]
+  }
+  const isSet = (key: string): boolean => getProperty(getProperty(current, 'metadata'), key) === 'true'
+  const update = (metadata: object) => () => harbor.send('PUT', path, { metadata })
+  const foreign = repositories
+    .map(entry => stringOrEmpty(getProperty(entry, 'name')))
+    .find(full => !Object.hasOwn(project.repositories ?? {}, full.slice(name.length + 1)))
+  const changes: HarborChange[] = []
+  if (project.public !== undefined && isSet('public') !== isPublic)
+    changes.push(
+      foreign === undefined
+        ? { title: `make the project ${visibility}`, apply: update({ public: String(isPublic) }) }
+        : {
+            title: `the project should be ${visibility}, but that would also affect ${foreign}, which the file does not list`,
+          },
+    )
+  if (scans && !isSet('auto_scan'))
+    changes.push({ title: 'scan images on push', apply: update({ auto_scan: 'true' }) })
+  return changes
+}
+
+function planDescriptions(
+  harbor: Harbor,
+  project: Project,
+  existing: readonly Json[],
+): readonly HarborChange[] {
+  return Object.entries(project.repositories ?? {}).flatMap(([name, { description }]) => {
+    // Harbor has a repository only once it holds an image.
+    const current = existing.find(entry => getProperty(entry, 'name') === `${project.name}/${name}`)
+    if (
+      description === undefined ||
+      current === undefined ||
+      getProperty(current, 'description') === description
+    )
+      return []
+    // Harbor wants a slash in the name encoded twice.
+    const path = `${project.path}/repositories/${encodeURIComponent(encodeURIComponent(name))}`
+    return [
+      { title: `set the description of ${name}`, apply: () => harbor.send('PUT', path, { description }) },
+    ]
+  })
+}
+
+async function planImmutability(harbor: Harbor, project: Project): Promise<readonly HarborChange[]> {
+  const wanted = Object.entries(project.repositories ?? {}).flatMap(([name, { immutable }]) =>
+    immutable ? [name] : [],
+  )
+  const names =
+    wanted.length === 0
+      ? []
+      : listUncovered(buildImmutabilityRule(wanted), await project.list('immutabletagrules'))
+  if (names.length === 0) return []
+  const apply = () => harbor.send('POST', `${project.path}/immutabletagrules`, buildImmutabilityRule(names))
+  return [{ title: `make the tags of ${names.join(', ')} immutable`, apply }]
+}
+
+/** The policy gets no schedule: Harbor takes the time of the copy for the time of the push, and would keep the wrong tags. */
+async function planRetention(
+  harbor: Harbor,
+  { repositories = {}, current }: Project,
+): Promise<readonly HarborChange[]> {
+  const rules = buildRetentionRules(repositories)
+  if (rules.length === 0) return []
+  const id = stringOrEmpty(getProperty(getProperty(current, 'metadata'), 'retention_id'))
+  const existing = id === '' ? [] : getProperty(await harbor.get(`/retentions/${id}`), 'rules')
+  const names = rules
+    .flatMap(rule => listUncovered(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []))
+    .join(', ')
+  if (names === '') return []
+  if (id !== '')
+    return [{ title: `the project has a retention policy already; add the rules for ${names} to it` }]
+  const scope = { level: 'project', ref: getProperty(current, 'project_id') }
+  const policy = { algorithm: 'or', rules, scope, trigger: { kind: 'Schedule', settings: { cron: '' } } }
+  return [
+    {
+      title: `add retention rules for ${names}, without a schedule`,
+      apply: () => harbor.send('POST', '/retentions', policy),
+    },
+  ]
+}
+
+const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 8)
+
+async function planWebhooks(
+  harbor: Harbor,
+  { webhooks = [], list, path }: Project,
+): Promise<readonly HarborChange[]> {
+  const existing = webhooks.length === 0 ? [] : await list('webhook/policies')
+  return webhooks.flatMap(({ url, events, enabled = false }) => {
+    const name = `dtr-${shortHash(url)}`
+    const policy = { name, enabled, event_types: events, targets: [{ type: 'http', address: url }] }
+    const title = `webhook to ${showWebhookTarget(url)} for ${events.join(', ')}, ${enabled ? 'enabled' : 'disabled'}`
+    const current = existing.find(entry => getProperty(entry, 'name') === name)
+    if (current === undefined)
+      return [
+        { title: `add a ${title}`, apply: () => harbor.send('POST', `${path}/webhook/policies`, policy) },
+      ]
+    if (!enabled || getProperty(current, 'enabled') === true) return []
+    const at = `${path}/webhook/policies/${JSON.stringify(getProperty(current, 'id'))}`
+    return [
+      {
+        title: `change the ${title}`,
+        apply: () => harbor.send('PUT', at, { ...(current as object), enabled }),
+      },
+    ]
+  })
+}
+
+/** The rule starts disabled, because DTR does not give out the password for the other registry. */
+function planMirror(
+  harbor: Harbor,
+  project: string,
+  mirror: Mirror,
+  policies: readonly Json[],
+): readonly HarborChange[] {
+  const { direction, url, remoteRepository } = mirror
+  const local = `${project}/${mirror.repository}`
+  const name = `dtr-${direction}-${local.replaceAll('/', '-')}-${shortHash(`${url}/${remoteRepository}`)}`
+  if (policies.some(policy => getProperty(policy, 'name') === name)) return []
+  const findEndpoint = async () =>
+    (await harbor.list('/registries')).find(entry => getProperty(entry, 'url') === url)
+  const apply = async (): Promise<void> => {
+    if ((await findEndpoint()) === undefined)
+      await harbor.send('POST', '/registries', {
+        name: new URL(url).host.replace(':', '-'),
+        url,
+        type: 'docker-registry',
+      })
+    const endpoint = { id: getProperty(await findEndpoint(), 'id') }
+    const [source, destination] = direction === 'pull' ? [remoteRepository, local] : [local, remoteRepository]
+    await harbor.send('POST', '/replication/policies', {
+      name,
+      enabled: false,
+      override: true,
+      filters: [{ type: 'name', value: source }],
+      dest_namespace: destination.split('/').slice(0, -1).join('/'),
+      // -1 replaces all of the path but its last part.
+      dest_namespace_replace_count: -1,
+      ...(direction === 'pull'
+        ? {
+            src_registry: endpoint,
+            trigger: { type: 'scheduled', trigger_settings: { cron: '0 0 * * * *' } },
+          }
+        : { dest_registry: endpoint, trigger: { type: 'event_based' } }),
+    })
+  }
+  const what = `${direction === 'pull' ? 'from' : 'to'} ${new URL(url).host}/${remoteRepository}`
+  return [{ title: `add a replication of ${mirror.repository} ${what}, disabled and without a login`, apply }]
+}
+
+async function planMembers(
+  harbor: Harbor,
+  { members = {}, list, path }: Project,
+): Promise<readonly HarborChange[]> {
+  const existing = Object.keys(members).length === 0 ? [] : await list('members')
+  return Object.entries(members).flatMap(([username, role]) => {
+    const json = { role_id: HARBOR_ROLES[role] }
+    const current = existing.find(entry => matchesSubset({ entity_name: username, entity_type: 'u' }, entry))
+    if (current === undefined)
+      return [
+        {
+          title: `add ${username} as ${role}`,
+          apply: () => harbor.send('POST', `${path}/members`, { ...json, member_user: { username } }),
+        },
+      ]
+    if (matchesSubset(json, current)) return []
+    const at = `${path}/members/${JSON.stringify(getProperty(current, 'id'))}`
+    return [
+      {
+        title: `change ${username} from ${stringOrEmpty(getProperty(current, 'role_name'))} to ${role}`,
+        apply: () => harbor.send('PUT', at, json),
+      },
+    ]
+  })
+}

@@ -1,0 +1,99 @@
+import { type DtrOnlyFeature, dtrOnlyFeatures, listEntryNames } from '../../catalog/migrate/left.ts'
+import type { RegistrySpec } from '../../playbook/topology.ts'
+import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
+import type { Clock } from '../../run/world.ts'
+import { forEachConcurrently } from '../images/concurrency.ts'
+import { OWN_API } from '../images/login.ts'
+import { type Registry, withRegistry } from '../images/registry.ts'
+import { fetchAllPages } from '../images/requests.ts'
+import { formatLines, formatTitledList } from './copyText.ts'
+
+const PARALLEL = 8
+
+/** Repository settings of one kind that the migration does not copy. */
+export interface UnmigratedEntry {
+  readonly what: string
+  readonly repository: string
+  readonly names: readonly string[]
+}
+
+/** All data that copying the images does not migrate. */
+export interface UnmigratedData {
+  readonly left: readonly UnmigratedEntry[]
+  /** Kinds of data that could not be listed, with the HTTP status of the failed request. */
+  readonly untold: readonly { readonly what: string; readonly code: number }[]
+}
+
+/** Lists the per-repository data in DTR's own API that the migration does not copy. */
+export async function listUnmigratedData(source: OpenImageRegistry, clock: Clock): Promise<UnmigratedData> {
+  const { repositories: base } = source
+  if (base === undefined) return { left: [], untold: [] }
+  const left: UnmigratedEntry[] = []
+  const untold = new Map<string, number>()
+  const ask = async ({ request }: Registry, repository: string, feature: DtrOnlyFeature): Promise<void> => {
+    const get = (at: string) => request(OWN_API, { method: 'GET', at }, [200])
+    const names: string[] = []
+    try {
+      for await (const { body } of fetchAllPages(get, `${base}/${repository}/${feature.path}?pageSize=100`)) {
+        const page = listEntryNames(feature, body)
+        if (page === undefined) untold.set(feature.what, 200)
+        else names.push(...page)
+      }
+    } catch (error) {
+      if (!(error instanceof RegistryError) || error.status === undefined) throw error
+      // Repositories owned by a user have no teams, which DTR reports with status 400.
+      if (error.status !== 400) untold.set(feature.what, error.status)
+    }
+    if (names.length > 0) left.push({ what: feature.what, repository, names })
+  }
+  await withRegistry(source, { clock, most: PARALLEL }, registry =>
+    forEachConcurrently(registry.repositories.list(), PARALLEL, async repository => {
+      for (const feature of dtrOnlyFeatures)
+        if (!untold.has(feature.what)) await ask(registry, repository, feature)
+    }),
+  )
+  const order = dtrOnlyFeatures.map(({ what }) => what)
+  return {
+    left: left.sort(
+      (a, b) => order.indexOf(a.what) - order.indexOf(b.what) || (a.repository < b.repository ? -1 : 1),
+    ),
+    untold: [...untold].map(([what, code]) => ({ what, code })),
+  }
+}
+
+/**
+ * Lists the data that copying the images leaves behind.
+ * @param used images that swarm services name by digest; undefined if they could not be listed
+ * @param openRegistry set if the images go to the open registry
+ */
+export function describeUnmigratedData(
+  { left, untold }: UnmigratedData,
+  used: readonly string[] | undefined,
+  openRegistry: RegistrySpec | undefined,
+): string {
+  const kinds = [...new Set(left.map(({ what }) => what))]
+  const users = Object.keys(openRegistry?.users ?? {})
+  const rights =
+    openRegistry === undefined
+      ? 'for Harbor, --export-settings FILE converts these, webhooks and pruning'
+      : users.length === 0
+        ? 'anybody may pull and push'
+        : `each of ${users.join(', ')} may pull and push everything`
+  return formatLines([
+    'what does not come along:',
+    ...kinds.flatMap(what =>
+      formatTitledList(
+        `  ${what}`,
+        left
+          .filter(entry => entry.what === what)
+          .map(({ repository, names }) => `  ${repository}: ${names.join(', ')}`),
+      ),
+    ),
+    ...untold.map(({ what, code }) => `  ${what}: DTR did not list them (${code}); look there`),
+    `  accounts and their rights: ${rights}`,
+    '  access tokens, scan results, and the history of events',
+    used === undefined
+      ? '  images without a tag: the manager did not say which ones its services use'
+      : `  images without a tag, but for ${used.length} that services of the swarm use: no registry lists them`,
+  ])
+}

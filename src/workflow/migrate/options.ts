@@ -1,0 +1,174 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { isMapRule, isRepositoryName, type Selection } from '../../catalog/migrate/names.ts'
+import { quote } from '../../plan/quote.ts'
+import type { ImageRegistry } from '../../plan/step.ts'
+import { readText } from '../../playbook/read.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+
+/** The flags that say where images go and how to log in there. A run stores them for `resume --replan`. */
+export interface MigrationOptions {
+  readonly map?: string
+  readonly only?: string
+  readonly except?: string
+  readonly username?: string
+  /** A secret reference, like `token`. */
+  readonly password?: string
+  readonly token?: string
+  readonly credentialHelper?: string
+  readonly ca?: string
+  readonly keepName?: boolean
+  readonly quietTime?: string
+}
+
+export const LOGIN_OPTIONS = ['username', 'password', 'token', 'credentialHelper', 'ca'] as const
+const OPTIONS = ['map', 'only', 'except', ...LOGIN_OPTIONS, 'keepName', 'quietTime'] as const
+
+export const formatFlagName = (option: string): string =>
+  `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
+
+/** Returns only the options that were given. */
+export function pickOptions(args: MigrationOptions): MigrationOptions {
+  return Object.fromEntries(OPTIONS.flatMap(name => (args[name] ? [[name, args[name]]] : [])))
+}
+
+/** Formats the options for a suggested command, with a leading blank. */
+export function formatOptions(args: MigrationOptions): string {
+  return Object.entries(pickOptions(args))
+    .map(([name, value]) => ` ${formatFlagName(name)}${value === true ? '' : ` ${quote(String(value))}`}`)
+    .join('')
+}
+
+export const isUrl = (text: string): boolean => text.includes('://')
+
+/** A registry outside of any playbook. */
+export interface RemoteRegistry {
+  readonly registry: ImageRegistry
+  /** The path of its URL, such as 'team', or ''. */
+  readonly prefix: string
+}
+
+export function parseRemoteRegistry(
+  flag: '--to' | '--from',
+  text: string,
+  options: MigrationOptions,
+  cwd: string,
+): RemoteRegistry {
+  const url = URL.canParse(text) ? new URL(text) : undefined
+  if (text.includes('@'))
+    throw new Quit(
+      'usage',
+      `${flag} must not contain a login or a digest`,
+      'use --username NAME --password env:NAME',
+    )
+  const prefix = url?.pathname.replaceAll(/^\/+|\/+$/g, '') ?? ''
+  if (
+    url === undefined ||
+    !/^https?:$/.test(url.protocol) ||
+    url.search !== '' ||
+    (prefix !== '' && !isRepositoryName(prefix))
+  )
+    throw new Quit(
+      'usage',
+      `${flag} '${text}' is no URL of a registry`,
+      'write https://HOST, or https://HOST/PROJECT in lower case',
+    )
+  const ca = options.ca === undefined ? undefined : readCertificate(options.ca, cwd)
+  return {
+    registry: { url: url.origin, members: [], ...(ca !== undefined && { ca }), ...parseLogin(options, cwd) },
+    prefix,
+  }
+}
+
+function parseLogin(
+  options: MigrationOptions,
+  cwd: string,
+): Pick<ImageRegistry, 'login' | 'token' | 'helper'> {
+  const { username, password, token, credentialHelper: helper } = options
+  if ([username ?? password, token, helper].filter(value => value !== undefined).length > 1)
+    throw new Quit('usage', 'give only one of --username, --token and --credential-helper')
+  if ((username === undefined) !== (password === undefined))
+    throw new Quit('usage', '--username and --password go together', '--username NAME --password env:NAME')
+  if (helper !== undefined && !/^\w[\w.-]*$/.test(helper))
+    throw new Quit(
+      'usage',
+      "--credential-helper takes the part of the program's name after 'docker-credential-'",
+      'for example: ecr-login, gcr, acr-env',
+    )
+  return {
+    ...(username !== undefined && {
+      login: { username, password: parseSecretFlag('--password', password ?? '', cwd) },
+    }),
+    ...(token !== undefined && { token: parseSecretFlag('--token', token, cwd) }),
+    ...(helper !== undefined && { helper }),
+  }
+}
+
+/** Makes paths absolute, because a plan resolves them against the playbook's folder. Never repeats a wrong value. */
+function parseSecretFlag(flag: string, text: string, cwd: string): { readonly secret: string } {
+  const [, kind, rest = ''] = /^(env|file|age|cmd|prompt):(.+)$/s.exec(text) ?? []
+  if (kind === undefined)
+    throw new Quit(
+      'usage',
+      `${flag} takes the place of a secret, never the secret itself`,
+      `${flag} env:NAME, or file:PATH, age:PATH, cmd:COMMAND, prompt:QUESTION`,
+    )
+  return { secret: kind === 'file' || kind === 'age' ? `${kind}:${resolve(cwd, rest)}` : text }
+}
+
+/** Returns only the certificates of a file, so that a key in the same file gets into no plan. */
+function readCertificate(file: string, cwd: string): string {
+  const text = readText(resolve(cwd, file))
+  const help = "give the certificate of the registry's authority in PEM form"
+  if (typeof text !== 'string') throw new Quit('usage', `--ca: ${text.message}`, help)
+  const certificates = text
+    .replaceAll('\r', '')
+    .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
+  if (certificates === null) throw new Quit('usage', `--ca: ${file} holds no certificate`, help)
+  return `${certificates.join('\n')}\n`
+}
+
+const splitList = (text = ''): readonly string[] =>
+  text
+    .split(',')
+    .map(item => item.trim())
+    .filter(Boolean)
+
+/** @param lastRule renames the repositories that `--map` does not name; by default they keep their names */
+export function parseSelection(options: MigrationOptions, lastRule?: string): Selection {
+  const [rules, only] = [splitList(options.map), splitList(options.only)]
+  const wrongRule = rules.find(rule => !isMapRule(rule))
+  if (wrongRule !== undefined)
+    throw new Quit(
+      'usage',
+      `--map '${wrongRule}' is no rule`,
+      "write OLD=NEW in lower case, with the same number of * on both sides: --map 'a/*=team/a-*'",
+    )
+  const wrongName = only.find(name => !isRepositoryName(name.replaceAll('*', 'x')))
+  if (wrongName !== undefined)
+    throw new Quit('usage', `--only '${wrongName}' is no repository`, "for example: --only 'team/app,ops/*'")
+  return {
+    except: splitList(options.except),
+    ...(only.length > 0 && { only }),
+    ...((rules.length > 0 || lastRule !== undefined) && { map: [...rules, lastRule ?? '*=*'] }),
+  }
+}
+
+/** Refuses to overwrite a file that someone may have reviewed and edited. */
+export function requireNewFile(file: string, force: boolean, io: Io): void {
+  if (!force && existsSync(resolve(io.cwd, file)))
+    throw new Quit('usage', `${file} exists already`, 'name another file, or add --force to overwrite it')
+}
+
+/** Asks for confirmation. @param action the question without its question mark */
+export async function confirmAction(action: string, io: Io): Promise<void> {
+  if (!io.interactive)
+    throw new Quit(
+      'unanswered',
+      'this needs confirmation, but there is no terminal to ask on; nothing was changed',
+      'add --yes to confirm in advance',
+    )
+  if (!/^\s*y(es)?\s*$/i.test(await io.question(`\n${action}? [y/N] `)))
+    throw new Quit('unanswered', 'not agreed to; nothing was changed')
+}

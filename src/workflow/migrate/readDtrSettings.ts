@@ -1,0 +1,159 @@
+import {
+  ACCESS_LEVELS,
+  type DtrMirror,
+  type DtrRepository,
+  type DtrSettings,
+  type Grant,
+} from '../../catalog/migrate/harborSettings.ts'
+import { getProperty, stringOrEmpty } from '../../catalog/os/text.ts'
+import type { Json } from '../../plan/step.ts'
+import { RegistryError } from '../../run/images.ts'
+import { forEachConcurrently } from '../images/concurrency.ts'
+import { OWN_API } from '../images/login.ts'
+import { type CheckedRequest, hasStatus, listEntries } from '../images/requests.ts'
+
+const PARALLEL = 8
+
+/** Reads a list below one of several paths; the first that exists counts. A list that is refused is recorded, and read as empty. */
+type ReadList = (what: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
+
+const textAt = (value: Json | undefined, ...path: readonly string[]): string =>
+  stringOrEmpty(path.reduce<Json | undefined>((inner, name) => getProperty(inner, name), value))
+
+const listAt = (value: Json | undefined, name: string): readonly Json[] => {
+  const list = getProperty(value, name)
+  return Array.isArray(list) ? (list as readonly Json[]) : []
+}
+
+/** Reads repositories, rights and policies through DTR's API, and the accounts through UCP's, which DTR forwards under /enzi. */
+export async function readDtrSettings(request: CheckedRequest): Promise<DtrSettings> {
+  const unread = new Set<string>()
+  const readList: ReadList = async (what, [path = '', ...otherPaths], member) => {
+    const entries: Json[] = []
+    try {
+      for await (const entry of listEntries(request, OWN_API, `${path}?pageSize=500&limit=500`, member))
+        entries.push(entry)
+    } catch (error) {
+      if (hasStatus(error, 404) && otherPaths.length > 0) return readList(what, otherPaths, member)
+      if (!(error instanceof RegistryError) || error.status === undefined || what === 'repositories')
+        throw error
+      unread.add(`${what}; DTR answers ${String(error.status)}`)
+    }
+    return entries
+  }
+  const entries = await readList('repositories', ['/api/v0/repositories'], 'repositories')
+  const organizations = entries.filter(entry => textAt(entry, 'namespaceType') === 'organization')
+  const grants = new Map<string, Grant[]>()
+  await forEachConcurrently(
+    new Set(organizations.map(entry => textAt(entry, 'namespace'))),
+    PARALLEL,
+    organization =>
+      readGrants(organization, readList, (scope, grant) =>
+        grants.set(scope, [...(grants.get(scope) ?? []), grant]),
+      ),
+  )
+  const repositories: DtrRepository[] = []
+  await forEachConcurrently(entries, PARALLEL, async entry => {
+    const namespace = textAt(entry, 'namespace')
+    const name = `${namespace}/${textAt(entry, 'name')}`
+    const owner: Grant = { user: namespace, level: 'admin', through: `owner of ${namespace}` }
+    repositories.push({
+      name,
+      description: textAt(entry, 'shortDescription'),
+      isPublic: textAt(entry, 'visibility') === 'public',
+      scansOnPush: getProperty(entry, 'scanOnPush') === true,
+      isImmutable: getProperty(entry, 'immutableTags') === true,
+      tagLimit: Number(getProperty(entry, 'tagLimit') ?? 0),
+      grants:
+        textAt(entry, 'namespaceType') === 'user'
+          ? [owner]
+          : [namespace, name].flatMap(scope => grants.get(scope) ?? []),
+      ...(await readPolicies(name, readList)),
+    })
+  })
+  const webhooks = (await readList('webhooks', ['/api/v0/webhooks']))
+    .filter(hook => getProperty(hook, 'inactive') !== true)
+    .map(hook => ({ event: textAt(hook, 'type'), scope: textAt(hook, 'key'), url: textAt(hook, 'endpoint') }))
+  return { repositories, webhooks, unread: [...unread].sort() }
+}
+
+/** Reports each right in an organization. `scope` is a repository, or the organization for all its repositories. */
+async function readGrants(
+  organization: string,
+  readList: ReadList,
+  add: (scope: string, grant: Grant) => void,
+): Promise<void> {
+  const account = `/accounts/${encodeURIComponent(organization)}`
+  const readMembers = async (what: string, path: string): Promise<readonly Json[]> =>
+    (await readList(what, [`/enzi/v0${path}/members`], 'members')).filter(
+      entry => getProperty(getProperty(entry, 'member'), 'isActive') !== false,
+    )
+  for (const entry of await readMembers('owners of organizations', account))
+    if (getProperty(entry, 'isAdmin') === true)
+      add(organization, {
+        user: textAt(entry, 'member', 'name'),
+        level: 'admin',
+        through: `owner of ${organization}`,
+      })
+  const namespacePath = `/api/v0/repositoryNamespaces/${organization}/teamAccess`
+  const namespaceRights = await readList(
+    'rights of teams to whole organizations',
+    [namespacePath],
+    'teamAccessList',
+  )
+  for (const team of await readList('teams', [`/enzi/v0${account}/teams`], 'teams')) {
+    const teamPath = `${account}/teams/${encodeURIComponent(textAt(team, 'name'))}`
+    const members = await readMembers('members of teams', teamPath)
+    const rights = [
+      ...namespaceRights.filter(
+        right => getProperty(getProperty(right, 'team'), 'id') === getProperty(team, 'id'),
+      ),
+      ...(await readList('rights of teams', [`/api/v0${teamPath}/repositoryAccess`], 'repositoryAccessList')),
+    ]
+    for (const right of rights) {
+      const level = ACCESS_LEVELS.find(name => name === textAt(right, 'accessLevel'))
+      const repository = getProperty(right, 'repository')
+      const scope = repository === undefined ? organization : `${organization}/${textAt(repository, 'name')}`
+      const through = `team ${organization}/${textAt(team, 'name')}`
+      if (level)
+        for (const entry of members) add(scope, { user: textAt(entry, 'member', 'name'), level, through })
+    }
+  }
+}
+
+async function readPolicies(
+  repository: string,
+  readList: ReadList,
+): Promise<Pick<DtrRepository, 'pruning' | 'mirrors' | 'promotions'>> {
+  const readEnabled = async (what: string, ...names: readonly string[]): Promise<readonly Json[]> =>
+    (
+      await readList(
+        what,
+        names.map(name => `/api/v0/repositories/${repository}/${name}`),
+      )
+    ).filter(policy => getProperty(policy, 'enabled') !== false)
+  const toMirror = (direction: DtrMirror['direction'], policy: Json): DtrMirror => ({
+    direction,
+    url: textAt(policy, 'remoteHost').replace(/\/+$/, ''),
+    remoteRepository: textAt(policy, 'remoteRepository'),
+    isSelective: listAt(policy, 'rules').length > 0 || !['', '%n'].includes(textAt(policy, 'tagTemplate')),
+  })
+  return {
+    pruning: (await readEnabled('pruning policies', 'pruningPolicies')).map(policy =>
+      listAt(policy, 'rules').map(rule => ({
+        field: textAt(rule, 'field'),
+        operator: textAt(rule, 'operator'),
+        values: listAt(rule, 'values').map(value => stringOrEmpty(value)),
+      })),
+    ),
+    mirrors: [
+      ...(await readEnabled('pull mirrors', 'pollMirroringPolicies')).map(policy => toMirror('pull', policy)),
+      ...(await readEnabled('push mirrors', 'pushMirroringPolicies', 'mirroringPolicies')).map(policy =>
+        toMirror('push', policy),
+      ),
+    ],
+    promotions: (await readEnabled('promotion policies', 'promotionPolicies')).map(policy =>
+      textAt(policy, 'targetRepository'),
+    ),
+  }
+}

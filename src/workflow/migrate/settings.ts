@@ -1,0 +1,114 @@
+import { writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { convertSettings, type HarborProjects } from '../../catalog/migrate/harborSettings.ts'
+import type { Selection } from '../../catalog/migrate/names.ts'
+import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
+import { pluralize } from '../../views/layout.ts'
+import { withRegistry } from '../images/registry.ts'
+import { hasStatus } from '../images/requests.ts'
+import { exits, Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { quitOnRegistryError } from './access.ts'
+import { formatLines } from './copyText.ts'
+import { type HarborChange, planHarborChanges } from './harborChanges.ts'
+import { confirmAction } from './options.ts'
+import { readDtrSettings } from './readDtrSettings.ts'
+import { renderSettingsFile } from './settingsFile.ts'
+
+const CONNECTIONS = 8
+
+/** Writes DTR's settings in Harbor's terms. The file is private, because URLs of webhooks may hold secrets. */
+export async function exportSettings(
+  dtr: OpenImageRegistry,
+  selection: Selection,
+  file: string,
+  io: Io,
+): Promise<void> {
+  const settings = await quitOnRegistryError(
+    withRegistry(dtr, { clock: io.clock, most: CONNECTIONS }, ({ request }) => readDtrSettings(request)),
+  )
+  const conversion = convertSettings(settings, selection)
+  try {
+    writeFileSync(resolve(io.cwd, file), renderSettingsFile(conversion), { mode: 0o600 })
+  } catch (error) {
+    throw new Quit(
+      'usage',
+      `${file} cannot be written: ${(error as Error).message}`,
+      'choose a path in a folder that you can write to',
+    )
+  }
+  const { projects, reasons, notMigrated } = conversion
+  io.out(
+    `${file}: ${pluralize(Object.keys(projects).length, 'project')}, ${pluralize(reasons.size, 'membership')}; ${pluralize(notMigrated.length, 'setting')} without a counterpart, listed under notMigrated\n`,
+  )
+  io.out(formatLines(settings.unread.map(reason => `not read: ${reason}`)))
+}
+
+/** Shows how Harbor differs from the file, asks, and makes the changes. One failed change does not stop the others. */
+export function importSettings(
+  harbor: OpenImageRegistry,
+  projects: HarborProjects,
+  { dryRun, yes }: { readonly dryRun: boolean; readonly yes: boolean },
+  io: Io,
+): Promise<number> {
+  const work = withRegistry(
+    harbor,
+    { clock: io.clock, most: CONNECTIONS },
+    async ({ host, repositories, request }) => {
+      if (repositories.vendor !== 'Harbor')
+        throw new Quit(
+          'usage',
+          `${host} is not Harbor: it does not answer /api/v2.0/ping`,
+          "create the settings of the file with that registry's own tools",
+        )
+      const planned = await planHarborChanges(request, projects)
+      const count = planned.filter(({ apply }) => apply).length
+      io.out(
+        formatLines([
+          ...planned.map(({ title, apply }) => `${apply ? '+' : '! by hand:'} ${title}`),
+          `${pluralize(count, 'change')} in ${host}`,
+        ]),
+      )
+      if (dryRun || count === 0) return exits.ok
+      if (!yes) await confirmAction(`Make ${pluralize(count, 'change')} in ${host}`, io)
+      const creations = planned.filter(({ createsProject }) => createsProject)
+      const failures = await applyChanges(creations)
+      // Harbor gives a new project an id and a first member, which the other changes depend on.
+      if (failures.length === 0)
+        failures.push(
+          ...(await applyChanges(
+            creations.length > 0 ? await planHarborChanges(request, projects) : planned,
+          )),
+        )
+      if (failures.length === 0) {
+        io.out('done\n')
+        return exits.ok
+      }
+      const help =
+        'mend these, or take them out of the file, then run the same command again; the other changes stay'
+      throw new Quit(
+        'failed',
+        `${pluralize(failures.length, 'change')} failed\n${formatLines(failures).trimEnd()}`,
+        help,
+      )
+    },
+  )
+  return quitOnRegistryError(work)
+}
+
+/** Returns a line for each change that failed. */
+async function applyChanges(changes: readonly HarborChange[]): Promise<string[]> {
+  const failures: string[] = []
+  for (const { title, apply } of changes) {
+    try {
+      await apply?.()
+    } catch (error) {
+      if (!(error instanceof RegistryError) || error.isGeneral) throw error
+      const isUnknownAccount = hasStatus(error, 400, 404) && error.message.includes('/members')
+      failures.push(
+        `  ${title}: ${error.message}${isUnknownAccount ? '; create the account in Harbor, or have its owner log in once' : ''}`,
+      )
+    }
+  }
+  return failures
+}

@@ -1,0 +1,116 @@
+import { connectToRegistry } from '../images/connection.ts'
+import { discardBody } from '../images/requests.ts'
+import { RegistryError } from '../../run/images.ts'
+import { quote } from '../../plan/quote.ts'
+import { planAndRun, type RunArgs } from '../planAndRun.ts'
+import { checkCustomCertificates } from '../reach/certificates.ts'
+import { confirmPlan } from '../terminal/consent.ts'
+import { exits, Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import type { Destination } from './destination.ts'
+import { formatOptions, type MigrationOptions, pickOptions } from './options.ts'
+import type { MigrationPlaybooks } from './playbooks.ts'
+
+/** Arguments for `migrate --cutover` and `migrate --back`. */
+export interface SwitchClientsArgs extends RunArgs, MigrationOptions {
+  /** The URL or the playbook of the new registry, as the user typed it. */
+  readonly to: string
+  readonly way: 'cutover' | 'back'
+  readonly yes: boolean
+}
+
+/** Switches clients from DTR to the new registry, or back. A run that stops before the switch is rolled back. */
+export async function switchClients(
+  destination: Destination,
+  args: SwitchClientsArgs,
+  io: Io,
+): Promise<number> {
+  const { old, servers, openRegistry } = destination
+  const { way, to } = args
+  if (way === 'cutover' && servers !== undefined) {
+    if (openRegistry) requireCertificateForDtrName({ old, ...openRegistry }, to)
+    else await requireServesDtrName(destination, io)
+  }
+  const { code } = await planAndRun(
+    {
+      playbook: old,
+      of: destination.products(way),
+      by: { verb: 'migrate', way, to, options: pickOptions(args) },
+      undoStopped: true,
+      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
+    },
+    { ...args, onFailure: 'rollback' },
+    io,
+  )
+  if (code !== exits.ok || args.dryRun) return code
+  const print = args.output === 'json' ? io.err : io.out
+  print(describeRemainingWork(destination, args))
+  return code
+}
+
+function describeRemainingWork({ old, servers, openRegistry }: Destination, args: SwitchClientsArgs): string {
+  const { loadBalancer } = old.topology
+  const isBalancerSwitched =
+    loadBalancer?.dtr !== undefined && (openRegistry !== undefined || loadBalancer.kind !== 'external')
+  const report = `runbook migrate ${quote(old.file)} --clients`
+  if (servers && isBalancerSwitched) {
+    if (args.way === 'back') return `take 'loadBalancer.dtr.servedBy' out of ${old.file}, if it is there\n`
+    const members = Object.entries(servers).map(([name, address]) => `        ${name}: ${address}\n`)
+    return `write this into ${old.file}, or apply refuses to lead the clients back (RB1061):\n  loadBalancer:\n    dtr:\n      servedBy:\n${members.join('')}`
+  }
+  if (args.way === 'back')
+    return 'if a client still pushes to the other registry, the same command fetches its images\n'
+  return servers
+    ? `DTR stays read-only. To see who still reaches it: ${report}\n`
+    : `DTR stays read-only; clients have to use the new name now. To find and change them:\n  ${report} --to ${quote(args.to)}${formatOptions(args)} --out clients.yml\n`
+}
+
+/** Checks that the registry has a certificate for DTR's name, and answers requests for that name. */
+async function requireServesDtrName({ old, target, servers = {} }: Destination, io: Io): Promise<void> {
+  const url = old.topology.dtr?.externalUrl ?? ''
+  const registry = {
+    url,
+    members: Object.values(servers),
+    ...(typeof target.ca === 'string' && { ca: target.ca }),
+  }
+  const connection = await connectToRegistry(registry, { clock: io.clock, most: 1, waitMs: 5000 })
+  const problem = await discardBody(connection.call({ method: 'GET', at: '/v2/' }))
+    .then(({ status }) =>
+      status === 200 || status === 401 ? undefined : `GET /v2/ gets status ${String(status)}`,
+    )
+    .catch((error: unknown) => {
+      if (error instanceof RegistryError) return error.message
+      throw error
+    })
+    .finally(connection.close)
+  if (problem === undefined) return
+  const { hostname } = new URL(url)
+  throw new Quit(
+    'refused',
+    `${new URL(target.url).host} cannot serve clients under the name ${hostname}: ${problem}`,
+    `add ${hostname} to its certificate and to the names of its proxy, or leave out --keep-name`,
+  )
+}
+
+/** Checks that the new registry's certificate covers DTR's host name, which clients keep using after the cutover. */
+function requireCertificateForDtrName({ old, young, spec }: MigrationPlaybooks, to: string): void {
+  const url = old.topology.dtr?.externalUrl ?? ''
+  const name = new URL(url).host
+  if (spec.certificates === undefined)
+    throw new Quit(
+      'refused',
+      `the clients of ${name} speak TLS, and the open registry has no certificate`,
+      `give it 'certificates' in ${to} for ${name}, and apply that`,
+    )
+  const { loadBalancer: _, ...alone } = young
+  const errors = checkCustomCertificates(
+    { ...alone, registry: { ...spec, externalUrl: url } },
+    old.folder,
+  ).filter(({ severity, path }) => severity === 'error' && path[0] === 'registry')
+  if (errors.length === 0) return
+  throw new Quit(
+    'refused',
+    `the clients of ${name} would not trust the open registry\n${errors.map(({ code, message }) => `  ${code}: ${message}`).join('\n')}`,
+    `have a certificate issued for both names, write it into ${to}, and apply that`,
+  )
+}

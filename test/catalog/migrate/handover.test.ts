@@ -1,0 +1,103 @@
+import { beforeAll, expect, it } from 'vitest'
+import { NOTE_PATH } from '../../../src/catalog/migrate/facts.ts'
+import type { Handover } from '../../../src/catalog/migrate/handover.ts'
+import { productsForHandover } from '../../../src/catalog/migrate/products.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
+import { planRollback } from '../../../src/run/undo.ts'
+import type { Estate } from '../../../src/twin/estate.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
+import { rehearse } from '../../../src/twin/rehearse.ts'
+import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
+import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
+import { example, planned } from '../../sweep/examples.ts'
+
+const servers = { registry: 'harbor.example.com:443' }
+let managed: Topology
+let unmanaged: Topology
+let installed: SimulationSetup
+
+beforeAll(async () => {
+  const { plan, stage } = await example('dtr-ha')
+  installed = { ...stage, estate: (await simulateRun(plan, stage, {})).estate }
+  managed = (await checkPlaybook(new URL('../../../playbooks/dtr-ha.yml', import.meta.url).pathname))
+    .topology as Topology
+  const { loadBalancer: _, ...rest } = managed
+  unmanaged = rest
+})
+
+function planHandover(
+  topology: Topology,
+  estate: Estate,
+  way: Handover['way'],
+  more: Partial<Handover> = {},
+) {
+  const target = { url: 'https://harbor.example.com', members: [] }
+  const products = productsForHandover({ way, target, selection: { except: [] }, quietSeconds: 60, ...more })
+  const fresh = structuredClone(estate)
+  for (const host of Object.values(fresh.hosts)) host.jobs = {}
+  return planned(way, topology, '0'.repeat(64), { ...installed, estate: fresh }, products)
+}
+
+async function runHandover(...args: Parameters<typeof planHandover>) {
+  const { plan, stage } = await planHandover(...args)
+  return {
+    plan,
+    kinds: [...new Set(plan.steps.map(({ kind }) => kind))],
+    ...(await simulateRun(plan, stage, {})),
+  }
+}
+
+const isReadOnly = (estate: Estate): boolean =>
+  (estate.shared['dtr'] as { readonly readOnly?: boolean }).readOnly === true
+
+it('leaves DTR read-only under a new name, copies nothing over newer images, and goes back', async () => {
+  const there = await runHandover(managed, installed.estate, 'cutover')
+  expect(there.kinds).toEqual(['registry.copy', 'dtr.close', 'migrate.note'])
+  expect([there.run.outcome, isReadOnly(there.estate)]).toEqual(['done', true])
+  await expect(planHandover(managed, there.estate, 'copy')).rejects.toThrow('RB1250')
+  await expect(
+    planHandover(managed, there.estate, 'back', { selection: { except: [], map: ['*=a/*'] } }),
+  ).rejects.toThrow('RB1250')
+  expect((await runHandover(managed, there.estate, 'cutover')).kinds).not.toContain('registry.copy')
+
+  const back = await runHandover(managed, there.estate, 'back')
+  expect([back.run.outcome, isReadOnly(back.estate)]).toEqual(['done', false])
+  expect(back.plan.steps.flatMap(({ run }) => run.filter(op => 'copy' in op))).toMatchObject([
+    { reverse: true, keepNewer: true },
+    { reverse: true, keepNewer: true, quietSeconds: 60 },
+  ])
+  expect(back.estate.hosts['d1']?.files[NOTE_PATH]).toBeUndefined()
+  await planHandover(managed, back.estate, 'copy')
+})
+
+it('says what to change where no balancer is managed, and is done only when the engines arrive', async () => {
+  const waiting = await runHandover(unmanaged, installed.estate, 'cutover', { servers })
+  expect(waiting.plan.steps.at(-1)?.title).toBe(
+    'Wait for you to point dtr.example.com at harbor.example.com:443, in DNS or at your balancer',
+  )
+  expect(waiting.run.steps.get('migrate.arrive@d1')?.failure).toMatchObject({
+    why: 'goal-not-met',
+    seen: { by: 'DTR' },
+  })
+  // The operator may have changed DNS for some clients, so no rollback opens DTR again.
+  expect(planRollback(waiting.plan, waiting.run, waiting.events).plan.steps).toEqual([])
+  waiting.estate.shared['dtrNameMoved'] = true
+  expect((await runHandover(unmanaged, waiting.estate, 'cutover', { servers })).run.outcome).toBe('done')
+})
+
+it('switches a managed balancer to a URL and back, also when calls fail', async () => {
+  const there = await runHandover(managed, installed.estate, 'cutover', { servers })
+  expect(there.run.outcome).toBe('done')
+  expect(there.estate.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']?.content).toContain(
+    'server registry harbor.example.com:443',
+  )
+  for (const [estate, way] of [
+    [installed.estate, 'cutover'],
+    [there.estate, 'back'],
+  ] as const) {
+    const { plan, stage } = await planHandover(managed, estate, way, { servers })
+    const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(10, 1))
+    expect(cases).toBeGreaterThan(5)
+    expect([stuck, diverged]).toEqual([[], []])
+  }
+})
