@@ -138,8 +138,9 @@ it('a plan for more hosts, and each form it is shown in, is longer as they are m
   const forms = {
     plan: ({ plan }: PlanReport) => canonicalJson(plan),
     text: (report: PlanReport) => renderPlanText(report),
+    commands: (report: PlanReport) => renderPlanText(report, undefined, { commands: true }),
     html: (report: PlanReport) => renderPlanHtml(report, 'x.yml'),
-    markdown: (report: PlanReport) => renderPlanMarkdown(report, { degree: 0, playbook: 'x.yml' }),
+    markdown: (report: PlanReport) => renderPlanMarkdown(report, { detail: 'commands', playbook: 'x.yml' }),
     paper: (report: PlanReport) => renderPrintableRunbook(report, new Map()),
   }
   for (const [name, form] of Object.entries(forms))
@@ -152,7 +153,7 @@ it('a plan for more hosts is shown in each form with work that grows as they do'
   expect(await growth(size => renderPlanText(of(size)), 64), 'text').toBeLessThan(LINEAR)
   expect(await growth(size => renderPlanHtml(of(size), 'x.yml'), 64), 'html').toBeLessThan(LINEAR)
   expect(
-    await growth(size => renderPlanMarkdown(of(size), { degree: 0, playbook: 'x.yml' }), 64),
+    await growth(size => renderPlanMarkdown(of(size), { detail: 'commands', playbook: 'x.yml' }), 64),
     'markdown',
   ).toBeLessThan(LINEAR)
   expect(await growth(size => renderPrintableRunbook(of(size), new Map()), 64), 'paper').toBeLessThan(LINEAR)

@@ -6,6 +6,21 @@ export const flags = {
   file: { describe: 'The playbook', type: 'string', demandOption: true },
   json: { describe: 'Print the result as one JSON document', type: 'boolean', default: false },
   format: { describe: 'How the plan is shown', choices: planFormats, default: 'text' },
+  commands: {
+    describe: "Show every command of the plan, also runbook's own",
+    type: 'boolean',
+    default: false,
+  },
+  step: {
+    describe: 'Show only the step with this number, with all its commands',
+    type: 'number',
+    requiresArg: true,
+  },
+  verbose: {
+    describe: 'Without a terminal, log the whole plan, every command and all output',
+    type: 'boolean',
+    default: false,
+  },
   offline: {
     describe: 'Ask no host: the plan for bare hosts, or for what --from says',
     type: 'boolean',

@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
 import { noPaint, type Paint } from '../views/layout.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
+import { formatWorkflowCommand } from '../views/workflowCommand.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import { addSetFlags } from '../workflow/terminal/setValues.ts'
 import type { Io } from '../workflow/terminal/io.ts'
@@ -39,6 +40,8 @@ export function createProcessIo(colour: boolean | undefined, mute = false): Io {
       const safe = escapeControlsExceptColours(text)
       if (pager === undefined || !showInPager(safe, pager, env)) stdout.write(safe)
     },
+    annotate: (command, stream = 'out') =>
+      void (stream === 'out' ? stdout : stderr).write(formatWorkflowCommand(command)),
     outPaint: paint(coloured.out, stdout),
     errPaint,
     coloured,

@@ -23,7 +23,14 @@ const schemaNames = [
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
 const someRun = { run: { describe: 'Its id; by default the newest' } }
-const running: readonly FlagName[] = ['output', 'parallel', 'runs-dir', 'lock-timeout', 'despite-freeze']
+const running: readonly FlagName[] = [
+  'output',
+  'verbose',
+  'parallel',
+  'runs-dir',
+  'lock-timeout',
+  'despite-freeze',
+]
 
 /** All commands, in the order in which `--help` lists them. */
 export const verbTable: readonly VerbEntry[] = [
@@ -42,6 +49,8 @@ export const verbTable: readonly VerbEntry[] = [
     flags: [
       'out',
       'format',
+      'commands',
+      'step',
       'offline',
       'from',
       'after',
@@ -74,7 +83,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'rehearse <file>',
     does: 'Run a whole plan or drill on simulated hosts, with injected failures. Exit 12: one was not survived; 18: a drill missed an objective',
     words: { file: { describe: 'The playbook, or a drill' } },
-    flags: ['after', 'faults', 'pairs', 'seed', 'format', 'out', 'set'],
+    flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'out', 'set'],
     instead: {
       after: { describe: 'Take the hosts to be as this playbook leaves them; bare without' },
       format: { describe: 'How it is shown; md: for a pull request', choices: ['text', 'md', 'json'] },
@@ -86,7 +95,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'show <plan>',
     does: 'Show a saved plan in any form',
     words: { plan: savedPlan },
-    flags: ['format'],
+    flags: ['format', 'commands', 'step'],
     needs: 'a saved plan',
     load: async () => (await import('./verbs/show.ts')).show,
   },
@@ -174,6 +183,7 @@ export const verbTable: readonly VerbEntry[] = [
     words: { file: { describe: 'The playbook, or a saved plan' } },
     flags: [
       'dry-run',
+      'commands',
       'prune',
       'without',
       'only',
@@ -194,7 +204,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'resume [run] [step]',
     does: 'Continue a run that was stopped, failed or killed',
     words: { ...someRun, step: { describe: 'With --assume: which step' } },
-    flags: [...running, 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
+    flags: [...running, 'commands', 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
     instead: { replan: { describe: 'Continue with a new plan from what is there now' } },
     load: async () => (await import('./verbs/resume.ts')).resume,
   },
@@ -202,7 +212,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'rollback [run]',
     does: 'Undo what a run changed, back to the point of no return',
     words: someRun,
-    flags: ['yes', ...running],
+    flags: ['yes', 'commands', ...running],
     load: async () => (await import('./verbs/rollback.ts')).rollback,
   },
   {
@@ -229,7 +239,18 @@ export const verbTable: readonly VerbEntry[] = [
       scenario: { describe: 'The recipe, as dtr-majority-loss; or the playbook, to see them' },
       file: { describe: 'The playbook' },
     },
-    flags: ['dry-run', 'without', 'out', 'plan', 'approvals-from', 'yes', 'yes-name', ...running, 'set'],
+    flags: [
+      'dry-run',
+      'commands',
+      'without',
+      'out',
+      'plan',
+      'approvals-from',
+      'yes',
+      'yes-name',
+      ...running,
+      'set',
+    ],
     instead: {
       'yes-name': { describe: 'The name of the cluster: a yes also to steps that nothing undoes' },
       without: {
@@ -244,7 +265,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'reset <file>',
     does: 'Remove registry, UCP and swarm; asks for the name of the cluster',
     words: playbook,
-    flags: ['dry-run', 'yes-name', ...running, 'set'],
+    flags: ['dry-run', 'commands', 'yes-name', ...running, 'set'],
     needs: 'a playbook',
     load: async () => (await import('./verbs/reset.ts')).reset,
   },
@@ -252,7 +273,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'backup <what> <file>',
     does: 'Create a backup set, verify that one can be restored, or list them',
     words: { what: { describe: 'What to do', choices: ['create', 'verify', 'list'] }, ...playbook },
-    flags: ['set', 'dry-run', 'yes', 'json', ...running],
+    flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...running],
     instead: {
       set: {
         describe:
@@ -266,7 +287,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'collect <file>',
     does: 'Delete the layers that no image of the open registry names, without losing a push',
     words: playbook,
-    flags: ['dry-run', 'yes', ...running, 'set'],
+    flags: ['dry-run', 'commands', 'yes', ...running, 'set'],
     needs: 'a playbook',
     load: async () => (await import('./verbs/collect.ts')).collect,
   },
@@ -275,7 +296,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'restore <file>',
     does: 'Rebuild the cluster from a backup set; asks for the name of the cluster',
     words: playbook,
-    flags: ['set', 'dry-run', 'yes-name', ...running],
+    flags: ['set', 'dry-run', 'commands', 'yes-name', ...running],
     instead: {
       set: {
         describe:

@@ -31,7 +31,12 @@ export interface SavedPlan {
   readonly facts: { readonly [key: string]: Json }
   /** The digest of each host's facts, used to tell which host has changed. */
   readonly perHost: { readonly [host: HostName]: Digest }
-  readonly findings: readonly { readonly finding: Finding; readonly place?: string }[]
+  /** `inherited` marks the findings that the playbook in `after` has too. */
+  readonly findings: readonly {
+    readonly finding: Finding
+    readonly place?: string
+    readonly inherited?: true
+  }[]
   /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**

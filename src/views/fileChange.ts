@@ -12,10 +12,14 @@ export interface FileChange {
   readonly host: string
   readonly path: string
   readonly mode?: string
+  /** The file does not exist yet, or its old content is unknown. */
+  readonly isNew: boolean
   readonly added: number
   readonly removed: number
   /** Unified diff with secrets masked. Empty if the content is unchanged or not shown. */
   readonly diff: string
+  /** The file next to the playbook that is copied. */
+  readonly source?: string
   /** Explains why the diff is missing or incomplete. */
   readonly note?: string
 }
@@ -66,12 +70,13 @@ function describeFileWrite(
   const path = op.replaces ?? op.write
   const target = { step: step.id, host, path, mode: op.mode }
   if (isOwnerOnlyMode(op.mode) && hasSecret(op.content))
-    return { ...target, added: 0, removed: 0, diff: '', note: 'its content is secret and not shown' }
+    return { ...target, ...countDiffLines(''), note: 'secret content, not shown' }
   if (typeof op.content === 'object' && 'file' in op.content)
     return {
       ...target,
       ...countDiffLines(present.get(step.id) ?? ''),
-      note: escapeForDisplay(`copy of ${showValue(op.content)}`),
+      source: op.content.file,
+      note: escapeForDisplay(`copy of ${op.content.file}, sha256 ${op.content.sha256.slice(0, 12)}`),
     }
   const before = present.get(`${host}:${path}`)
   const after = showValue(op.content)
@@ -80,7 +85,7 @@ function describeFileWrite(
   return { ...target, ...lastPatch.patch }
 }
 
-type Patch = Pick<FileChange, 'added' | 'removed' | 'diff' | 'note'>
+type Patch = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff' | 'note'>
 
 /** Caches the last diff, because consecutive hosts often receive the same file. */
 let lastPatch:
@@ -120,11 +125,12 @@ function buildUnifiedDiff(
   return countDiffLines(lines.includes('\n@@') ? escapeForDisplay(lines.trimEnd()) : '')
 }
 
-type CountedDiff = Pick<FileChange, 'added' | 'removed' | 'diff'>
+type CountedDiff = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff'>
 
 function countDiffLines(diff: string): CountedDiff {
   const body = diff.split('\n').slice(2)
   return {
+    isNew: diff.startsWith('--- /dev/null'),
     added: body.filter(line => line.startsWith('+')).length,
     removed: body.filter(line => line.startsWith('-')).length,
     diff,
@@ -132,7 +138,7 @@ function countDiffLines(diff: string): CountedDiff {
 }
 
 function buildDiffNote(before: string | null | undefined, old: string): Pick<FileChange, 'note'> {
-  if (before === undefined) return { note: 'what is there was not read, so all of it is shown as new' }
+  if (before === undefined) return { note: 'the old content was not read' }
   const { values, lines } = countHiddenChanges(old)
   const notes = [
     ...(values === 0 ? [] : [`${pluralize(values, 'hidden value')} ${values === 1 ? 'differs' : 'differ'}`]),

@@ -1,27 +1,39 @@
-import { estimateStepDuration } from '../plan/pace.ts'
 import { isMajorityLost } from '../plan/quorum.ts'
-import { showCheck, showOp } from '../plan/show.ts'
-import type { Host, Step } from '../plan/step.ts'
-import { listFileChanges } from './fileChange.ts'
-import { formatApproxDuration, pluralize, formatMinutes } from './layout.ts'
-import { formatStepNumbers, formatGroupTitle } from './groupSteps.ts'
-import { groupRiskRows } from './groupRisks.ts'
-import * as overview from './overview.ts'
-import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './quorumText.ts'
-import { escapeMarkup, renderHtmlTable } from './markup.ts'
-import { describeDeferredWork } from './owed.ts'
+import type { Host } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { countForecasts, type PlanReport } from './text.ts'
+import { listFindings } from './findings.ts'
+import { describeHeadline, listImpact } from './impact.ts'
+import { pluralize } from './layout.ts'
+import { escapeMarkup, renderHtmlTable } from './markup.ts'
+import { getPlanOutline, type OutlineEntry } from './outline.ts'
+import * as overview from './overview.ts'
+import { describeDeferredWork } from './owed.ts'
+import { formatQuorumCell } from './quorumText.ts'
+import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
+import type { PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
+import { mergeDetails, type Variant } from './variants.ts'
 
 /** Renders the plan as a self-contained HTML page without scripts or external resources, in light and dark mode. */
 export function renderPlanHtml(rawReport: PlanReport, playbook: string): string {
   const report = escapeReportForDisplay(rawReport)
-  const { run, depend, hold } = countForecasts(report.outlooks)
-  const { create, update, delete: remove } = overview.countActions(report)
-  const { p50Seconds, p90Seconds } = overview.estimatePlanDuration(report)
-  const lowest = overview.findLowestMargin(report)
-  const title = `${report.plan.name}: ${run + depend === 0 ? overview.describeIdlePlan(report) : `${create} add, ${update} change, ${remove} remove`}`
+  const title = `${report.plan.name}: ${describeHeadline(report)}`
+  const { changes, checks } = getPlanOutline(report)
+  const programs = new ShellPrograms()
+  const impact = listImpact(report).map(
+    ({ severity, label, text }) =>
+      `<li class="${severity}">${severity === 'note' ? escapeHtml(label) : `<strong>${escapeHtml(label)}</strong>`}${text === '' ? '' : `: ${escapeHtml(text.replaceAll(' -> ', ' → '))}`}</li>`,
+  )
+  const sections = [
+    renderFindings(report),
+    renderEntries('Changes', changes, report, programs),
+    renderEntries('Checked on the way', checks, report, programs),
+    renderDeferredWork(report),
+    renderQuorumTimeline(report),
+    renderHostDiagram(report),
+    renderRuntimeValues(report),
+    renderPrograms(programs),
+  ]
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -34,21 +46,12 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
 <body>
 <header>
 <h1>${escapeHtml(title)}</h1>
-<p>${[
-    overview.describePendingCounts(report),
-    `${hold} already hold`,
-    `${formatApproxDuration(p50Seconds)} (slow: ${formatMinutes(p90Seconds)})${overview.describeEstimateHistory(report)}`,
-    lowest === undefined
-      ? 'no quorum is brought nearer to loss'
-      : `lowest margin ${lowest.name} ${formatMembersUp(lowest.margin)}, ${describeSpareMembers(lowest.margin)}`,
-    `${pluralize(overview.listIrreversibleSteps(report).length, 'point')} of no return`,
-    `${overview.countOpaqueSteps(report)} opaque`,
-  ]
-    .map(escapeHtml)
-    .join(' · ')}</p>
-<p class="dim">${escapeHtml(playbook)} · plan <code>${report.digest}</code> · ${escapeHtml(overview.describePlanSource(report))}</p>
+${impact.length === 0 ? '' : `<ul>${impact.join('')}</ul>`}
+<p class="dim">${escapeHtml(`${overview.describeOtherSteps(report)} ${overview.describeCriticalPath(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
 </header>
-${[renderFindings(report), renderRisks(report), renderQuorumTimeline(report), renderHostDiagram(report), renderStepsByHost(report), renderExecutionOrder(report), renderRuntimeValues(report), renderDeferredWork(report)].filter(part => part !== '').join('\n')}
+<main>
+${sections.filter(section => section !== '').join('\n')}
+</main>
 </body>
 </html>
 `
@@ -62,10 +65,12 @@ h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:2rem 0 .5rem}.dim{color:
 pre{background:var(--panel);padding:.6rem;overflow-x:auto;white-space:pre-wrap;overflow-wrap:anywhere;border-radius:4px;margin:.3rem 0}
 .scroll{overflow-x:auto}table{border-collapse:collapse}th,td{border:1px solid var(--line);padding:.25rem .6rem;text-align:left;vertical-align:top}th{background:var(--panel)}
 .error,.irreversible{color:var(--bad)}.warning,.interrupts{color:var(--warn)}ins{color:var(--good);text-decoration:none}del{color:var(--bad);text-decoration:none}
-details{border:1px solid var(--line);border-radius:4px;margin:.4rem 0;padding:.3rem .8rem}summary{cursor:pointer;font-weight:600}
-svg{max-width:100%;height:auto}.steps td:first-child{min-width:11rem}.order td:nth-child(n+2){white-space:nowrap}td code{overflow-wrap:normal}a{color:var(--link)}svg text{fill:var(--ink);font:13px system-ui,sans-serif}svg .small{fill:var(--dim);font-size:11px}
+header ul{margin:.5rem 0;padding-left:1.2rem}summary{cursor:pointer;color:var(--dim)}details{margin:.2rem 0}
+article{display:grid;grid-template-columns:5.5rem minmax(0,1fr) fit-content(30%);gap:0 1rem;border-top:1px solid var(--line);padding:.4rem 0}
+article h3{font-size:1rem;margin:0}article p{margin:.2rem 0;overflow-wrap:anywhere}article>span:first-child{text-align:right;color:var(--dim)}article>span:last-child{text-align:right}
+svg{max-width:100%;height:auto}.steps td:first-child{min-width:11rem}td code{overflow-wrap:normal}a{color:var(--link)}svg text{fill:var(--ink);font:13px system-ui,sans-serif}svg .small{fill:var(--dim);font-size:11px}
 svg rect{fill:var(--panel);stroke:var(--line)}svg .moves{fill:var(--move)}svg .zone{fill:none;stroke-dasharray:4 3}
-@media (max-width:40rem){svg{max-width:none}body{padding:1rem}}
+@media (max-width:40rem){svg{max-width:none}body{padding:1rem}article{display:block}}
 @media print{details::details-content{content-visibility:visible;display:block;height:auto}body{max-width:none;padding:0}article,tr,svg{break-inside:avoid}h2,h3{break-after:avoid}}`
 
 function renderDeferredWork(report: PlanReport): string {
@@ -74,54 +79,65 @@ function renderDeferredWork(report: PlanReport): string {
     .join('\n')
 }
 
-function renderFindings({ findings: placedFindings }: PlanReport): string {
-  if (placedFindings.length === 0) return ''
-  return renderSection(
-    `Findings (${placedFindings.length})`,
-    renderHtmlTable(
-      ['code', 'what', 'where', 'help'],
-      placedFindings.map(({ finding, place }) => [
-        `<span class="${finding.severity}">${finding.severity} ${escapeHtml(finding.code)}</span>`,
-        escapeHtml(finding.message),
-        escapeHtml([finding.host, place].filter(part => part !== undefined).join(', ')),
-        escapeHtml(finding.help ?? ''),
-      ]),
-    ),
+function renderFindings(report: PlanReport): string {
+  const items = listFindings(report, true).map(
+    ({ severity, code, message, where, help }) =>
+      `<li><span class="${severity}">${severity} ${escapeHtml(code)}</span> ${escapeHtml(message)} <span class="dim">${escapeHtml([where === '' ? '' : `(${where})`, help === undefined ? '' : `Help: ${help}`].join(' ').trim())}</span></li>`,
   )
+  return items.length === 0 ? '' : renderSection('Findings', `<ul>${items.join('')}</ul>`)
 }
 
-function renderRisks(report: PlanReport): string {
-  const rows = groupRiskRows(report)
-  if (rows.length === 0) return ''
-  return renderSection(
-    `Risks (${overview.buildRiskRows(report).length})`,
-    renderHtmlTable(
-      ['step', 'why', 'guard'],
-      rows.map(({ steps, severity, why, guard }) => [
-        linkToStepGroup(report, steps),
-        `<span class="${severity}">${escapeHtml(why)}</span>`,
-        escapeHtml(guard),
-      ]),
-      'steps',
-    ),
-  )
+function renderEntries(
+  title: string,
+  entries: readonly OutlineEntry[],
+  report: PlanReport,
+  programs: ShellPrograms,
+): string {
+  const articles = entries.map(({ steps, numbers, marker, remarks, hosts, duration, rolling, ...entry }) => {
+    const changes = mergeDetails(report.plan, steps, step => listChangeDetails(report, step, true), false)
+    const commands = mergeDetails(report.plan, steps, step => listAllDetails(report, step, programs), true)
+    return [
+      rolling === undefined ? '' : `<p><strong>${escapeHtml(rolling)}:</strong></p>`,
+      `<article><span>${numbers} ${marker}</span><div><h3 class="${steps[0].risk}">${escapeHtml(entry.title)}</h3>`,
+      remarks.length === 0 ? '' : `<p><em>${escapeHtml(remarks.join('; '))}</em></p>`,
+      renderVariants(changes),
+      commands.length === 0
+        ? ''
+        : `<details><summary>All commands</summary>${renderVariants(commands)}</details>`,
+      `</div><span>${escapeHtml(hosts)}${duration === '' ? '' : ` <span class="dim">· ${duration}</span>`}</span></article>`,
+    ].join('')
+  })
+  return articles.length === 0 ? '' : renderSection(title, articles.join('\n'))
 }
 
-/** Links to the first step of a group. For several steps, appends their number range and shared title. */
-function linkToStepGroup(report: PlanReport, steps: readonly Step[]): string {
-  const [first] = steps
-  if (first === undefined) return ''
-  const number = overview.getStepNumber(report, first)
-  const rest = formatStepNumbers(report, steps).slice(String(number).length).replace('-', ' to ')
-  return steps.length === 1
-    ? linkToStep(first, number)
-    : `${linkToStep(first, number)}${rest}: ${escapeHtml(formatGroupTitle(steps))}`
+function renderVariants(variants: readonly Variant[]): string {
+  return variants
+    .map(
+      ({ scope, details }) =>
+        (scope === undefined ? '' : `<p>${escapeHtml(scope)}:</p>`) + details.map(renderDetail).join(''),
+    )
+    .join('')
+}
+
+function renderDetail({ type, text }: Detail): string {
+  if (type === 'note') return `<p class="dim">${escapeHtml(text)}</p>`
+  return `<pre>${type === 'diff' ? text.split('\n').map(renderDiffLine).join('\n') : escapeHtml(text)}</pre>`
+}
+
+function renderPrograms(programs: ShellPrograms): string {
+  const blocks = programs
+    .list()
+    .map(
+      ({ name, text }) =>
+        `<details><summary>${escapeHtml(name)}</summary><pre>${escapeHtml(text)}</pre></details>`,
+    )
+  return blocks.length === 0 ? '' : renderSection('Shell programs that the commands name', blocks.join('\n'))
 }
 
 function renderQuorumTimeline(report: PlanReport): string {
   const rows = overview.buildQuorumTimeline(report)
   const names = report.plan.quorums.map(quorum => quorum.name)
-  if (rows.length === 0) return ''
+  if (rows.length <= 1) return ''
   return renderSection(
     'Quorum timeline',
     `${renderHtmlTable(
@@ -178,49 +194,6 @@ function renderHostDiagram(report: PlanReport): string {
   )
 }
 
-function renderStepsByHost(report: PlanReport): string {
-  const pendingByHost = overview.groupPendingStepsByHost(report)
-  if (pendingByHost.size === 0) return ''
-  const blocks = [...pendingByHost].map(
-    ([host, steps]) =>
-      `<details><summary>${escapeHtml(host)} (${escapeHtml(report.plan.hosts[host]?.address ?? '')}): ${pluralize(steps.length, 'step')}</summary>${steps.map(step => renderStep(report, step)).join('')}</details>`,
-  )
-  return renderSection('Steps by host', blocks.join('\n'))
-}
-
-function renderStep(report: PlanReport, step: Step): string {
-  const files = listFileChanges(step, report.present ?? new Map())
-  const needed = overview.describeRunCondition(report, step)
-  return `<article id="${getStepAnchor(step)}"><h3>${overview.getStepNumber(report, step)} ${escapeHtml(step.title)}${step.risk === 'none' ? '' : ` <span class="${step.risk}">${step.risk}</span>`}</h3>
-<p class="dim"><code>${escapeHtml(step.id)}</code>${step.needs.length === 0 ? '' : ` after ${overview.formatDependencies(report, step, id => `<code>${escapeHtml(id)}</code>`, escapeHtml)}`}, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}${renderCondition(needed)}</p>
-${step.run.map(op => `<pre>${escapeHtml(showOp(op))}</pre>`).join('')}${files
-    .map(
-      file =>
-        `<p><code>${escapeHtml(file.path)}</code>${file.note === undefined ? '' : ` (${escapeHtml(file.note)})`}</p>${file.diff === '' ? '' : `<pre>${file.diff.split('\n').map(renderDiffLine).join('\n')}</pre>`}`,
-    )
-    .join(
-      '',
-    )}${step.goal.length === 0 ? '' : `<p>Done when <code>${escapeHtml(step.goal.map(showCheck).join(' and '))}</code></p>`}</article>`
-}
-
-function renderExecutionOrder(report: PlanReport): string {
-  const pending = overview.listPendingSteps(report)
-  if (pending.length === 0) return ''
-  return renderSection(
-    'In order',
-    renderHtmlTable(
-      ['step', 'host', 'about', 'risk'],
-      pending.map(step => [
-        `${linkToStep(step, overview.getStepNumber(report, step))} ${escapeHtml(step.title)}${renderCondition(overview.describeRunCondition(report, step))}`,
-        escapeHtml(step.host),
-        formatMinutes(estimateStepDuration(step, report.paces).p50Seconds),
-        `<span class="${step.risk}">${step.risk}</span>`,
-      ]),
-      'steps order',
-    ),
-  )
-}
-
 function renderRuntimeValues(report: PlanReport): string {
   const unknowns = listRuntimeValues(report)
   if (unknowns.length === 0) return ''
@@ -231,20 +204,8 @@ function renderRuntimeValues(report: PlanReport): string {
   return renderSection(`Known only later (${unknowns.length})`, renderHtmlTable(['value', 'known'], rows))
 }
 
-function renderCondition(condition: string): string {
-  return condition === '' ? '' : `, <strong>${escapeHtml(condition)}</strong>`
-}
-
 function renderSection(title: string, body: string): string {
   return `<section><h2>${escapeHtml(title)}</h2>${body}</section>`
-}
-
-function linkToStep(step: Step, number: number): string {
-  return `<a href="#${getStepAnchor(step)}">${number} <code>${escapeHtml(step.id)}</code></a>`
-}
-
-function getStepAnchor(step: Step): string {
-  return `step-${encodeURIComponent(step.id)}`
 }
 
 function renderDiffLine(line: string): string {

@@ -1,32 +1,33 @@
-import type { Margin } from '../plan/quorum.ts'
-import { isRehearsalClean } from '../plan/rehearsed.ts'
+import { arePlansEqual, comparePlans } from '../plan/difference.ts'
+import { quote } from '../plan/quote.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
-import { comparePlans, arePlansEqual } from '../plan/difference.ts'
-import { pluralize, formatMinutes } from './layout.ts'
-import { renderHostSections, renderOrderedStepList } from './markdownHosts.ts'
-import { renderCollapsible, escapeMarkdown } from './markdownText.ts'
-import { formatStepNumbers, formatGroupTitle } from './groupSteps.ts'
-import { groupRiskRows } from './groupRisks.ts'
-import * as overview from './overview.ts'
-import { formatQuorumCell, formatMembersUp, describeSpareMembers } from './quorumText.ts'
-import { renderMarkdownTable } from './markup.ts'
-import { describeDeferredWork } from './owed.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { countForecasts, type PlanReport } from './text.ts'
-import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
-
-/**
- * How much the Markdown plan is shortened. 0: complete. 1: unchanged hosts are only counted. 2: so are file diffs. 3:
- * so are commands. 4: only the header, risks and quorums remain.
- */
-export type AbridgeLevel = 0 | 1 | 2 | 3 | 4
-export const abridgeLevels: readonly AbridgeLevel[] = [0, 1, 2, 3, 4]
+import { countInheritedFindings, listFindings } from './findings.ts'
+import { describeHeadline, listImpact } from './impact.ts'
+import { renderChangeTable, renderEntryDetails } from './markdownEntries.ts'
+import {
+  escapeMarkdown,
+  renderCodeBlock,
+  renderCollapsible,
+  renderInlineCode,
+  renderOmittedCount,
+} from './markdownText.ts'
+import { renderMarkdownTable } from './markup.ts'
+import { getPlanOutline } from './outline.ts'
+import * as overview from './overview.ts'
+import { describeDeferredWork } from './owed.ts'
+import { formatQuorumCell } from './quorumText.ts'
+import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
+import type { PlanReport } from './text.ts'
+import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
+import { mergeDetails } from './variants.ts'
 
 export interface MarkdownOptions {
-  readonly degree: AbridgeLevel
+  /** 'commands' shows everything, 'titles' only the table of changes. The default adds diffs and the playbook's commands. */
+  readonly detail?: 'commands' | 'changes' | 'titles'
   /** Path of the playbook as given by the user. */
   readonly playbook: string
-  /** File name of the saved plan, shown in the suggested `apply` command. */
+  /** File name of the saved plan, shown in the suggested commands. */
   readonly saved?: string
   /** Commit that the plan was made from. Shown because the comment remains if a later push produces no plan. */
   readonly commit?: string
@@ -42,39 +43,37 @@ export interface MarkdownOptions {
   readonly rows?: number
 }
 
-const abridgeNotes = [
-  '',
-  'hosts that stay as they are are only counted',
-  'file diffs are only counted',
-  'commands are only counted',
-  'only the head, risks and quorums are shown',
-]
+const severityEmojis = { error: '🔴', warning: '🟠', note: '🟡' } as const
 
 /** Renders the plan for a pull request comment or a CI job summary. Equal input gives identical output. */
 export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptions): string {
   const report = escapeReportForDisplay(rawReport)
-  const { degree } = options
-  return [
-    ...renderHeader(report, options),
-    ...renderRehearsalFailures(report, options),
-    ...renderFindings(report, options),
-    ...renderRisks(report, options),
-    ...renderQuorumTimeline(report, options),
-    ...renderChangesSinceLastPush(report, options),
-    ...renderDrift(options),
-    ...(degree === 4 ? [] : renderHostSections(report, degree)),
-    ...(degree === 4 ? [] : renderRuntimeValues(report, options)),
-    ...describeDeferredWork(report).flatMap(line => ['', escapeMarkdown(line)]),
-    ...(degree < 3 ? renderOrderedStepList(report) : []),
-    ...(degree === 0
-      ? []
-      : [
-          '',
-          `_Level ${degree} of 4: ${abridgeNotes[degree] ?? ''}.${options.link === undefined ? ' All of it is in the job summary and in the saved plan.' : ` [All of it](${options.link}).`}_`,
-        ]),
+  const { detail = 'changes', rows = Infinity } = options
+  const isComplete = detail === 'commands'
+  const { changes, checks } = getPlanOutline(report)
+  const programs = new ShellPrograms()
+  const listDetails = (step: Step): readonly Detail[] =>
+    isComplete ? listAllDetails(report, step, programs) : listChangeDetails(report, step, true)
+  const entries = [...changes, ...(isComplete ? checks : [])].map(entry => ({
+    entry,
+    variants: detail === 'titles' ? [] : mergeDetails(report.plan, entry.steps, listDetails, isComplete),
+  }))
+  const paragraphs = [
+    renderImpact(report, rows),
+    renderChangeTable(entries.slice(0, changes.length), rows, !isComplete),
+    renderChecks(report, rows),
+    ...entries.map(detailed => renderEntryDetails(detailed, !isComplete)),
+    renderFindings(report, isComplete, rows),
+    ...describeDeferredWork(report).map(line => [escapeMarkdown(line)]),
+    renderChangesSinceLastPush(report, options),
+    renderDrift(options),
+    ...(isComplete ? [renderQuorumTimeline(report), renderRuntimeValues(report)] : []),
+    ...programs
+      .list()
+      .map(({ name, text }) => renderCollapsible(`Shell program ${name}`, renderCodeBlock('sh', text))),
+    renderFooter(report, options),
   ]
-    .join('\n')
-    .concat('\n')
+  return `${paragraphs.flatMap(lines => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')}\n`
 }
 
 /**
@@ -83,161 +82,113 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
  */
 export function renderMarkdownWithinBudget(
   report: PlanReport,
-  options: Omit<MarkdownOptions, 'degree'>,
+  options: MarkdownOptions,
   budget: number,
   sizeOf: (text: string) => number = text => text.length,
 ): string {
+  const attempts: readonly Partial<MarkdownOptions>[] = [
+    ...(options.detail === 'commands' ? [{}] : []),
+    { detail: 'changes' },
+    ...[Infinity, 100, 40, 15, 5].map(rows => ({ detail: 'titles' as const, rows })),
+  ]
   let text = ''
-  for (const degree of abridgeLevels) {
-    text = renderPlanMarkdown(report, { ...options, degree })
-    if (sizeOf(text) <= budget) return text
-  }
-  for (const rows of [100, 40, 15, 5]) {
-    text = renderPlanMarkdown(report, { ...options, degree: 4, rows })
-    if (sizeOf(text) <= budget) return text
+  for (const attempt of attempts) {
+    text = renderPlanMarkdown(report, { ...options, ...attempt })
+    if (sizeOf(text) <= budget) break
   }
   return text
 }
 
 export function getSeverityEmoji(report: PlanReport): string {
-  const { run, depend } = countForecasts(report.outlooks)
+  const severities = new Set(listImpact(report).map(({ severity }) => severity))
   if (report.findings.some(({ finding }) => finding.severity === 'error')) return '🔴'
-  if (report.rehearsed !== undefined && !isRehearsalClean(report.rehearsed)) return '🔴'
-  if (run + depend === 0) return '⚪'
-  const worst = overview.buildRiskRows(report)[0]?.severity
-  return worst === 'error' ? '🔴' : worst === 'warning' ? '🟠' : '🟢'
+  if (overview.listPendingSteps(report).length === 0) return '⚪'
+  return severities.has('error') ? '🔴' : severities.has('warning') ? '🟠' : '🟢'
 }
 
-function renderHeader(
-  report: PlanReport,
-  { playbook, saved, age, commit }: MarkdownOptions,
-): readonly string[] {
-  const { run, depend } = countForecasts(report.outlooks)
-  const name = playbook.split('/').at(-1) ?? playbook
-  const level = `${overview.describePlanSource(report)}${age === undefined ? '' : `, ${age} old`}`
-  const identity = `Plan \`${report.digest.slice(0, 12)}\`${commit === undefined ? '' : ` of commit ${commit.slice(0, 12)}`}${saved === undefined ? '' : ` · apply with \`runbook apply ${saved}\``} · refused when anything has moved`
-  if (run + depend === 0)
-    return [
-      `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(name)} · ${escapeMarkdown(report.plan.name)} · ${overview.describeIdlePlan(report)}`,
-      `${escapeMarkdown(overview.describeSatisfiedSteps(report).replace(/^all/, 'All'))} · ${escapeMarkdown(level)}`,
-      identity,
-    ]
-  const { create, update, delete: remove } = overview.countActions(report)
-  const { p50Seconds, p90Seconds } = overview.estimatePlanDuration(report)
-  const lowest = overview.findLowestMargin(report)
-  const irreversible = overview.listIrreversibleSteps(report)
-  const opaque = overview.countOpaqueSteps(report)
+function renderImpact(report: PlanReport, maxRows: number): readonly string[] {
+  const impact = listImpact(report)
+  // If lines must be left out, the notes go first.
+  const kept =
+    impact.length <= maxRows
+      ? impact
+      : ['error', 'warning', 'note'].flatMap(severity => impact.filter(line => line.severity === severity))
   return [
-    `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(name)} · ${escapeMarkdown(report.plan.name)} · ${create} add, ${update} change, ${remove} remove`,
-    [
-      overview.describePendingCounts(report),
-      pluralize(overview.groupPendingStepsByHost(report).size, 'host'),
-      `~${formatMinutes(p50Seconds)} (p90 ${formatMinutes(p90Seconds)})${overview.describeEstimateHistory(report)}`,
-      lowest === undefined
-        ? 'no quorum is brought nearer to loss'
-        : `lowest margin **${escapeMarkdown(lowest.name)} ${formatMembersUp(lowest.margin)}, ${describeSpareMembers(lowest.margin)}**`,
-      irreversible.length === 0
-        ? 'no point of no return'
-        : `${pluralize(irreversible.length, 'point')} of no return (first: step ${overview.getStepNumber(report, irreversible[0] as Step)})`,
-      `${opaque} opaque`,
-      escapeMarkdown(level),
-    ].join(' · '),
-    identity,
-  ]
-}
-
-/** Returns no lines for a clean rehearsal, because the header already reports that. */
-function renderRehearsalFailures(
-  { rehearsed }: PlanReport,
-  { rows: maxRows = 20 }: MarkdownOptions,
-): readonly string[] {
-  if (rehearsed === undefined || isRehearsalClean(rehearsed)) return []
-  const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
-  return [
-    '',
-    `#### 🔴 Did not pass its rehearsal (${problems.length})`,
-    ...problems.slice(0, maxRows).map(line => `- ${escapeMarkdown(line)}`),
-    ...renderOmittedCount(problems.length - maxRows),
-  ]
-}
-
-const severityEmojis = { error: '🔴', warning: '🟠', note: '🟡' } as const
-
-function renderFindings(
-  report: PlanReport,
-  { rows: maxRows = Infinity }: MarkdownOptions,
-): readonly string[] {
-  if (report.findings.length === 0) return []
-  return [
-    '',
-    `#### Findings (${report.findings.length})`,
-    '| | code | what | where | help |',
-    '|---|---|---|---|---|',
-    ...keepMostSevere(report.findings, maxRows).map(
-      ({ finding, place }) =>
-        `| ${severityEmojis[finding.severity]} | ${finding.code} | ${escapeMarkdown(finding.message)} | ${escapeMarkdown([finding.host, place].filter(part => part !== undefined).join(', '))} | ${escapeMarkdown(finding.help ?? '')} |`,
-    ),
-    ...renderOmittedCount(report.findings.length - maxRows),
-  ]
-}
-
-function renderRisks(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
-  const rows = groupRiskRows(report)
-  if (rows.length === 0) return []
-  return [
-    '',
-    `#### Risks (${overview.buildRiskRows(report).length})`,
-    '| | step | why | guard |',
-    '|---|---|---|---|',
-    ...rows.slice(0, maxRows).map(({ severity, steps, why, guard }) => {
-      const [only] = steps
-      const name = steps.length === 1 && only ? `\`${only.id}\`` : escapeMarkdown(formatGroupTitle(steps))
-      return `| ${severityEmojis[severity]} | ${formatStepNumbers(report, steps)} ${name} | ${escapeMarkdown(why)} | ${escapeMarkdown(guard)} |`
+    `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${describeHeadline(report)}`)}`,
+    ...kept.slice(0, maxRows).map(({ severity, label, text }) => {
+      const emoji = severity === 'note' ? '' : `${severityEmojis[severity]} `
+      const subject = severity === 'note' ? escapeMarkdown(label) : `**${escapeMarkdown(label)}**`
+      return `- ${emoji}${subject}${text === '' ? '' : `: ${escapeMarkdown(text.replaceAll(' -> ', ' → '))}`}`
     }),
-    ...renderOmittedCount(rows.slice(maxRows).flatMap(({ steps }) => steps).length),
+    ...renderOmittedCount(impact.length - maxRows),
   ]
 }
 
-function renderQuorumTimeline(
-  report: PlanReport,
-  { rows: maxRows = Infinity }: MarkdownOptions,
-): readonly string[] {
+function renderChecks(report: PlanReport, maxRows: number): readonly string[] {
+  const checks = getPlanOutline(report).checks.map(({ title, hosts }) =>
+    escapeMarkdown(`${title} (${hosts})`),
+  )
+  if (checks.length === 0) return []
+  return [
+    `Checked on the way: ${checks.slice(0, maxRows).join('; ')}.`,
+    ...renderOmittedCount(checks.length - maxRows),
+  ]
+}
+
+function renderFindings(report: PlanReport, isComplete: boolean, maxRows: number): readonly string[] {
+  const findings = listFindings(report, isComplete)
+  return [
+    ...findings.slice(0, maxRows).map(({ severity, code, message, where, help }) => {
+      const advice = help === undefined || (severity === 'note' && !isComplete) ? '' : `. Help: ${help}`
+      return `- ${severityEmojis[severity]} ${severity} ${escapeMarkdown(`${code}: ${message}${where === '' ? '' : ` (${where})`}${advice}`)}`
+    }),
+    ...renderOmittedCount(findings.length - maxRows),
+  ]
+}
+
+function renderFooter(report: PlanReport, options: MarkdownOptions): readonly string[] {
+  const { playbook, saved, age, commit, link, detail } = options
+  const counts = [
+    overview.describeOtherSteps(report),
+    detail === 'commands' ? overview.describeCriticalPath(report) : countInheritedFindings(report),
+  ]
+  const hasChanges = overview.listPendingSteps(report).length > 0
+  const allCommands =
+    saved === undefined ? 'add `--commands`' : renderInlineCode(`runbook show ${quote(saved)} --commands`)
+  const sentences = [
+    ...counts.map(escapeMarkdown),
+    `Plan \`${report.digest.slice(0, 12)}\`${commit === undefined ? '' : ` of commit ${commit.slice(0, 12)}`} for ${escapeMarkdown(playbook)},`,
+    `${escapeMarkdown(overview.describePlanSource(report))}${age === undefined ? '' : `, ${age} old`}.`,
+    detail === 'titles' ? 'Changes to files and commands are left out to fit.' : '',
+    detail === 'commands' || !hasChanges
+      ? ''
+      : link === undefined
+        ? `Every command: ${allCommands}.`
+        : `[Every command](${link}).`,
+    // `apply` refuses an offline plan, because real hosts never match its assumptions exactly.
+    saved === undefined || !hasChanges || report.level === 'offline'
+      ? ''
+      : `Apply with ${renderInlineCode(`runbook apply ${quote(saved)}`)}.`,
+  ]
+  return [sentences.filter(sentence => sentence !== '').join(' ')]
+}
+
+function renderQuorumTimeline(report: PlanReport): readonly string[] {
   const rows = overview.buildQuorumTimeline(report)
   const names = report.plan.quorums.map(quorum => quorum.name)
-  if (rows.length === 0) return []
+  if (rows.length <= 1) return []
   return [
-    '',
     '#### Quorum timeline',
     ...renderMarkdownTable(
       ['after step', ...names.map(escapeMarkdown)],
-      rows
-        .slice(0, maxRows)
-        .map(row => [
-          row.label === 'now' ? 'now' : `\`${row.label}\``,
-          ...names.map(name =>
-            boldIfNoSpare(row.after[name], formatQuorumCell(row.low[name], row.after[name])),
-          ),
-        ]),
+      rows.map(row => [
+        row.label === 'now' ? 'now' : `\`${row.label}\``,
+        ...names.map(name => formatQuorumCell(row.low[name], row.after[name])),
+      ]),
     ),
-    ...renderOmittedCount(rows.length - maxRows),
     '',
     'Members up / members (how many more can be lost; "low": while the step runs).',
   ]
-}
-
-/** Keeps the original order if all findings fit. Otherwise prefers errors, then warnings. */
-function keepMostSevere(findings: PlanReport['findings'], maxRows: number): PlanReport['findings'] {
-  if (findings.length <= maxRows) return findings
-  const rank = { error: 0, warning: 1, note: 2 }
-  return [...findings].sort((a, b) => rank[a.finding.severity] - rank[b.finding.severity]).slice(0, maxRows)
-}
-
-function renderOmittedCount(omitted: number): readonly string[] {
-  return omitted > 0 ? ['', `... and ${omitted} more.`] : []
-}
-
-function boldIfNoSpare(margin: Margin | undefined, shown: string): string {
-  return margin !== undefined && margin.members > 1 && margin.spare <= 0 ? `**${shown}**` : shown
 }
 
 function renderChangesSinceLastPush(
@@ -247,7 +198,7 @@ function renderChangesSinceLastPush(
   if (previous === undefined) return []
   const diff = comparePlans(previous, report.plan)
   const title = `#### Changed since last push (plan \`${diff.from.slice(0, 12)}\`)`
-  if (arePlansEqual(diff)) return ['', title, 'Nothing: it is the same plan.']
+  if (arePlansEqual(diff)) return [title, 'Nothing: it is the same plan.']
   const line = (sign: string, ids: readonly string[], word: string): string =>
     ids.length === 0
       ? `${sign} nothing ${word}`
@@ -256,7 +207,6 @@ function renderChangesSinceLastPush(
           .map(id => `\`${id}\``)
           .join(', ')}${ids.length > maxRows ? ` and ${ids.length - maxRows} more` : ''} ${word}`
   return [
-    '',
     title,
     [
       line('+', diff.added, 'added'),
@@ -272,30 +222,22 @@ function renderChangesSinceLastPush(
 }
 
 /** Lists the values that are only known at run time, in a collapsed block. */
-function renderRuntimeValues(
-  report: PlanReport,
-  { rows: maxRows = Infinity }: MarkdownOptions,
-): readonly string[] {
+function renderRuntimeValues(report: PlanReport): readonly string[] {
   const unknowns = listRuntimeValues(report)
   if (unknowns.length === 0) return []
-  return renderCollapsible(`Known only later (${unknowns.length})`, [
-    ...unknowns
-      .slice(0, maxRows)
-      .map(
-        unknown =>
-          `- \`${formatRuntimeValueName(unknown)}\` ${describeWhenKnown(report, unknown)}, \`${unknown.step}\``,
-      ),
-    ...renderOmittedCount(unknowns.length - maxRows),
-  ])
+  return renderCollapsible(
+    `Known only later (${unknowns.length})`,
+    unknowns.map(
+      unknown =>
+        `- \`${formatRuntimeValueName(unknown)}\` ${describeWhenKnown(report, unknown)}, \`${unknown.step}\``,
+    ),
+  )
 }
 
 function renderDrift({ drift, rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
   if (drift === undefined || drift.length === 0) return []
-  return [
-    '',
-    ...renderCollapsible(`Drift not caused by this change (${drift.length})`, [
-      ...drift.slice(0, maxRows).map(id => `- \`${id}\``),
-      ...renderOmittedCount(drift.length - maxRows),
-    ]),
-  ]
+  return renderCollapsible(`Drift not caused by this change (${drift.length})`, [
+    ...drift.slice(0, maxRows).map(id => `- \`${id}\``),
+    ...renderOmittedCount(drift.length - maxRows),
+  ])
 }

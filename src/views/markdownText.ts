@@ -34,3 +34,7 @@ export function escapeMarkdown(content: string): string {
     .replace(/[\\`*_[\]|#!~]/g, '\\$&')
     .replaceAll('@', '@&#8203;')
 }
+
+export function renderOmittedCount(omitted: number): readonly string[] {
+  return omitted > 0 ? ['', `... and ${omitted} more.`] : []
+}

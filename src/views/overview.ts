@@ -14,7 +14,8 @@ import {
   estimateDuration,
   type CriticalStep,
 } from './estimate.ts'
-import { pluralize } from './layout.ts'
+import { summarizePath } from './criticalPath.ts'
+import { formatMinutes, pluralize } from './layout.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 
@@ -35,6 +36,8 @@ export interface TimelineRow {
   readonly after: { readonly [quorum: string]: Margin }
 }
 
+/** The critical path is shown only for plans estimated to take at least this long. */
+const CRITICAL_PATH_MIN_SECONDS = 300
 /** Longer lists of steps are shown as a range from first to last. */
 const MAX_LISTED_STEPS = 3
 
@@ -59,17 +62,27 @@ export function countStepsWithHistory(report: PlanReport): number {
   return listPendingSteps(report).filter(step => Object.hasOwn(report.paces ?? {}, step.kind)).length
 }
 
-export function describeEstimateHistory(report: PlanReport): string {
-  const withHistory = countStepsWithHistory(report)
-  return withHistory === 0 ? '' : `, ${withHistory} of the steps by earlier runs here`
-}
-
 export function estimatePlanDuration(report: PlanReport): DurationEstimate {
   return estimateDuration(listStepsToSchedule(report), report.paces)
 }
 
 export function getPlanCriticalPath(report: PlanReport): readonly CriticalStep[] {
   return estimateCriticalPath(listStepsToSchedule(report), report.paces)
+}
+
+/** Names the steps that take most of the time, and says how much of the estimate comes from earlier runs. */
+export function describeCriticalPath(report: PlanReport): string {
+  const path = getPlanCriticalPath(report)
+  const isLong = path.length > 1 && estimatePlanDuration(report).p50Seconds >= CRITICAL_PATH_MIN_SECONDS
+  const measured = countStepsWithHistory(report)
+  return [
+    ...(isLong
+      ? [`Critical path: ${pluralize(path.length, 'step')}, mostly ${summarizePath(path, formatMinutes)}.`]
+      : []),
+    ...(measured > 0
+      ? [`The time of ${pluralize(measured, 'step')} is estimated from earlier runs here.`]
+      : []),
+  ].join(' ')
 }
 
 function listStepsToSchedule(report: PlanReport): readonly Step[] {
@@ -201,9 +214,24 @@ export function describePendingCounts(report: PlanReport): string {
 export function describeSatisfiedSteps({ plan }: PlanReport): string {
   const hold = plan.steps.length
   const undone = plan.without?.left.length ?? 0
-  if (undone === 0) return `all ${hold} steps already hold`
+  if (undone === 0) return hold === 1 ? 'the one step already holds' : `all ${hold} steps already hold`
   const lost = listMissingHosts(plan)
   return `${hold} steps already hold, ${undone} left undone${lost.length === 0 ? '' : ` without ${lost.join(', ')}`}`
+}
+
+/** Counts the steps that a plan with changes does not list. Returns '' if there are none. */
+export function describeOtherSteps(report: PlanReport): string {
+  const { steps, without } = report.plan
+  const pending = listPendingSteps(report).length
+  const holding = steps.filter(step => !step.barrier).length - pending
+  const missing = listMissingHosts(report.plan)
+  const parts = [
+    ...(holding > 0 ? [holding === 1 ? '1 step already holds' : `${holding} steps already hold`] : []),
+    ...(without?.left.length && missing.length > 0
+      ? [`${without.left.length} left undone without ${missing.join(', ')}`]
+      : []),
+  ]
+  return pending === 0 || parts.length === 0 ? '' : `${parts.join(', ')}.`
 }
 
 export function countQueriedHosts({ plan }: PlanReport): number {

@@ -1,6 +1,6 @@
 import { listPendingFollowers } from '../plan/only.ts'
 import type { Follower } from '../plan/step.ts'
-import { formatHostRanges } from './groupSteps.ts'
+import { formatHostRanges } from './hostRanges.ts'
 import type { PlanReport } from './text.ts'
 
 /** Lists follow-up work that a partial plan leaves for the next full apply: 'owed afterwards: Time service on w1'. */

@@ -10,6 +10,7 @@ import { listFailureDetails, describeFailure, getFailureOutputTail } from './fai
 import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
 import { isMajorityUnknown, formatMembersUp, describeSpareMembers } from './quorumText.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
+import type { WorkflowCommand } from './workflowCommand.ts'
 
 /** Data for the summary that is printed when a run ends. */
 export interface RunReport {
@@ -43,32 +44,61 @@ export function tallySteps(run: Run): {
 export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan } = report
-  const broken = plan.steps.flatMap(step => {
-    const state = run.steps.get(step.id)
-    return state?.failure && (state.state === 'failed' || state.state === 'in-doubt')
-      ? [{ step, state, failure: state.failure }]
-      : []
-  })
-  return [
+  const outcome = [
     ...renderHeadline(report, paint),
     ...(report.fidelity === undefined ? [] : [formatPlanFidelity(report.fidelity)]),
-    ...renderTimeSpent(report, paint),
-    ...broken.flatMap(failed => renderFailure(failed.step, failed.state, failed.failure, report, paint)),
+  ]
+  const remarks = [
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
     ),
     ...renderExcludedHosts(plan, paint),
     ...renderQuorumOverrides(plan),
-    ...(run.outcome === 'done' ? [] : renderQuorumSafety(report, paint)),
-    ...(report.next === '' ? [] : [`next: ${paint.bold(report.next)}`]),
   ]
-    .join('\n')
-    .concat('\n')
+  // The reason for a failure comes last, because mails and CI systems show only the end of a log.
+  const lines =
+    run.outcome === 'done'
+      ? [...outcome, ...renderTimeSpent(report, paint), ...remarks]
+      : [
+          '',
+          ...outcome,
+          ...remarks,
+          ...renderQuorumSafety(report, paint),
+          ...listFailedSteps(report).flatMap(({ step, state, failure }) =>
+            renderFailure(step, state, failure, report, paint),
+          ),
+        ]
+  return `${[...lines, ...(report.next === '' ? [] : [`next: ${paint.bold(report.next)}`])].join('\n')}\n`
+}
+
+function listFailedSteps({
+  plan,
+  run,
+}: RunReport): readonly { readonly step: Step; readonly state: StepRun; readonly failure: Failure }[] {
+  return plan.steps.flatMap(step => {
+    const state = run.steps.get(step.id)
+    return state?.failure && (state.state === 'failed' || state.state === 'in-doubt')
+      ? [{ step, state, failure: state.failure }]
+      : []
+  })
+}
+
+/** Returns an annotation for each failed step, with the reason, the last line of output and its usual meaning. */
+export function annotateFailures(report: RunReport): readonly WorkflowCommand[] {
+  return listFailedSteps(report).map(({ step, failure }) => {
+    const meaning = report.meaning?.(failure, step)
+    const lines = [
+      describeFailure(failure),
+      ...getFailureOutputTail(failure).slice(-3),
+      ...(meaning === undefined ? [] : [`usually means: ${meaning}`]),
+    ]
+    return { level: 'error', properties: { title: step.title }, message: lines.join('\n') }
+  })
 }
 
 function renderTimeSpent({ plan, run, tookSeconds }: RunReport, paint: Paint): readonly string[] {
-  const line = run.outcome === 'done' ? describeTimeSpent(plan, run, tookSeconds) : undefined
+  const line = describeTimeSpent(plan, run, tookSeconds)
   return line === undefined ? [] : wrapText(line, paint.columns, '  ').map(paint.dim)
 }
 
@@ -145,11 +175,11 @@ function renderFailure(
 
 function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] {
   if (report.quorums === undefined)
-    return ['', 'Is the cluster safe? The hosts could not be asked; `runbook status` asks again.', '']
+    return ['Is the cluster safe? The hosts could not be asked; `runbook status` asks again.']
   const groups = Object.entries(report.quorums)
-  if (groups.length === 0) return ['']
+  if (groups.length === 0) return []
   if (groups.every(([, margin]) => margin.members === 0))
-    return ['', 'Is the cluster safe? No quorum exists yet.', '']
+    return ['Is the cluster safe? No quorum exists yet.']
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
     groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
   const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
@@ -159,8 +189,11 @@ function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] 
       : unknown !== ''
         ? paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
         : paint.green('yes, every group has its majority')
+  // Only groups that miss a member get a row.
   const rows = alignColumns(
-    groups.map(([name, margin]) => ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]),
+    groups
+      .filter(([, margin]) => margin.up < margin.members)
+      .map(([name, margin]) => ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]),
   )
-  return ['', `Is the cluster safe? ${verdict}`, ...rows, '']
+  return [`Is the cluster safe? ${verdict}`, ...rows]
 }

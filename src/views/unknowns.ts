@@ -31,7 +31,6 @@ export function renderRuntimeValues(report: PlanReport, paint: Paint): readonly 
     ? lines
     : rows.flatMap(row => wrapText(row.join('  '), paint.columns, '    '))
   return [
-    '',
     ...wrapText(
       `Known only later (${values.length}): asked just before use, and never stored`,
       paint.columns,

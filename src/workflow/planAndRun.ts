@@ -5,7 +5,7 @@ import type { PinnedHostKeys } from '../hosts/login/pins.ts'
 import type { Finding } from '../plan/finding.ts'
 import { quote } from '../plan/quote.ts'
 import { serializeSavedPlan, type SavedPlan } from '../plan/saved.ts'
-import { type PlanReport, renderPlanSummary, renderPlanText } from '../views/text.ts'
+import type { PlanReport } from '../views/text.ts'
 import { formatOnlyFlag } from './reach/onlyFlag.ts'
 import { excludeUnneededUnreachable } from './reach/excludeHosts.ts'
 import type { ValidPlaybook } from './reach/load.ts'
@@ -20,6 +20,7 @@ import { getPlanReport, saveDocument, buildSavedPlan } from './review/planFile.t
 import { readCurrentFiles } from './review/presentFiles.ts'
 import { createFreezePass, requireUnlocked, requireUnlockedInSnapshot } from './runs/lock.ts'
 import { requireNoRunningCommands } from './runs/mayResume.ts'
+import { type DisplayFlags, renderPlanBeforeRun } from './runs/display.ts'
 import { createFailureAdvisor, listPinnedBranches } from './runs/outdated.ts'
 import { rollBackIfRequested } from './runs/rollback.ts'
 import {
@@ -35,14 +36,13 @@ import { lockAndRun, listHostsToLock } from './runs/runLocked.ts'
 import { countPendingSteps } from './terminal/consent.ts'
 import { exits, Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
-import type { OnFailure, OutputKind } from './terminal/options.ts'
+import type { OnFailure } from './terminal/options.ts'
 import { parseDurationFlag } from './terminal/seconds.ts'
 import { requireTrustedJob } from './terminal/trusted.ts'
 
 /** Options shared by all commands that show a plan and run it. */
-export interface RunArgs {
+export interface RunArgs extends DisplayFlags {
   readonly dryRun: boolean
-  readonly output: OutputKind
   readonly parallel: number
   /** Limits each batch to one step. */
   readonly oneByOne?: boolean
@@ -111,7 +111,7 @@ export async function planAndRun(
   try {
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await makePlan(request, hosts, args, io)
-    showPlan(request, report, args, io)
+    choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
     if (request.out !== undefined) saveDocument(request.out, serializeSavedPlan(saved), io)
     await enforceSafetyRules(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))
@@ -171,14 +171,6 @@ async function makePlan(
   const durations = readRecentDurations(resolve(io.cwd, runsDir))
   const saved = buildSavedPlan(playbook, seen, 'live', { present, at, hostKeys, paces: durations })
   return { saved, report: getPlanReport(saved) }
-}
-
-function showPlan({ brief }: PlanRequest, report: PlanReport, args: RunArgs, io: Io): void {
-  const paint = args.output === 'json' ? io.errPaint : io.outPaint
-  choosePlanStream(
-    args,
-    io,
-  )(brief === true ? `${renderPlanSummary(report, paint)}\n` : renderPlanText(report, paint))
 }
 
 /** Returns stderr if stdout is reserved for JSON events, and stdout otherwise. */
@@ -295,6 +287,8 @@ async function runPlan(
       world,
       sessions,
       output: args.output,
+      verbose: args.verbose === true,
+      report,
       parallel: args.parallel,
       ...(args.oneByOne && { oneByOne: true }),
       next: {

@@ -6,7 +6,7 @@ import { factKey } from '../../src/plan/fact.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { changes, planOf, rehearsed } from './changes.ts'
-import { findMissingInMarkdown } from '../views/sameInMarkdown.ts'
+import { findMissingParts } from '../views/complete.ts'
 
 const made = new Map<string, Promise<SavedPlan>>()
 
@@ -25,8 +25,8 @@ describe.each(changes)('$name', change => {
     await expect(text).toMatchFileSnapshot(`../golden/changes/${change.name}.${ending}`)
   })
 
-  it('has the same steps and commands in Markdown as in text', async () => {
-    expect(await findMissingInMarkdown(await saved())).toEqual([])
+  it('shows every command and file in each of its complete forms', async () => {
+    expect(await findMissingParts(await saved())).toEqual([])
   })
 
   it('is the same plan with the hosts in another order in the file', async () => {

@@ -9,9 +9,12 @@ import {
   rehearsePlan,
   type SimulatedHosts,
   createSimulatedHosts,
+  createSimulatedWorld,
   surveySimulated,
 } from '../../src/workflow/review/rehearsal.ts'
 import { buildSavedPlan } from '../../src/workflow/review/planFile.ts'
+import { readCurrentFiles } from '../../src/workflow/review/presentFiles.ts'
+import { openSessions } from '../../src/run/world.ts'
 import type { RehearsalResult } from '../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import type { Estate } from '../../src/twin/estate.ts'
@@ -249,9 +252,12 @@ export const changes: readonly Change[] = [
 
 /** What `plan after.yml --offline --after before.yml` saves. `turned`: hosts stand in the file the other way round. */
 export async function planOf(change: Change, turned = false): Promise<SavedPlan> {
-  return staged(change, turned, async (after, before, estate) =>
-    buildSavedPlan(after, await surveySimulated(after, estate), 'offline', { after: before.file }),
-  )
+  return staged(change, turned, async (after, before, estate) => {
+    const seen = await surveySimulated(after, estate)
+    const world = createSimulatedWorld(after, estate)
+    const present = await readCurrentFiles(seen, world, openSessions(after.topology.hosts, world.connect))
+    return buildSavedPlan(after, seen, 'offline', { after: before.file, present })
+  })
 }
 
 /** The change on pretended hosts, with so many failures. */

@@ -80,7 +80,7 @@ afterAll(async () => {
 it('shows the plan and changes nothing where nobody agrees', async () => {
   const before = normalizeEstate(cluster.estate)
   const shown = await cluster.run(io => backup({ ...create, dryRun: true }, io))
-  expect(shown.out).toMatch(/Archive the swarm's state on m1, with its engine stopped/)
+  expect(shown.out).toMatch(/Archive the swarm's state, with its engine stopped \[interrupts\] +m1/)
   await expect(cluster.run(io => backup({ ...create, yes: false }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })
@@ -213,7 +213,7 @@ it('makes no set of a name that there is: nothing would be done, or half of it b
   const before = readFileSync(kept('SHA256SUMS'), 'utf8')
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: 'set first is there already; no backup was made',
+    message: 'backup set first is there already; no backup was made',
   })
   renameSync(kept('.'), `${kept('.')}-aside`)
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({

@@ -20,7 +20,7 @@ import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { shipped } from '../shipped.ts'
 import { events } from '../views/sample.ts'
-import { findMissingInMarkdown } from '../views/sameInMarkdown.ts'
+import { findMissingParts } from '../views/complete.ts'
 
 const root = findPackageRoot()
 const examples = readdirSync(join(root, 'playbooks')).filter(name => name.endsWith('.yml'))
@@ -47,8 +47,8 @@ describe.each(examples)('playbooks/%s', name => {
     await expect(text).toMatchFileSnapshot(`../golden/plans/${name.replace(/\.yml$/, '')}.${ending}`)
   })
 
-  it('has the same steps and commands in Markdown as in text', async () => {
-    expect(await findMissingInMarkdown(await saved(join('playbooks', name)))).toEqual([])
+  it('shows every command and file in each of its complete forms', async () => {
+    expect(await findMissingParts(await saved(join('playbooks', name)))).toEqual([])
   })
 
   it('makes a plan, facts and findings as their schemas say', async () => {

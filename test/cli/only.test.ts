@@ -131,7 +131,7 @@ it('names a chosen host that does not answer, and how to go on without it', asyn
 it('a step: what follows it is owed, in this plan and in later ones, until a whole apply does it', async () => {
   expect(await planning('Release', { out: 'saved.json' })).toBe(2)
   expect(out).toContain('2 hosts asked')
-  expect(out).toMatch(/\nowed afterwards: Application on w1, w2\n$/)
+  expect(out).toMatch(/\nowed afterwards: Application on w1, w2\n/)
   await expect(applying('w1', 'saved.json')).rejects.toMatchObject({
     exit: 'stale',
     message: expect.stringContaining('chosen with --only: Release then, w1 now') as string,
@@ -140,7 +140,7 @@ it('a step: what follows it is owed, in this plan and in later ones, until a who
   expect(has('/srv/release')).toEqual(['w1', 'w2'])
   expect(has('/srv/data')).toEqual([])
   expect(await planning('w1,Release')).toBe(0)
-  expect(out).toMatch(/\nowed afterwards: Application on w1\n$/)
+  expect(out).toMatch(/\nowed afterwards: Application on w1\n/)
   expect(await planning('step:data')).toBe(2)
   expect(await planning()).toBe(2)
   expect(out).toContain('owed since run')
@@ -187,7 +187,7 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
     getOsState(cluster.estate, name).services['chrony'] = { active: true, enabled: true }
   for (const name of ['w2', 'db1']) up(name, false)
   expect(await applying('w1', 'roll.yml')).toBe(0)
-  expect(out).toMatch(/Take w1 out of app on db2[^]*Release on w1[^]*Application on w1[^]*Put w1 back/)
+  expect(err).toMatch(/Take w1 out of app on db2[^]*Release \[w1[^]*Application \[w1[^]*Put w1 back/)
   expect(readStepState(cluster.estate, 'db2').drained).toEqual([])
   expect([has('/srv/rolled'), has('/srv/store')]).toEqual([['w1'], []])
   Reflect.deleteProperty(hosts['w1']?.files ?? {}, '/srv/rolled')

@@ -84,7 +84,7 @@ it('marks the recipe that fits, shows its plan, and saves it without changing an
   expect(shown.err).toContain('next: runbook recover dtr-replica-loss dtr-ha.yml --dry-run')
   const plan = await cluster.run(io => recover({ ...args, dryRun: true, out: 'back.json' }, io))
   expect(plan.code).toBe(0)
-  expect(plan.out).toContain('dtr.start@d2')
+  expect(plan.out).toMatch(/\+ Start replica \S+ +d2,/)
   expect(readFileSync(join(cluster.folder, 'back.json'), 'utf8')).toContain('"dtr.start@d2"')
   expect(normalizeEstate(cluster.estate) === before).toBe(true)
 })
@@ -129,7 +129,7 @@ it('makes a new plan of a recovery by its own recipe', async () => {
   spoilt = /^$/
   const { output, parallel, runsDir } = args
   const done = await cluster.run(io => resume({ output, parallel, runsDir, replan: true }, io), ['dtr-ha'])
-  expect(done.out).toContain('emergency-repair')
+  expect(done.out).toContain('Rebuild the registry from replica')
   expect(done.out).toMatch(/dtr-ha: done, \d+ changes?/)
   expect(done.code).toBe(0)
 })

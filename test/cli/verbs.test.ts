@@ -112,9 +112,9 @@ describe('on bare hosts', () => {
 
   it('apply --dry-run lists commands, asks nothing, changes nothing', async () => {
     const before = normalizeEstate(cluster.estate)
-    const seen = await run(io => apply({ ...applyArgs, dryRun: true }, io))
+    const seen = await run(io => apply({ ...applyArgs, dryRun: true, commands: true }, io))
     expect(seen.code).toBe(0)
-    expect(seen.out).toMatch(/steps? to run[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
+    expect(seen.out).toMatch(/7 changes[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
     expect(normalizeEstate(cluster.estate)).toBe(before)
     expect(readdirSync(folder)).not.toContain('runs')
   })
@@ -142,7 +142,7 @@ describe('on the way', () => {
     onExec = () => undefined
     expect(seen.code).toBe(15)
     expect(seen.out).toMatch(
-      /exit code 1 on [^]*\| FATA\[0001\] spoilt\n[^]*Is the cluster safe\? yes[^]*next: runbook resume \S+-minimal-1\w{4} --runs-dir \S+\n$/,
+      /Is the cluster safe\? yes[^]*exit code 1 on [^]*\| FATA\[0001\] spoilt\nnext: runbook resume \S+-minimal-1\w{4} --runs-dir \S+\n$/,
     )
   })
 

@@ -32,12 +32,11 @@ it('a step that holds until an earlier one has run is in every form, with that s
   const origin = { playbook: 'site.yml', places: {}, tool: '0' }
   const said = 'only if it no longer holds after step 1'
   const text = renderPlanText(report()).replaceAll(/\s+/g, ' ')
-  expect(text).toContain('1 step to run, 1 may run, 0 already hold')
-  expect(text).toContain('1 step cannot be undone')
-  expect(text).toContain(`2 ? Convert the data [m1, under 1 min, irreversible, ${said}]`)
-  expect(text).toContain('? = only if it no longer holds: it holds now')
+  expect(text).toContain('1 change on 1 host, 1 more only if needed')
+  expect(text).toContain('cannot be undone: Convert the data (step 2 on m1)')
+  expect(text).toContain(`2 ? Convert the data [${said}; cannot be undone] m1`)
   for (const form of [
-    renderPlanMarkdown(report(), { degree: 0, playbook: 'site.yml' }),
+    renderPlanMarkdown(report(), { playbook: 'site.yml' }),
     renderPlanHtml(report(), 'site.yml'),
     renderPlanJunit(report(), origin),
     renderPrintableRunbook(report(), questions).replace('Needed if', 'only if'),

@@ -73,6 +73,13 @@ describe('a plan with text that would show something else than what runs', () =>
     }
   })
 
+  it.each([{ commands: true }, { step: 2 }, { step: 3 }])('spells it out with %j', async flags => {
+    const text = await renderPlan(saved, 'text', noPaint, flags)
+    expectSeen(text)
+    expect(text).toContain('\\x1b[8m')
+    if ('commands' in flags) expectSeen(await renderPlan(saved, 'md', noPaint, flags))
+  })
+
   it('is the same data as JSON', async () => {
     const { plan } = JSON.parse(await renderPlan(saved, 'json', noPaint)) as { plan: Plan }
     expect(plan).toEqual(saved.plan)

@@ -22,7 +22,7 @@ describe.skipIf(name === undefined)('the page of a plan in a real browser', () =
       }
       const html = renderPlanHtml(report(half), 'site.yml')
       const seen = await look(chromium, page('plan.html', html), folder)
-      const words = ['site: 0 add', 'Quorum timeline', 'group.join@node-2', '2 steps', 'node-3', 'In order']
+      const words = ['site: 2 changes', 'interrupts', 'Quorum timeline', 'Join node-2 to the group', 'node-3']
       expect(faults(seen, words)).toEqual([])
       expect(seen.map(one => one.manner.name)).toEqual(['light', 'dark', 'phone', 'print'])
       expect(new Set(seen.map(one => one.background)).size).toBe(2)

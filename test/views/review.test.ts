@@ -9,7 +9,7 @@ import { listFileChanges } from '../../src/views/fileChange.ts'
 import { renderPlanGitlab } from '../../src/views/gitlab.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { renderPlanJunit } from '../../src/views/junit.ts'
-import { abridgeLevels, renderMarkdownWithinBudget, renderPlanMarkdown } from '../../src/views/markdown.ts'
+import { renderMarkdownWithinBudget, renderPlanMarkdown } from '../../src/views/markdown.ts'
 import { renderPrintableRunbook, type FactDefinitions } from '../../src/views/printableRunbook.ts'
 import { renderPlanSarif } from '../../src/views/sarif.ts'
 import { bare, built, half, plan, report } from './sample.ts'
@@ -29,45 +29,43 @@ const finding = {
 }
 
 describe('planMarkdown', () => {
-  it.each(abridgeLevels)('draws degree %i as the golden file has it', async degree => {
+  it.each(['commands', 'changes', 'titles'] as const)('shows %s as the golden file has it', async detail => {
     const text = renderPlanMarkdown(report(half, { findings: [finding] }), {
-      degree,
+      detail,
       playbook: 'site.yml',
       saved: 'plan.json',
     })
-    await expect(text).toMatchFileSnapshot(`../golden/plan-half-${degree}.md`)
+    await expect(text).toMatchFileSnapshot(`../golden/plan-half-${detail}.md`)
   })
 
   it('says in one line that nothing changes', () => {
-    expect(renderPlanMarkdown(report(built), { degree: 0, playbook: 'site.yml' })).toMatch(
-      /^### ⚪ runbook plan · site.yml · site · no changes\n/,
+    expect(renderPlanMarkdown(report(built), { playbook: 'site.yml' })).toMatch(
+      /^### ⚪ runbook plan · site: no changes, all 5 steps already hold\n/,
     )
   })
 
   it('lets no name of a playbook mention anybody, open a tag or break a table', () => {
     const text = renderPlanMarkdown(report(half, { findings: [finding] }), {
-      degree: 0,
       playbook: 'site.yml',
     })
     expect(text).toContain('a &lt;b&gt; \\| @&#8203;all \\`x\\`')
   })
 
-  it('lets no path of a playbook end the code that it stands in', () => {
+  it('lets no path of a playbook become Markdown', () => {
     const run = [{ write: '/etc/x` @all **fine** `', content: 'a', mode: '0644' }]
     const many: Plan = { ...plan, steps: [{ ...gate, needs: [], run }] }
     const text = renderPlanMarkdown(report(bare, { plan: many, outlooks: forecastPlan(many, bare) }), {
-      degree: 0,
       playbook: 'site.yml',
     })
-    expect(text).toContain('`` /etc/x` @all **fine** ` `` on gate')
+    expect(text).toContain('/etc/x\\` @&#8203;all \\*\\*fine\\*\\* \\`')
   })
 
   it('says what changed since the last push', () => {
     const previous: Plan = { ...plan, steps: plan.steps.slice(1) }
-    expect(renderPlanMarkdown(report(half), { degree: 0, playbook: 'site.yml', previous })).toContain(
+    expect(renderPlanMarkdown(report(half), { playbook: 'site.yml', previous })).toContain(
       '+ `package.present@node-1` added',
     )
-    expect(renderPlanMarkdown(report(half), { degree: 0, playbook: 'site.yml', previous: plan })).toContain(
+    expect(renderPlanMarkdown(report(half), { playbook: 'site.yml', previous: plan })).toContain(
       'the same plan',
     )
   })
@@ -82,7 +80,7 @@ describe('planMarkdown', () => {
     const many: Plan = { ...plan, steps: [...plan.steps, ...steps] }
     const one = report(bare, { plan: many, outlooks: forecastPlan(many, bare) })
     for (const budget of [60_000, 900_000, 30_000, 140_000]) {
-      const text = renderMarkdownWithinBudget(one, { playbook: 'site.yml' }, budget)
+      const text = renderMarkdownWithinBudget(one, { playbook: 'site.yml', detail: 'commands' }, budget)
       expect(text.length).toBeLessThanOrEqual(budget)
       expect(text.match(/<details>/g)?.length ?? 0).toBe(text.match(/<\/details>/g)?.length ?? 0)
       for (const diff of text.match(/```diff\n[^]*?\n```/g) ?? [])

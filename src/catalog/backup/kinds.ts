@@ -15,6 +15,7 @@ export const backupStepKinds: readonly KindPage[] = [
     when: '`runbook backup create FILE`.',
     does: 'Takes a manager out of the load balancer, stops Docker, archives /var/lib/docker/swarm, starts Docker again and waits until the manager is healthy. The swarm leader is used only if it is the only manager.',
     care: 'While the manager is stopped, each quorum has one member less; the plan shows how many more may fail. Docker is restarted even if the backup fails.',
+    mayInterrupt: 'the containers on the manager while its engine is stopped',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   {
@@ -23,6 +24,7 @@ export const backupStepKinds: readonly KindPage[] = [
     when: '`runbook backup create FILE`.',
     does: 'On UCP 3.2 and later, calls POST /api/ucp/backup on the manager, which keeps the passphrase off the command line. On older versions, runs the UCP installer and writes its output to a file.',
     care: 'Causes no downtime from UCP 3.2 on. Before that, UCP on that manager stops meanwhile, so the manager is taken out of the balancer.',
+    mayInterrupt: 'UCP on the manager that makes the backup',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-ucp.md'],
   },
   {

@@ -28,6 +28,8 @@ export const dockerStepKinds: readonly KindPage[] = [
     when: 'A host has an older engine than the playbook. Managers come first, then workers, then registry hosts.',
     does: "Upgrades one host at a time. Checks that the other hosts are healthy, takes the host out of the load balancer and drains it. Then installs the packages, restarts Docker, waits until the host's services are healthy, and returns the host to the swarm and the load balancer. On a DTR host, all DTR replicas must be healthy before and after.",
     care: 'Containers on the host are down for several minutes. The engine cannot be downgraded afterwards.',
+    interrupts: 'the containers on each host, for several minutes',
+    permanent: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
   },
   {
@@ -43,6 +45,7 @@ export const dockerStepKinds: readonly KindPage[] = [
     when: '`runbook reset`: workers first, then managers one after another.',
     does: 'Runs `docker swarm leave --force`. The flag is needed on managers. The node list is not updated, because no manager remains.',
     care: 'The swarm is gone, with its services, configs and secrets.',
+    interrupts: 'all services of the swarm, for good',
   },
   {
     kind: 'docker.refound',

@@ -29,6 +29,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: 'The database works, but logins fail: DTR checks them with the one UCP address that it was last given, and that manager is away.',
     does: "Runs DTR's `reconfigure` with the address of a healthy UCP manager, unless logins already work again. Replicas that were declared lost are removed first.",
     care: 'Recreates the containers of one replica after another. Logins fail until it is done.',
+    interrupts: 'logins to the registry until the step is done',
   },
   {
     kind: 'dtr.install',
@@ -83,6 +84,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: 'DTR runs an older version than the playbook specifies. Minor versions cannot be skipped, patches can.',
     does: "Runs the DTR installer of the new version, which replaces the replicas one by one and can be rerun after a failure. All replicas must be healthy, content trust must not be enforced, and an operator must confirm that a backup exists. After upgrading to 2.6, waits for DTR's metadata migration, which a further upgrade would interrupt.",
     care: 'Irreversible. One replica at a time restarts, in an undocumented order. Meanwhile HAProxy sends clients only to the last of the other replicas until one has been upgraded, then to the upgraded ones (unit runbook-steer on the balancer, which ends by itself). If the upgrade begins with that last one, clients may reach it until its checks fail, about two seconds.',
+    interrupts: 'requests that reach a replica while it restarts',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
   },
   {
@@ -91,6 +93,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: "Client name, certificate, a replica's ports or the mount options of its NFS export differ from the playbook, or UCP gets certificates of another authority.",
     does: "Runs DTR's `reconfigure` with only the settings that differ. The name and the certificate change together. Ports change on one replica at a time, while it is out of the load balancer. NFS mount options change replica by replica, with --storage-migrated to keep the tags; images that were complete before must be complete afterwards. If UCP has a new CA, --ucp-url and --ucp-ca point DTR to a manager with the new certificate, and the step ends when DTR uses that manager for logins.",
     care: 'Restarts replica by replica. With several replicas the registry stays available, and HAProxy is steered as in an upgrade. After a change of the client name, the old one stays listed in UCP (`[[registries]]` of its configuration) until a person removes it.',
+    interrupts: 'requests that reach a replica while it restarts',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
@@ -103,6 +106,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: 'The registry keeps its images elsewhere than the playbook says, and the playbook accepts RB0858, which says that they are copied.',
     does: 'If the old and new storage are both folders, first checks by name and size that every file was copied. Then switches the storage and keeps the tags: with `reconfigure --storage-migrated` for NFS or a path (DTR 2.6.4 and later), or with keep_metadata for an object store (2.6.6 and later). Checks that no image became incomplete, and allows pushes again if the registry was read-only for the copy.',
     care: 'Irreversible, and needs a fresh backup. The old storage is left as it is. From one NFS server to another, the registry first releases the old one: for minutes it has no images, and pulls fail. If an image is incomplete afterwards, the step fails and the registry stays read-only: copy what is missing, then resume.',
+    interrupts: 'pushes during the move, and pulls too if it is from one NFS server to another',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/nfs.md',
@@ -114,6 +118,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: '`runbook migrate FILE --to NEW --cutover`, before the last images are copied.',
     does: 'Switches the DTR setting `readOnlyRegistry` on. Pulls keep working.',
     care: 'Pushes are refused until clients are routed to the new registry. If a later step fails, DTR takes pushes again at once.',
+    interrupts: 'all pushes, until clients are switched to the new registry',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
     ],
@@ -138,6 +143,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: '`runbook recover storage-loss`, for each replica that was unhealthy while its storage was away.',
     does: "Restarts the replica's containers, which remounts their storage, and waits until /_ping succeeds. Replicas are restarted one at a time, and a replica that has recovered by itself is skipped.",
     care: 'Restarts only this replica, which was already unable to serve clients.',
+    interrupts: 'only a replica that serves no clients anyway',
     sources: ["Docker's knowledge base: How to properly restart DTR"],
   },
   {
@@ -146,6 +152,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: '`runbook recover dtr-majority-loss`, for the survivor with the newest data, while the registry cannot tell its members.',
     does: "Confirms once more that the registry is down, then runs DTR's `emergency-repair` on the surviving replica and waits until it is healthy on its own. The volumes of the other replicas are kept, because --prune is not passed.",
     care: 'Irreversible: data that only the others have is lost to the registry. It can be run again on the same survivor. If it fails, another survivor may work; a backup is the last resort.',
+    interrupts: 'all pushes and pulls until the repair is done',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/emergency-repair.md',
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
@@ -157,6 +164,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: '`runbook reset`, for every node.',
     does: "Removes the containers and volumes of all DTR replicas on the host, and any leftover installer container. Does not use DTR's `destroy` command, which needs a healthy UCP.",
     care: 'The registry is gone, and with local storage its images too. Data on NFS, a mounted path or an object store stays.',
+    interrupts: 'all pushes and pulls, for good',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/04f3f63af2f13978554f9816b76f22bc46418d79/pkg/product/mke/phase/uninstall_msr.go',
     ],

@@ -1,5 +1,5 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
-import type { Check, HostName } from '../../plan/step.ts'
+import type { Check, Command, HostName } from '../../plan/step.ts'
 import { haproxyFact } from './haproxy.ts'
 import type { ExternalSpec, ManagedSpec, Pool } from './pools.ts'
 import type { LoadedConfig, RuntimeApi, RuntimeState, ServerState } from './program.ts'
@@ -90,6 +90,12 @@ export function labelExternalCommand(
   argv: readonly string[],
 ): readonly string[] {
   return ['sh', '-c', 'shift 2; exec "$@"', `runbook-balancer-${verb}`, product, member, ...argv]
+}
+
+/** Returns the playbook's command within a command from `labelExternalCommand`, or undefined for any other command. */
+export function unlabelExternalCommand({ argv }: Command): Command | undefined {
+  const isLabelled = argv[3] === 'runbook-balancer-add' || argv[3] === 'runbook-balancer-remove'
+  return isLabelled ? { argv: argv.slice(6) } : undefined
 }
 
 /** Replaces {product}, {host}, {address} and {port} in a command from the playbook. */

@@ -14,6 +14,7 @@ export const balancerStepKinds: readonly KindPage[] = [
     when: 'Its configuration is not the one made from the playbook, it does not run, or a member has been taken out.',
     does: 'Tests the new load balancer configuration in a temporary file, then installs it and reloads. Re-enables drained servers and, with HAProxy, waits until all servers are up. If SELinux is enforcing, first allows the load balancer to use its ports.',
     care: 'A reload cuts no connection, and a candidate that fails its test changes nothing. If the balancer cannot load it, the former configuration is put back. If HAProxy replaces an NGINX of ours, or the reverse, the old one is stopped just before, which cuts open connections; it is started again if the new one does not start.',
+    mayInterrupt: 'open connections through each balancer',
   },
   {
     kind: 'loadBalancer.add',
@@ -42,6 +43,7 @@ export const balancerStepKinds: readonly KindPage[] = [
     when: '`runbook migrate`, when a balancer leads clients elsewhere.',
     does: 'After a reload, the old load balancer process keeps serving its open connections. This step waits up to two minutes for the connections to the former servers to close, then kills the old process.',
     care: 'Clients still connected through the old process after two minutes must reconnect, including clients of UCP behind the same balancer.',
+    interrupts: 'connections that are still open through the old balancer process after two minutes',
   },
   {
     kind: 'loadBalancer.address',
@@ -56,5 +58,6 @@ export const balancerStepKinds: readonly KindPage[] = [
     when: '`runbook reset`, or `--prune` once `loadBalancer.address` or the host has left the playbook.',
     does: 'Stops and disables keepalived and deletes the files that runbook wrote for it. The package stays installed.',
     care: 'Clients that use the address lose their connections when its holder stops. The holder is last.',
+    interrupts: 'all clients that use the shared address',
   },
 ]

@@ -21,6 +21,7 @@ export const registryStepKinds: readonly KindPage[] = [
     when: 'Its configuration, certificate, users, version or mount are not as in the playbook, it does not run, it does not see what the others store, the balancers send it no clients, or its last restart did not finish.',
     does: "Creates the registry's user and group if needed, and checks that the storage is writable. Takes the host out of the load balancers, writes the configuration, upgrades the package or remounts the NFS export if needed, and restarts the registry. Switches between package and container if the playbook asks for it. Then pushes a test image (`runbook/check`) through this host, and pulls the test image of the previous host. Only then is the host put back into the load balancers, with its new port if that changed.",
     care: 'One member at a time: first those that serve nobody, and a working one only while another member serves. Open transfers get 120 seconds to end. A configuration that does not work stops the run at the first member, also when it is resumed; the others serve on as before.',
+    mayInterrupt: 'some pushes or pulls while members restart (the warning says which)',
   },
   {
     kind: 'registry.close',
@@ -28,6 +29,7 @@ export const registryStepKinds: readonly KindPage[] = [
     when: 'Before garbage is collected (`runbook collect`).',
     does: 'Takes the host out of the load balancer, restarts its registry in read-only mode, and puts it back.',
     care: 'Pulls go on. Pushes get 405 until the collection is over; if it is interrupted, `status` says so (RB1051).',
+    interrupts: 'all pushes, until the registry takes them again',
   },
   {
     kind: 'registry.collect',
@@ -43,6 +45,7 @@ export const registryStepKinds: readonly KindPage[] = [
     when: '`runbook reset`, on every member of an open registry; `runbook apply FILE --prune`, on a host of the playbook that is no member any more.',
     does: 'Stops and disables the registry, and deletes the files that runbook wrote: configuration, users, certificate, key and systemd unit.',
     care: 'After a reset clients can neither push nor pull. Images stay, on shared storage and on the disks of the hosts; so do packages and mounts. `runbook apply` brings the registry back with them.',
+    mayInterrupt: 'all pushes and pulls that go to a removed member',
   },
   {
     kind: 'registry.trust',

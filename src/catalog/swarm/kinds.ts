@@ -48,6 +48,7 @@ export const swarmStepKinds: readonly KindPage[] = [
     when: 'The labels or availability of a node differ from `swarm.nodes`.',
     does: "Sets the node's labels and availability with `docker node update`. Labels that are not in the playbook are kept.",
     care: 'With `availability: drain` the tasks on the node move to others.',
+    mayInterrupt: 'the tasks on each drained node, which move to other nodes',
     sources: ['https://docs.docker.com/reference/cli/docker/node/update/'],
   },
   {
@@ -64,6 +65,7 @@ export const swarmStepKinds: readonly KindPage[] = [
     when: 'A node was removed from the playbook and its host is reachable.',
     does: 'Drains the node and waits until all of its tasks have stopped.',
     care: 'Tasks move to other nodes. A rollback makes the node active again.',
+    mayInterrupt: 'the tasks on each drained node, which move to other nodes',
   },
   {
     kind: 'swarm.leave',
@@ -100,6 +102,7 @@ export const swarmStepKinds: readonly KindPage[] = [
     when: '`runbook recover swarm-quorum-loss` for other managers that answer; `site-rejoin` for those that come back later.',
     does: 'Starts Docker on the former manager, makes it leave the old swarm and removes its old node entry. Then joins it as a manager and waits until the other managers can reach it. Former managers are handled strictly one at a time, because two of them running together could revive the old swarm.',
     care: "Irreversible: the host's data of the old swarm is deleted. A host that is in a swarm with a leader is left alone.",
+    interrupts: 'the containers on each host that joins again',
     sources: [ADMIN_GUIDE],
   },
   {

@@ -58,6 +58,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'A manager of an existing UCP serves a certificate that lacks names of ucp.sans, and the playbook has no certificate of its own.',
     does: "Adds the host names to the manager's com.docker.ucp.SANs label, keeping any that were added by hand, and waits until UCP has issued the new certificate. Managers are changed one at a time.",
     care: "The manager's controller restarts: connections through it are cut for seconds.",
+    interrupts: 'connections to UCP on each manager, for seconds',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/add-sans-to-cluster.md'],
   },
   {
@@ -66,6 +67,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'ucp.certificates differs from what a manager has in its volume or serves.',
     does: 'Copies ca.pem, cert.pem and key.pem into the volume ucp-controller-server-certs and restarts ucp-controller. Changes one manager at a time, while it is out of the load balancer and all managers are healthy. Then waits until the controller is healthy and serves the new certificate, compared by fingerprint. The old files are kept until the next change.',
     care: "The manager's controller is down for a few seconds. Client bundles may have to be issued again. If the authority changes, DTR must follow: first all managers but the one that DTR asks, then `dtr.reconfigure` points DTR to a renewed one, then the last manager. Undone by putting the kept files back.",
+    interrupts: 'connections to UCP on each manager, for seconds',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
     ],
@@ -84,6 +86,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'UCP runs in an older version. Minor versions cannot be skipped, patches can; each hop is one step.',
     does: 'Runs the UCP installer of the new version on a healthy manager. It upgrades the managers one by one, then the workers. With ucp.upgrade.workersAtOnce, the workers are held back (--manual-worker-upgrade) and upgraded in later steps. Every node must be ready, content trust must not be enforced, and an operator must confirm that backups exist.',
     care: 'Managers cannot be rolled back: the only way back is a restore, into the same version. One manager at a time is without its databases. Nobody can log in through it meanwhile, because it checks users in its own auth store: a registry that asks this manager may turn a client away.',
+    interrupts: 'logins through one manager at a time, also those of registry clients',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/04f3f63af2f13978554f9816b76f22bc46418d79/pkg/product/mke/phase/validate_facts.go',
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/upgrade.md',
@@ -95,6 +98,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'ucp.upgrade.workersAtOnce holds workers back in an upgrade to 3.2 or later. They follow in waves of that size, replica hosts last.',
     does: 'Lets a worker upgrade by removing its label com.docker.ucp.upgrade-hold, and waits until its UCP agents run the new version. Each batch of workers starts only when the previous batch is done and all managers are healthy.',
     care: "UCP's agents on that worker restart; application containers go on. There is no way back.",
+    interrupts: "UCP's agents on each worker, but no application containers",
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/upgrade.md'],
   },
   {
@@ -103,6 +107,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'A manager left the playbook (absent.nodes, --prune) or cannot come back.',
     does: 'Demotes the manager to a worker, and waits until UCP has removed its controller and databases from that node. A running manager is demoted only while all remaining managers are reachable.',
     care: 'The swarm and both UCP databases have one voting member fewer. A running node can be promoted again.',
+    mayInterrupt: 'connections to UCP on the demoted manager',
     sources: [
       'https://docs.docker.com/engine/swarm/admin_guide/',
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/scale-your-cluster.md',
@@ -114,6 +119,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'A node was removed from the playbook and its host is reachable.',
     does: 'Drains the node and waits until all of its tasks have stopped.',
     care: 'Tasks move to other nodes. A rollback makes the node active again.',
+    mayInterrupt: 'the tasks on each drained node, which move to other nodes',
   },
   {
     kind: 'ucp.leave',
@@ -154,6 +160,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: '`runbook reset`, while a manager that sees a leader runs UCP. Otherwise hosts are cleared one by one.',
     does: 'Runs `uninstall-ucp --purge-config` once, with the installer of the running version, which removes UCP from all nodes. DTR must be removed first.',
     care: 'All of UCP is gone: users, certificates, configuration. Network rules stay until the hosts are rebooted.',
+    interrupts: 'all users of UCP, for good',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/uninstall-ucp.md',
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/uninstall.md',
@@ -165,6 +172,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: '`runbook recover ucp-quorum-loss` or `dc-loss`, on the manager that is kept, once the swarm has a leader again.',
     does: "Pauses UCP's agent on the node, stops the etcd container (ucp-kv) and sets its extra arguments aside. Runs etcd once with --force-new-cluster on the existing data. Then starts ucp-kv and resumes the agent, even after a failure, and waits until etcd reports healthy. If Docker cannot create the container, Docker is restarted once.",
     care: 'Irreversible: all other etcd members are removed. Not in the manual, which restores a backup instead; seen in a public drill with UCP 3.2.',
+    interrupts: 'UCP while its database is repaired',
     sources: ['https://github.com/dockerpac/dr'],
   },
   {
@@ -173,6 +181,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: 'During `runbook recover ucp-quorum-loss` or `dc-loss`, after etcd has been rebuilt.',
     does: "Runs `reconfigure-db --num-replicas 1 --emergency-repair` from the ucp-auth image. If the authentication database is unreachable, restarts its container and retries. Then restarts Docker and waits until UCP's /_ping returns 200.",
     care: 'Irreversible. The restart of the engine interrupts what runs on that manager.',
+    interrupts: 'the containers on the manager while its engine restarts',
     sources: [
       'https://github.com/dockerpac/dr',
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/monitor-and-troubleshoot/troubleshoot-configurations.md',
@@ -191,6 +200,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     when: '`runbook recover ucp-quorum-loss` for other managers that answer; `site-rejoin` for managers of a site that comes back.',
     does: "Starts Docker on the former manager, makes it leave the old swarm, and removes UCP's containers and volumes and its old node entry. Then joins it as a manager and waits until its UCP is healthy (/_ping). Former managers are handled strictly one at a time, because two of them running together could revive the old swarm.",
     care: "Irreversible: the host's data of the old swarm is deleted. A host that is in a swarm with a leader is left alone.",
+    interrupts: 'the containers on each host that joins again',
     sources: ['https://github.com/dockerpac/dr'],
   },
   {

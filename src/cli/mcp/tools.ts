@@ -50,10 +50,19 @@ export const mcpTools: readonly Tool[] = [
   {
     name: 'plan',
     does: 'Shows what `runbook apply` would do now, without changing any host. A playbook passed as text is planned for empty hosts',
-    takes: { playbook: PLAYBOOK, text: TEXT },
-    async answer({ playbook, text }, io) {
+    takes: {
+      playbook: PLAYBOOK,
+      text: TEXT,
+      commands:
+        "The number of a step, to see all its commands; or 'all'. By default only the playbook's own commands are shown",
+    },
+    async answer({ playbook, text, commands }, io) {
+      const view =
+        commands === undefined || commands === 'all'
+          ? { format: 'md' as const, commands: commands === 'all' }
+          : { format: 'text' as const, step: Number(commands) }
       if (text === undefined)
-        return plan({ file: playbook ?? '', format: 'md', offline: false, detailedExitcode: false }, io)
+        return plan({ file: playbook ?? '', ...view, offline: false, detailedExitcode: false }, io)
       const { diagnostics, topology, digest } = await checkPlaybookText(text)
       if (topology === undefined || digest === undefined) {
         io.out(JSON.stringify(diagnosticsToJson(diagnostics)))
@@ -67,7 +76,7 @@ export const mcpTools: readonly Tool[] = [
         surveyOffline(topology, digest, products),
         'offline',
       )
-      io.out(await renderPlan(saved, 'md', noPaint))
+      io.out(await renderPlan(saved, view.format, noPaint, view))
       return exits.ok
     },
   },

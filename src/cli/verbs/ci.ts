@@ -6,9 +6,11 @@ import { isRehearsalClean } from '../../plan/rehearsed.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { StepId } from '../../plan/step.ts'
 import { type Annotation, buildAnnotations } from '../../views/annotation.ts'
+import { markInheritedFindings } from '../../views/findings.ts'
+import { describeHeadline } from '../../views/impact.ts'
 import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/markdown.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import { countForecasts, renderPlanSummary } from '../../views/text.ts'
+import { countForecasts } from '../../views/text.ts'
 import {
   adaptMarkdown,
   beginsWithText,
@@ -48,7 +50,10 @@ const MOST_ANNOTATIONS = 10
 
 /** Publishes a saved plan as a pull request comment, job summary or check. Contacts no host. */
 export async function ci(args: CiArgs, io: Io): Promise<number> {
-  const saved = loadSavedPlan(args.plan, io)
+  const loaded = loadSavedPlan(args.plan, io)
+  const baseFindings =
+    args.base === undefined ? [] : loadSavedPlan(args.base, io).findings.map(({ finding }) => finding)
+  const saved = { ...loaded, findings: markInheritedFindings(loaded.findings, baseFindings) }
   if (args.what === 'comment') return publishComment(args, saved, io)
   if (args.what === 'summary') return writeJobSummary(args, saved, io)
   return publishCheck(args, saved, io)
@@ -141,7 +146,7 @@ async function createCommentOnce(forge: Forge, marker: string, body: string): Pr
 /** Prints a notice that the comment or check was skipped because the job's token lacks permission. */
 function reportMissingPermission(what: string, { message }: NotAllowed, io: Io): void {
   const text = `no ${what} was written, which this job may not do: ${message}`
-  if (io.env['GITHUB_ACTIONS'] === 'true') io.out(`::notice title=runbook::${escapeCommandData(text)}\n`)
+  if (io.env['GITHUB_ACTIONS'] === 'true') writeNotice(text, io)
   else io.err(`${text}\n`)
 }
 
@@ -149,7 +154,7 @@ function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
   const report = getPlanReport(saved)
   const text = renderMarkdownWithinBudget(
     report,
-    buildMarkdownOptions(args, saved, io),
+    { ...buildMarkdownOptions(args, saved, io), detail: 'commands' },
     SUMMARY_BYTES,
     countBytes,
   )
@@ -161,7 +166,7 @@ function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
     } catch (error) {
       throw new Quit('usage', `the job summary cannot be written: ${(error as Error).message}`)
     }
-    io.out(formatWorkflowCommands(buildAnnotations(report, saved.playbook, saved.places)))
+    writeAnnotations(buildAnnotations(report, saved.playbook, saved.places), io)
   }
   return exits.ok
 }
@@ -176,7 +181,7 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
     changes: moving.length > 0,
   }[args.failOn]
   const state = hasErrors(saved) || reached ? 'failure' : moving.length === 0 ? 'neutral' : 'success'
-  const title = (renderPlanSummary(report).split('\nplan ')[0] ?? '').replaceAll(/\s*\n\s*/g, ' ')
+  const title = `${report.plan.name}: ${describeHeadline(report)}`
   const verdict: CheckResult = {
     name: `runbook ${saved.playbook}`,
     state,
@@ -207,10 +212,11 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
   return state === 'failure' ? exits.refused : exits.ok
 }
 
-function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): Omit<MarkdownOptions, 'degree'> {
+function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): MarkdownOptions {
   const previous = args.previous === undefined ? undefined : loadSavedPlan(args.previous, io)
   const base = args.base === undefined ? undefined : loadSavedPlan(args.base, io)
   const commit = getPushedCommit(io.env)
+  const link = args.link ?? findJobSummaryUrl(io.env)
   return {
     playbook: saved.playbook,
     ...(commit !== undefined && { commit }),
@@ -218,8 +224,17 @@ function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): Omit<Mark
     ...(saved.seen !== undefined && { age: formatAge(saved.seen.at, io.clock.now()) }),
     ...(previous !== undefined && { previous: previous.plan }),
     ...(base !== undefined && { drift: findDriftSteps(saved, base) }),
-    ...(args.link !== undefined && { link: args.link }),
+    ...(link !== undefined && { link }),
   }
+}
+
+/** GitHub shows the job summary, which has every command, on the page of the workflow's run. */
+function findJobSummaryUrl({
+  GITHUB_SERVER_URL: server,
+  GITHUB_REPOSITORY: repository,
+  GITHUB_RUN_ID: run,
+}: Io['env']): string | undefined {
+  return server && repository && run ? `${server}/${repository}/actions/runs/${run}` : undefined
 }
 
 /** Returns the steps that the base branch would run too. These are caused by drift, not by the pull request. */
@@ -230,25 +245,20 @@ function findDriftSteps(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
     .map(step => step.id)
 }
 
-/** Formats annotations as GitHub workflow commands. GitHub shows only ten, so the rest are counted in a notice. */
-function formatWorkflowCommands(entries: readonly Annotation[]): string {
-  const omitted = entries.length - MOST_ANNOTATIONS
-  return [
-    ...entries.slice(0, MOST_ANNOTATIONS).map(entry => {
-      const kind = entry.severity === 'note' ? 'notice' : entry.severity
-      const location = `file=${escapeCommandProperty(entry.file)},line=${entry.line},col=${entry.column},title=${escapeCommandProperty(entry.code)}`
-      return `::${kind} ${location}::${escapeCommandData(entry.message)}\n`
-    }),
-    ...(omitted > 0 ? [`::notice title=runbook::${omitted} more in the job summary\n`] : []),
-  ].join('')
+/** GitHub shows only ten annotations, so the rest are counted in a notice. */
+function writeAnnotations(entries: readonly Annotation[], io: Io): void {
+  for (const { severity, file, line, column, code, message } of entries.slice(0, MOST_ANNOTATIONS))
+    io.annotate?.({
+      level: severity === 'note' ? 'notice' : severity,
+      properties: { file, line, col: column, title: code },
+      message,
+    })
+  if (entries.length > MOST_ANNOTATIONS)
+    writeNotice(`${entries.length - MOST_ANNOTATIONS} more in the job summary`, io)
+}
+
+function writeNotice(message: string, io: Io): void {
+  io.annotate?.({ level: 'notice', properties: { title: 'runbook' }, message })
 }
 
 const countBytes = (text: string): number => Buffer.byteLength(text)
-
-function escapeCommandData(text: string): string {
-  return text.replaceAll('%', '%25').replaceAll('\r', '%0D').replaceAll('\n', '%0A')
-}
-
-function escapeCommandProperty(text: string): string {
-  return escapeCommandData(text).replaceAll(':', '%3A').replaceAll(',', '%2C')
-}

@@ -61,9 +61,12 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     say(
       `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${SPEED_FACTOR} times as fast`,
     )
-    say(`runbook plan ${file}   (its steps are left out here)`)
+    say(`runbook plan ${file}`)
     expectExit(
-      await plan({ file, format: 'text', offline: false, detailedExitcode: false, brief: true }, here),
+      await plan(
+        { file, format: 'text', offline: false, detailedExitcode: false },
+        { ...here, page: here.out },
+      ),
       exits.ok,
     )
     say(`runbook apply ${file}   (one vendor command is made to fail)`)

@@ -4,7 +4,7 @@ import { quote } from '../../plan/quote.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { countForecasts, renderPlanHeader } from '../../views/text.ts'
+import { countForecasts } from '../../views/text.ts'
 import { addPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
 import { excludeHosts } from '../../workflow/reach/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
@@ -14,7 +14,13 @@ import { readHosts, requireNoErrorFindings, requireReachable } from '../../workf
 import { surveyOffline, type Survey } from '../../workflow/reach/survey.ts'
 import { readRecentDurations } from '../../workflow/review/durations.ts'
 import { planAfter } from '../../workflow/review/planAfter.ts'
-import { renderPlan, getPlanReport, saveDocument, buildSavedPlan } from '../../workflow/review/planFile.ts'
+import {
+  type PlanDetailFlags,
+  renderPlan,
+  getPlanReport,
+  saveDocument,
+  buildSavedPlan,
+} from '../../workflow/review/planFile.ts'
 import { readCurrentFiles } from '../../workflow/review/presentFiles.ts'
 import { rehearsePlan, createSimulatedHosts, createProgressPrinter } from '../../workflow/review/rehearsal.ts'
 import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
@@ -22,7 +28,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { formatScopeFlags } from '../nextFlags.ts'
 
-export interface PlanArgs {
+export interface PlanArgs extends PlanDetailFlags {
   readonly file: string
   /** Also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
@@ -49,8 +55,6 @@ export interface PlanArgs {
   readonly out?: string
   /** Folder of past runs, used to estimate durations. */
   readonly runsDir?: string
-  /** Prints only the plan's summary instead of every step. */
-  readonly brief?: boolean
 }
 
 /** Shows what `apply` would do, without changing anything. */
@@ -65,11 +69,12 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
     args.rehearse === true ? await addRehearsal(playbook, after, planned, args, io) : planned.saved
   if (args.out !== undefined) saveDocument(args.out, serializeSavedPlan(saved), io)
   const report = getPlanReport(saved)
-  const show = args.brief === true ? io.out : (io.page ?? io.out)
+  const show = io.page ?? io.out
   show(
-    args.brief === true
-      ? `${renderPlanHeader(report, io.outPaint)}\n`
-      : await renderPlan(saved, args.format, io.outPaint, args.out),
+    await renderPlan(saved, args.format, io.outPaint, {
+      ...args,
+      ...(args.out !== undefined && { savedFileName: args.out }),
+    }),
   )
   if (saved.level === 'snapshot' && saved.seen !== undefined)
     io.err(`planned from a snapshot taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`)
@@ -81,13 +86,17 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
   const { run, depend } = countForecasts(report.outlooks)
-  io.err(
-    run + depend === 0
-      ? `next: runbook status ${quote(args.file)}\n`
-      : // A saved plan already records flags such as `--only`.
-        `next: runbook apply ${args.out === undefined ? `${quote(args.file)}${formatScopeFlags(args)}` : quote(args.out)}\n`,
-  )
+  io.err(`next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestApply(args, saved)}\n`)
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
+}
+
+function suggestApply(args: PlanArgs, { level }: SavedPlan): string {
+  const playbook = `${quote(args.file)}${formatScopeFlags(args)}`
+  if (args.out === undefined) return `runbook apply ${playbook}`
+  // `apply` refuses an offline plan, so the plan has to be made again from the hosts.
+  if (level === 'offline') return `runbook plan ${playbook} -o ${quote(args.out)}`
+  // A saved plan already records flags such as `--only`.
+  return `runbook apply ${quote(args.out)}`
 }
 
 /** Builds the plan from the live hosts, from a snapshot, or from assumed host state when offline. */
@@ -116,9 +125,9 @@ async function buildPlan(
     return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
-    const { seen: simulated, present } = await planAfter(playbook, after)
+    const { seen: simulated, ...extras } = await planAfter(playbook, after)
     const seen = addPlaybookFindings(simulated, playbook)
-    return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, present }) }
+    return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, ...extras }) }
   }
   if (args.offline) {
     const seen = addPlaybookFindings(

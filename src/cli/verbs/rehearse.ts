@@ -45,7 +45,6 @@ export async function rehearseFile(args: RehearseArgs, io: Io): Promise<number> 
       offline: true,
       rehearse: true,
       detailedExitcode: false,
-      brief: args.format === 'text',
     },
     io,
   )

@@ -27,20 +27,20 @@ import {
   formatRunArgument,
 } from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
+import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import type { OnFailure, OutputKind } from '../../workflow/terminal/options.ts'
+import type { OnFailure } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 
-export interface ResumeArgs {
+export interface ResumeArgs extends DisplayFlags {
   /** Run id. Holds the step id instead if it is the only argument to `--assume`, or the playbook with `--from-host`. */
   readonly run?: string
   readonly step?: string
   /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
   readonly assume?: string
   readonly fromHost?: string
-  readonly output: OutputKind
   readonly parallel: number
   readonly runsDir: string
   readonly lockTimeout?: string
@@ -101,6 +101,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       world,
       sessions,
       output: args.output,
+      verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
         done:
@@ -155,6 +156,8 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     file: isHere ? origin.named : origin.playbook,
     dryRun: false,
     output: args.output,
+    verbose: args.verbose === true,
+    commands: args.commands === true,
     parallel: args.parallel,
     runsDir: args.runsDir,
     continues: [at.id, ...(origin.winds ?? [])],

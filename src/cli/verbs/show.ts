@@ -1,16 +1,18 @@
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { loadSavedPlan, renderPlan } from '../../workflow/review/planFile.ts'
+import { type PlanDetailFlags, loadSavedPlan, renderPlan } from '../../workflow/review/planFile.ts'
 import { formatAge } from '../../workflow/review/snapshot.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Prints a saved plan in the requested format without contacting any host. Throws if the plan was tampered with. */
 export async function show(
-  args: { readonly plan: string; readonly format: PlanFormat },
+  args: PlanDetailFlags & { readonly plan: string; readonly format: PlanFormat },
   io: Io,
 ): Promise<number> {
   const saved = loadSavedPlan(args.plan, io)
-  ;(io.page ?? io.out)(await renderPlan(saved, args.format, io.outPaint, args.plan))
+  ;(io.page ?? io.out)(
+    await renderPlan(saved, args.format, io.outPaint, { ...args, savedFileName: args.plan }),
+  )
   if (saved.seen !== undefined)
     io.err(`this plan is based on the state of the hosts ${formatAge(saved.seen.at, io.clock.now())} ago\n`)
   return exits.ok

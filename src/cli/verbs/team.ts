@@ -157,7 +157,7 @@ export async function show(
     ]
     const body =
       change.code === undefined && plan !== undefined
-        ? await renderPlan(readSavedPlan(plan), 'text', io.outPaint, undefined)
+        ? await renderPlan(readSavedPlan(plan), 'text', io.outPaint)
         : said
     ;(io.page ?? io.out)(`${head.join('\n')}\n\n${body}`)
     if (change.stage === 'to approve') io.err(`next: runbook team approve ${change.id}\n`)

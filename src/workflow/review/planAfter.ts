@@ -1,12 +1,14 @@
 import { compilePlan } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import { factKey } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
 import { assumeChecksInPlace } from '../../plan/project.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { openSessions } from '../../run/world.ts'
 import { excludeHosts } from '../reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
-import { type Survey, surveyHosts } from '../reach/survey.ts'
+import { addPlaybookFindings } from '../reach/playbookFindings.ts'
+import { type Survey, surveyHosts, surveyOffline } from '../reach/survey.ts'
 import { readCurrentFiles } from './presentFiles.ts'
 import { createSimulatedHosts, createSimulatedWorld } from './rehearsal.ts'
 
@@ -17,7 +19,11 @@ import { createSimulatedHosts, createSimulatedWorld } from './rehearsal.ts'
 export async function planAfter(
   playbook: ValidPlaybook,
   earlier: ValidPlaybook,
-): Promise<{ readonly seen: Survey; readonly present: SavedPlan['present'] }> {
+): Promise<{
+  readonly seen: Survey
+  readonly present: SavedPlan['present']
+  readonly earlierFindings: readonly Finding[]
+}> {
   const { topology, digest, without } = playbook
   const { estate, assumed = [] } = await createSimulatedHosts(playbook, earlier)
   const world = createSimulatedWorld(playbook, estate)
@@ -29,5 +35,6 @@ export async function planAfter(
   assumeChecksInPlace(facts, corrections)
   const plan = corrections.length === 0 ? observed.plan : compilePlan(topology, digest, products, facts)
   const seen = excludeHosts({ ...observed, facts, plan }, without)
-  return { seen, present: await readCurrentFiles(seen, world, sessions) }
+  const { findings } = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
+  return { seen, present: await readCurrentFiles(seen, world, sessions), earlierFindings: findings }
 }

@@ -1,8 +1,10 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { stableFacts } from '../../catalog/compile.ts'
+import { stepDescriber } from '../../catalog/describeStep.ts'
 import { products } from '../../catalog/index.ts'
 import { decodeText } from '../../plan/encoding.ts'
+import type { Finding } from '../../plan/finding.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
@@ -14,10 +16,12 @@ import {
   type SavedPlan,
   createSavedPlan,
 } from '../../plan/saved.ts'
+import { markInheritedFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { type PlanReport, renderPlanText } from '../../views/text.ts'
+import { renderStepText } from '../../views/textEntries.ts'
 import { indexFactDefinitions } from '../reach/connect.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import type { Survey } from '../reach/survey.ts'
@@ -35,6 +39,8 @@ export function buildSavedPlan(
     readonly at?: string
     readonly hostKeys?: { readonly [host: string]: string }
     readonly after?: string
+    /** The findings of the playbook in `after`. */
+    readonly earlierFindings?: readonly Finding[]
     readonly paces?: Paces
     readonly rehearsed?: RehearsalResult
   } = {},
@@ -52,7 +58,7 @@ export function buildSavedPlan(
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
     facts: stableFacts(products, survey.facts),
-    findings: playbook.place(survey.findings),
+    findings: markInheritedFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
     places: Object.fromEntries(places),
     present: extras.present ?? {},
     ...(extras.hostKeys !== undefined && { hostKeys: extras.hostKeys }),
@@ -85,26 +91,39 @@ function makeReport(saved: SavedPlan): PlanReport {
     present: new Map(Object.entries(saved.present)),
     outlooks: forecastPlan(saved.plan, facts),
     findings: saved.findings,
+    describer: stepDescriber,
   }
 }
 
+/** The flags that choose how much of a plan is shown. */
+export interface PlanDetailFlags {
+  /** Shows every command. */
+  readonly commands?: boolean
+  /** Shows only the step with this number. */
+  readonly step?: number
+}
+
+/** @throws Quit if `--step` names no step, or is combined with a format other than text */
 export async function renderPlan(
   saved: SavedPlan,
   format: PlanFormat,
   paint: Paint,
-  /** Name of the saved plan file, if any. */
-  savedFileName?: string,
+  { commands = false, step, savedFileName }: PlanDetailFlags & { readonly savedFileName?: string } = {},
 ): Promise<string> {
   const report = getPlanReport(saved)
+  if (step !== undefined) return renderStepText(report, requireStepNumber(saved, step, format), paint)
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
   switch (format) {
     case 'text':
-      return renderPlanText(report, paint)
+      return renderPlanText(report, paint, {
+        commands,
+        hint: 'To see commands, add --step N for one step or --commands for all.',
+      })
     case 'json':
       return renderPlanJson(report)
     case 'md':
       return (await import('../../views/markdown.ts')).renderPlanMarkdown(report, {
-        degree: 0,
+        detail: commands ? 'commands' : 'changes',
         playbook: saved.playbook,
         ...(savedFileName !== undefined && { saved: savedFileName }),
       })
@@ -124,6 +143,21 @@ export async function renderPlan(
         indexFactDefinitions(products),
       )
   }
+}
+
+function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat): number {
+  if (format !== 'text')
+    throw new Quit(
+      'usage',
+      `--step cannot be combined with --format ${format}`,
+      'leave out --format, or use --commands',
+    )
+  if (Number.isInteger(step) && step >= 1 && step <= plan.steps.length) return step
+  throw new Quit(
+    'usage',
+    `--step takes the number of a step, and this plan has steps 1 to ${plan.steps.length}`,
+    'the plan shows the number at the start of each line',
+  )
 }
 
 /** Returns the file's text if the file is a saved plan, otherwise undefined. */

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
+import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
@@ -51,8 +52,8 @@ export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.level === 'offline') {
     throw new Quit(
       'stale',
-      `the saved plan was made offline, for bare hosts, and these hosts are not what it took them for\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
-      'nothing was changed; create a plan without --offline, or review the changes with --replan',
+      `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
+      `nothing was changed; make a plan that can be applied with: runbook plan ${quote(saved.playbook)} -o plan.json`,
     )
   }
   throw new Quit(

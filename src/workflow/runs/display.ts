@@ -1,8 +1,15 @@
+import { appendFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import type { Event } from '../../run/event.ts'
 import { sanitizeEvent } from '../../views/clean.ts'
 import { createJsonLinesView } from '../../views/jsonlines.ts'
 import { createLogView } from '../../views/lines.ts'
+import { createShortLogView } from '../../views/shortLog.ts'
+import { type PlanReport, renderPlanHeader, renderPlanText } from '../../views/text.ts'
 import type { View } from '../../views/view.ts'
+import { countPendingSteps } from '../terminal/consent.ts'
+import type { Io } from '../terminal/io.ts'
+import type { OutputKind } from '../terminal/options.ts'
 import { withHangHints } from './hangHints.ts'
 import { listOpenCommands } from './openCommands.ts'
 import { formatRunArgument } from './runFolder.ts'
@@ -20,7 +27,33 @@ export interface Display {
   close(): Promise<string | undefined>
 }
 
+/** The flags that choose how much of a plan and its run is shown. */
+export interface DisplayFlags {
+  readonly output: OutputKind
+  readonly verbose?: boolean
+  readonly commands?: boolean
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+  readonly yesName?: string
+}
+
 const TICK_MS = 100
+/** The file in a run's folder that has what the short log leaves out. */
+const FULL_LOG = 'output.log'
+
+/** Renders the plan that is about to run. If nobody reads it before the run, the log lists the steps as they end instead. */
+export function renderPlanBeforeRun(
+  report: PlanReport,
+  flags: DisplayFlags & { readonly brief?: boolean },
+  io: Io,
+): string {
+  const paint = flags.output === 'json' ? io.errPaint : io.outPaint
+  const isLog = flags.output !== 'json' && (flags.output === 'plain' || io.terminal === undefined)
+  const commands = flags.commands === true || flags.verbose === true
+  const isUnattended = isLog && flags.dryRun !== true && (flags.yes === true || flags.yesName !== undefined)
+  if (flags.brief === true || (isUnattended && !commands)) return `${renderPlanHeader(report, paint)}\n`
+  return renderPlanText(report, paint, { commands, hint: 'To see every command, add --commands.' })
+}
 
 export async function openDisplay(job: JournaledRun): Promise<Display> {
   const { plan, at, past, world, io } = job
@@ -50,23 +83,49 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   }
 }
 
-async function chooseView(
-  { plan, past, output, world, io }: JournaledRun,
-  safely: (action: () => void) => void,
-): Promise<View> {
+async function chooseView(job: JournaledRun, safely: (action: () => void) => void): Promise<View> {
+  const { plan, past, output, world, io } = job
   if (output === 'json')
     return createJsonLinesView(
       coalesceWrites(text => safely(() => io.out(text))),
       io.err,
     )
-  if (output === 'plain' || io.terminal === undefined)
-    return createLogView(
-      plan,
-      coalesceWrites(text => safely(() => io.err(text))),
-      world.facts,
-    )
+  if (output === 'plain' || io.terminal === undefined) {
+    const write = coalesceWrites(text => safely(() => io.err(text)))
+    return job.verbose === true ? createLogView(plan, write, world.facts) : openShortLog(job, write, safely)
+  }
   const { createProgressView: progress } = await import('../../views/progress.ts')
   return progress(plan, io.terminal, past?.events, world.facts)
+}
+
+/** Prints the short log, and writes the plan and the verbose log to the run's folder. */
+function openShortLog(
+  { plan, at, past, report, world, io }: JournaledRun,
+  write: (text: string) => void,
+  safely: (action: () => void) => void,
+): View {
+  const path = join(at.folder, FULL_LOG)
+  const append = coalesceWrites(text => safely(() => appendFileSync(path, text, { mode: 0o600 })))
+  if (report !== undefined && countPendingSteps(report) > 0) append(`${renderPlanText(report)}\n`)
+  const full = createLogView(plan, append, world.facts)
+  const short = createShortLogView(plan, {
+    write,
+    subjects: world.facts,
+    forecasts: report?.outlooks ?? [],
+    endedEarlier: new Set(past?.events.flatMap(event => (event.kind === 'step-done' ? [event.step] : []))),
+    fullLog: relative(io.cwd, path).startsWith('..') ? path : relative(io.cwd, path),
+  })
+  return {
+    ...short,
+    show(event) {
+      full.show(event)
+      short.show(event)
+    },
+    tick(nowMs) {
+      full.tick(nowMs)
+      short.tick(nowMs)
+    },
+  }
 }
 
 /** Joins consecutive synchronous writes into one, because a batch reports many steps at once. */

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { stepDescriber } from '../../catalog/describeStep.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -7,14 +8,14 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { planRollback } from '../../run/undo.ts'
 import type { Run } from '../../run/fold.ts'
-import { renderPlanText } from '../../views/text.ts'
 import { requireReachable } from '../reach/readHosts.ts'
 import { requireAnswer } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import { rememberSetValues } from '../terminal/setValues.ts'
 import type { Io } from '../terminal/io.ts'
-import type { OnFailure, OutputKind } from '../terminal/options.ts'
+import type { OnFailure } from '../terminal/options.ts'
 import { packageVersion } from '../terminal/package.ts'
+import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
 import { releaseRun } from './lock.ts'
 import {
   requireNoRunningCommands,
@@ -55,7 +56,9 @@ export async function rollBackIfRequested(
   } catch (error) {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
     await releaseRun(loadRun(args.runsDir, run), 'failed', io)
-    io.err(`${error.message}; it was left as it is\nnext: ${error.help ?? ''}\n`)
+    io.err(
+      `${error.message}; it was left as it is\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`,
+    )
     return code
   }
 }
@@ -69,10 +72,9 @@ function describeRollbackLimit({ id, title, risk }: Step): string {
     : `rollback stops at "${title}" (${id}): the step has no undo, so it stays in place with the steps before it\n`
 }
 
-export interface RollbackArgs {
+export interface RollbackArgs extends DisplayFlags {
   readonly run?: string
   readonly yes: boolean
-  readonly output: OutputKind
   readonly parallel: number
   readonly runsDir: string
   readonly lockTimeout?: string
@@ -123,6 +125,7 @@ export async function undoRun(
       world,
       sessions,
       output: args.output,
+      verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
         done: `runbook status ${quote(origin.named)}`,
@@ -159,15 +162,19 @@ function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {
   )
 }
 
-async function showAndConfirm(
-  plan: Plan,
-  facts: Facts,
-  { output, yes }: RollbackArgs,
-  io: Io,
-): Promise<void> {
+async function showAndConfirm(plan: Plan, facts: Facts, args: RollbackArgs, io: Io): Promise<void> {
   const outlooks = forecastPlan(plan, facts)
-  const report = { plan, digest: digest(plan), facts, level: 'live' as const, outlooks, findings: [] }
-  if (output === 'json') io.err(renderPlanText(report, io.errPaint))
-  else io.out(renderPlanText(report, io.outPaint))
-  if (!yes) await requireAnswer(plan.name, `\nType ${plan.name} to undo this: `, report, io)
+  const report = {
+    plan,
+    digest: digest(plan),
+    facts,
+    level: 'live' as const,
+    outlooks,
+    findings: [],
+    describer: stepDescriber,
+  }
+  const print = args.output === 'json' ? io.err : io.out
+  // A rollback has no dry run, so its steps are listed even with --yes.
+  print(renderPlanBeforeRun(report, { ...args, yes: false }, io))
+  if (!args.yes) await requireAnswer(plan.name, `\nType ${plan.name} to undo this: `, report, io)
 }

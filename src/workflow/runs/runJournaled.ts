@@ -17,7 +17,8 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { syncBeforeEffects, syncBeforeImageCopies, syncBeforeUploads } from '../../run/intentFirst.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
-import { renderRunSummary } from '../../views/summary.ts'
+import { annotateFailures, renderRunSummary, type RunReport } from '../../views/summary.ts'
+import type { PlanReport } from '../../views/text.ts'
 import { listSecretReferences } from '../reach/secrets.ts'
 import { exitCodeOfRun, exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -41,6 +42,9 @@ export interface JournaledRun {
   readonly world: World
   readonly sessions: Sessions
   readonly output: OutputKind
+  readonly verbose?: boolean
+  /** The plan as it was shown. Absent for a resumed run. */
+  readonly report?: PlanReport
   readonly parallel: number
   /** Limits each batch to one step. */
   readonly oneByOne?: boolean
@@ -192,23 +196,23 @@ async function printSummary(
   startedMs: number,
 ): Promise<void> {
   const { plan, at, past, world, io } = job
-  const text = renderRunSummary(
-    {
+  const report: RunReport = {
+    plan,
+    run,
+    tookSeconds: (world.clock.now() - startedMs) / 1000,
+    ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
+    // A resumed run no longer has the forecast from its original start.
+    fidelity: compareRunWithPlan(
       plan,
-      run,
-      tookSeconds: (world.clock.now() - startedMs) / 1000,
-      ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-      // A resumed run no longer has the forecast from its original start.
-      fidelity: compareRunWithPlan(
-        plan,
-        startedOps,
-        past === undefined ? forecastPlan(plan, job.observed.facts) : undefined,
-      ),
-      meaning: failure => explainOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
-      next: suggestNextCommand(run, job),
-    },
-    job.output === 'json' ? io.errPaint : io.outPaint,
-  )
+      startedOps,
+      past === undefined ? forecastPlan(plan, job.observed.facts) : undefined,
+    ),
+    meaning: failure => explainOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
+    next: suggestNextCommand(run, job),
+  }
+  if (io.env['GITHUB_ACTIONS'] === 'true')
+    for (const command of annotateFailures(report)) io.annotate?.(command, 'err')
+  const text = renderRunSummary(report, job.output === 'json' ? io.errPaint : io.outPaint)
   if (job.output === 'json') io.err(text)
   else io.out(text)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))

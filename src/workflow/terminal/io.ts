@@ -3,6 +3,7 @@ import type { Host } from '../../plan/step.ts'
 import type { Clock } from '../../run/world.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { Terminal } from '../../views/progress.ts'
+import type { WorkflowCommand } from '../../views/workflowCommand.ts'
 
 /** Redirects connections to simulated hosts, which run behind a real SSH server on this machine. */
 export interface Detour {
@@ -16,6 +17,8 @@ export interface Io {
   readonly err: (text: string) => void
   /** Shows a long result in a pager. If absent, use `out`. */
   readonly page?: (text: string) => void
+  /** Writes an annotation for GitHub Actions. `out` and `err` would escape it, like any text that looks like one. */
+  readonly annotate?: (command: WorkflowCommand, stream?: 'out' | 'err') => void
   readonly outPaint: Paint
   readonly errPaint: Paint
   /** Whether each stream uses colours. */

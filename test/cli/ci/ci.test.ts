@@ -11,6 +11,7 @@ import { serializeSavedPlan, createSavedPlan } from '../../../src/plan/saved.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import { connectWorld } from '../../../src/workflow/reach/connect.ts'
 import { requireTrustedJob } from '../../../src/workflow/terminal/trusted.ts'
+import { formatWorkflowCommand } from '../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../views/sample.ts'
 import { heard } from '../heard.ts'
 import { environments, type ForgeName, standIn } from './standIn.ts'
@@ -57,6 +58,7 @@ async function run(
   out = err = ''
   const io = heard(folder, {
     out: text => void (out += text),
+    annotate: command => void (out += formatWorkflowCommand(command)),
     err: text => void (err += text),
     env,
     clock: { now: () => 240_000, sleep: () => Promise.resolve() },
@@ -228,7 +230,7 @@ describe('GitLab', () => {
     const [first] = plan.steps
     if (first === undefined) throw new Error('the sample has lost its steps')
     const content = 'a\n/merge\n/close now\n'
-    const steps = [{ ...first, run: [{ write: '/etc/x', content, mode: '0644' }] }]
+    const steps = [{ ...first, kind: 'step.file', run: [{ write: '/close', content, mode: '0644' }] }]
     await run('comment', write('merge.json', bare, steps), env)
     expect(server.comments).toHaveLength(4)
     expect(server.comments[3]?.text).toContain('/merge')
@@ -245,7 +247,8 @@ describe('GitHub', () => {
     const steps = Array.from({ length: 300 }, (_, i) => ({
       ...start,
       goal: [],
-      id: `узел.участник.соединение@узел-${i}`,
+      id: `node@${i}`,
+      title: `узел участник соединение ${'узел '.repeat(10)}${i}`,
     }))
     await run('check', write('cyrillic.json', bare, steps), environments.github(server.url))
     const [{ output } = { output: { summary: '' } }] = server.checks as { output: { summary: string } }[]

@@ -128,7 +128,7 @@ describe('action.yml', () => {
     expect(server.wrong).toEqual([])
     expect(server.comments).toHaveLength(4)
     expect(server.checks).toHaveLength(1)
-    expect(readFileSync(summary, 'utf8')).toContain('runbook plan · minimal.yml')
+    expect(readFileSync(summary, 'utf8')).toContain('runbook plan · minimal: 9 changes')
     expect(JSON.parse(readFileSync(join(folder, 'runbook.sarif'), 'utf8'))).toMatchObject({
       version: '2.1.0',
     })

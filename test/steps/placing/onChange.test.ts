@@ -12,7 +12,7 @@ import type { Plan } from '../../../src/plan/step.ts'
 import type { ActionSpec, ServiceSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import { execute } from '../../../src/run/execute.ts'
 import { planRollback } from '../../../src/run/undo.ts'
-import { renderPlanText } from '../../../src/views/text.ts'
+import { getPlanOutline } from '../../../src/views/outline.ts'
 import { stageOf, step, topologyOf } from '../toy.ts'
 
 const service = (state: ServiceSpec['state'] = 'restarted'): ServiceSpec => ({
@@ -27,14 +27,13 @@ const restart = (more: Partial<StepSpec> = {}, action: ActionSpec = service()): 
   step(action, { name: 'Time service', onChange: ['Its servers'], ...more })
 const OWED = '/var/lib/runbook/owed/toy/time-service@m1'
 
-/** The plan as people see it, a line a step, without what is between brackets. */
+/** Returns the plan's line for each change, without hosts and details. */
 function lines(plan: Plan, facts: Facts): readonly string[] {
   const outlooks = forecastPlan(plan, facts)
   const report = { plan, facts, digest: planDigest(plan), level: 'live' as const, outlooks, findings: [] }
-  return renderPlanText(report, undefined)
-    .replaceAll(/\n {4,}/g, ' ')
-    .split('\n')
-    .flatMap(line => /^ +\d+ ([+?=] [^[]*) \[/.exec(line)?.[1] ?? [])
+  return getPlanOutline(report).changes.map(({ marker, title, remarks }) =>
+    [`${marker} ${title}`, ...remarks].join(', '),
+  )
 }
 
 describe('onChange', () => {
@@ -50,7 +49,7 @@ describe('onChange', () => {
     const first = await stage.plan()
     expect(lines(first.plan, first.facts)).toEqual([
       '+ Its servers',
-      '+ Time service: restart, because step 1 changes Its servers',
+      '~ Time service, because step 1 changes Its servers, interrupts',
     ])
     expect((await stage.apply()).how).toEqual({
       'step.file@m1:its-servers': 'changed',
@@ -68,7 +67,7 @@ describe('onChange', () => {
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
-    expect(lines(plan, facts)).toEqual(['= Its servers', '+ Time service: restart, owed since run R7'])
+    expect(lines(plan, facts)).toEqual(['~ Time service, owed since run R7, interrupts'])
     expect((await stage.apply()).how['step.service@m1:time-service']).toBe('changed')
     expect(files[`${OWED}/its-servers`]).toBeUndefined()
   })
@@ -198,11 +197,7 @@ describe('onChange', () => {
           "'time-service' on m1 is owed since run R7, and no step of that name follows a change any more",
       },
     ])
-    expect(lines(plan, facts)).toEqual([
-      '= Its servers',
-      '= Clock',
-      "+ Forget that 'time-service@m1' was owed",
-    ])
+    expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
     await stage.apply()
     expect(Object.keys(files)).toEqual(['/etc/chrony.conf'])
     expect((await stage.plan()).plan.steps).toHaveLength(2)
@@ -217,7 +212,7 @@ describe('onChange', () => {
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
     expect(reportOrphanedNotes(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
-    expect(lines(plan, facts)).toEqual(['= Its servers', "+ Forget that 'time-service@m1' was owed"])
+    expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
     await stage.apply()
     expect((await stage.plan()).plan).toEqual(before.plan)
   })

@@ -48,7 +48,7 @@ describe('the estimate', () => {
   it('is the catalog’s where nothing has run yet', () => {
     expect(readRecentDurations(join(runsDir, 'none'))).toEqual({})
     expect(renderPlanText(report(bare))).toContain('about 3 min (slow: 9 min)')
-    expect(renderPlanText(report(bare))).not.toContain('earlier runs')
+    expect(renderPlanText(report(bare), undefined, { commands: true })).not.toContain('earlier runs')
   })
 
   it('is by what such steps took in the runs kept here, and says so', () => {
@@ -58,15 +58,14 @@ describe('the estimate', () => {
     // 60 seconds are typical in the catalog; six were seen, three of 6 s and three of 12 s.
     expect(paces).toEqual({ 'group.join': { p50: 0.1, p90: 0.2, steps: 6 } })
     const learnt = { ...report(bare), paces }
-    expect(renderPlanText(learnt)).toMatch(
-      /about 1 min \(slow: 2 min\),\s+3 of the steps by earlier runs here/,
-    )
-    expect(renderPlanText(learnt)).toContain('[node-2, under 1 min, interrupts]')
+    expect(renderPlanText(learnt).replaceAll(/\s+/g, ' ')).toContain('about 1 min (slow: 2 min)')
+    expect(renderPlanText(learnt)).toMatch(/ node-2, node-3\n/)
     for (const form of [
-      renderPlanMarkdown(learnt, { degree: 0, playbook: 'x' }),
+      renderPlanText(learnt, undefined, { commands: true }),
+      renderPlanMarkdown(learnt, { detail: 'commands', playbook: 'x' }),
       renderPlanHtml(learnt, 'x'),
     ])
-      expect(form).toContain('3 of the steps by earlier runs here')
+      expect(form).toContain('The time of 3 steps is estimated from earlier runs here.')
     const { estimate } = JSON.parse(renderPlanJson(learnt)) as { estimate: unknown }
     expect(estimate).toMatchObject({ p50Seconds: 43, p90Seconds: 106, learnt: 3 })
     // A run that cannot be read says nothing, and stops nobody.

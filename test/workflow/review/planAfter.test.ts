@@ -43,8 +43,8 @@ it('takes steps of the earlier playbook as done when simulated hosts cannot run 
   expect(await planChange(site('one'), site('one'))).toMatch(/^web: no changes/)
   const text = await planChange(site('one'), site('two'))
   expect(text).toMatch(/-# one\n\s+\+# two/)
-  expect(text).toMatch(/\+ Test on a/)
-  expect(text).toMatch(/= Tune/)
+  expect(text).toMatch(/\+ Test .* a, b\n/)
+  expect(text).not.toContain('Tune')
 }, 30_000)
 
 it('shows the difference of a copied file, without secrets and not for a private file', async () => {

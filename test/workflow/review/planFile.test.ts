@@ -109,9 +109,9 @@ it('compares a file that only its owner may read, and shows nothing of it that i
     { path, mode: '0600', content: 'workers 8\nlisten 80\n' },
   )
   for (const shown of Object.values(plans)) {
-    expect(shown).toContain('--- a/etc/app.conf')
+    expect(shown).toContain('/etc/app.conf: +1 -1')
     expect(shown).toContain('1 line that only the owner may read goes')
-    expect(shown).toMatch(/\+workers 8(<.ins>)?\n\s*listen 80/)
+    expect(shown).toMatch(/\+workers 8(<.ins>)?\n/)
     expect(shown).not.toContain('workers 4')
   }
 })
@@ -135,7 +135,7 @@ it('shows what goes of a configuration that takes its place only once it was tes
       return { out, saved: readFileSync(join(cluster.folder, 'plan.json'), 'utf8') }
     }
     const open = await planned()
-    expect(open.out).toMatch(/--- a\/etc\/haproxy\/haproxy\.cfg\n[^]*-frontend shop/)
+    expect(open.out).toMatch(/\/etc\/haproxy\/haproxy\.cfg: \+0 -3\n[^]*-frontend shop/)
     expect(open.out + open.saved).not.toContain('hunter2')
     file.mode = '0600'
     expect((await planned()).saved).not.toContain('frontend shop')

@@ -96,15 +96,15 @@ describe('plan --rehearse', () => {
     const stuck = { ...read, rehearsed: { ...rehearsed, stuck: ['refused at call 3 of 9: stuck at x'] } }
     const md = await renderPlan(stuck, 'md', noPaint)
     expect(md).toMatch(/^### 🔴/)
-    expect(md).toContain('- refused at call 3 of 9: stuck at x')
+    expect(md).toContain('**failed in the rehearsal**: refused at call 3 of 9: stuck at x')
     writeFileSync(saved, '')
   })
 
   it.each([
     [{ after: 'x.yml', from: 'y.json' }, /cannot be combined/],
     [{ after: 'x.yml', offline: false }, /has no effect when planning against the real hosts/],
-    [{ faults: -1 }, /--faults takes a whole number/],
-    [{ seed: 1.5 }, /--seed takes a whole number/],
+    [{ faults: -1 }, /--faults must be a whole number/],
+    [{ seed: 1.5 }, /--seed must be a whole number/],
   ])('refuses %j', async (args, message) => {
     await expect(planned(args)).rejects.toThrow(message)
   })

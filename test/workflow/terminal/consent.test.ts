@@ -21,7 +21,7 @@ async function asked(answer: string, rows: number, more: Partial<Io> = {}): Prom
 
 it('says once more what a plan comes to where its beginning has left the screen', async () => {
   expect(await asked('y', 200)).toBe('')
-  expect(await asked('y', 10)).toMatch(/^\nsite: 2 steps to run[^]*\n1 warning: see the top of the plan\n$/)
+  expect(await asked('y', 10)).toMatch(/^\nsite: 2 changes[^]*\n1 warning: see the top of the plan\n$/)
 })
 
 it.each(['y', 'Y', 'yes', ' YES '])('takes %j for a yes', async answer => {

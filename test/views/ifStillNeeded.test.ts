@@ -5,9 +5,8 @@ import type { Plan } from '../../src/plan/step.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { renderPlanJson } from '../../src/views/json.ts'
 import { renderPlanJunit } from '../../src/views/junit.ts'
-import { renderLegend } from '../../src/views/legend.ts'
 import { renderPlanMarkdown } from '../../src/views/markdown.ts'
-import { describeRunCondition, describePendingCounts } from '../../src/views/overview.ts'
+import { describeRunCondition } from '../../src/views/overview.ts'
 import { renderPrintableRunbook } from '../../src/views/printableRunbook.ts'
 import { renderPlanText } from '../../src/views/text.ts'
 import * as sample from './sample.ts'
@@ -28,15 +27,14 @@ const said = 'only if still needed after step 3'
 describe('a step that is needed only if something does not come true by itself', () => {
   it('is said to be so, with the step it depends on, in every form that lists steps', () => {
     const text = renderPlanText(report)
-    expect(text).toContain('1 step to run, 1 more only if still needed, 3 already hold')
+    expect(text).toContain('1 change on 2 hosts, 1 more only if needed')
     expect(text).toContain('5 ? Put the three nodes behind the gate')
     expect(text.replaceAll(/\s+/g, ' ')).toContain(said)
-    expect(text).toContain('? = only if still needed: what is missing may come true by itself by then')
     expect(text).not.toContain('may run')
     expect(Math.max(...text.split('\n').map(line => line.length))).toBeLessThanOrEqual(80)
     const origin = { playbook: 'site.yml', places: {}, tool: '0' }
     for (const form of [
-      renderPlanMarkdown(report, { degree: 0, playbook: 'site.yml' }),
+      renderPlanMarkdown(report, { playbook: 'site.yml' }),
       renderPlanHtml(report, 'site.yml'),
       renderPlanJunit(report, origin),
       renderPrintableRunbook(report, new Map()).replace('Needed if', 'only if'),
@@ -47,16 +45,9 @@ describe('a step that is needed only if something does not come true by itself',
     expect(document.outlook[4]?.after).toEqual(['group.join@node-2'])
   })
 
-  it('is counted apart from what could not be seen', () => {
-    expect(describePendingCounts(report)).toBe('1 step, 1 more only if still needed')
-    expect(describePendingCounts(sample.report(new Map()))).toBe('0 steps and 5 that may run')
-    const may = { step: 'a', will: 'depend', lowest: {}, margins: {} } as const
-    expect(renderLegend([{ ...may, will: 'hold' }], 80)).toEqual([])
-    expect(renderLegend([may, { ...may, after: ['b'] }], 80).join(' ')).toMatch(
-      /may run: .* only if still needed: /,
-    )
-    expect(renderLegend([{ ...may, changedBy: ['b'] }], 80).join(' ')).toMatch(
-      /^ \? = only if it no longer holds: /,
+  it('is told apart from a step whose goal could not be checked', () => {
+    expect(renderPlanText(sample.report(new Map())).replaceAll(/\s+/g, ' ')).toContain(
+      '? Install group 3.2 [only if needed, which could not be checked yet]',
     )
     expect(plan.steps.map(step => describeRunCondition(report, step)).filter(one => one !== '')).toEqual([
       said,

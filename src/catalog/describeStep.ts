@@ -1,0 +1,38 @@
+import type { StepDescriber } from '../plan/kind.ts'
+import type { Command, Step } from '../plan/step.ts'
+import { describeGoal, listOwnStepCommands } from '../steps/describe.ts'
+import { products } from './index.ts'
+import { unlabelExternalCommand } from './loadBalancer/facts.ts'
+
+const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
+
+/** Kinds whose first command is copied from the playbook. */
+const SNAPSHOT_KINDS = ['backup.snapshot', 'restore.snapshot']
+/** Product steps whose title leaves out settings that a reviewer needs, such as mount options. */
+const KINDS_WITH_VISIBLE_GOAL = ['registry.mount']
+
+export const stepDescriber: StepDescriber = {
+  interruption({ kind, risk }) {
+    const page = pagesByKind.get(kind)
+    return page?.interrupts ?? (risk === 'none' ? undefined : page?.mayInterrupt)
+  },
+  isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
+  playbookCommands: step =>
+    isOwnStep(step)
+      ? listOwnStepCommands(step)
+      : listProductStepCommands(step).map(command => ({ label: '$', command })),
+  goalLines: (step, facts, diffed) =>
+    isOwnStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind) ? describeGoal(step, facts, diffed) : [],
+}
+
+function isOwnStep({ kind }: Step): boolean {
+  return /^steps?\./.test(kind)
+}
+
+/** Returns the playbook's commands for snapshots and for an external load balancer that a product's step runs. */
+function listProductStepCommands({ kind, run }: Step): readonly Command[] {
+  const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
+  return SNAPSHOT_KINDS.includes(kind)
+    ? commands.slice(0, 1)
+    : commands.flatMap(command => unlabelExternalCommand(command) ?? [])
+}

@@ -1,0 +1,155 @@
+import { checkHolds, isObject, matchesSubset } from '../plan/check.ts'
+import { factKey, type Facts } from '../plan/fact.ts'
+import type { StepDescriber } from '../plan/kind.ts'
+import { describePendingAction, OWED_FACT, stripNoteHandling } from '../plan/owed.ts'
+import type { Check, Command, Json, Step } from '../plan/step.ts'
+import { commandFact } from './kinds/command.ts'
+import { conditionFact } from './language/runtimeCondition.ts'
+import { VALIDATE_SCRIPT_NAME } from './kinds/validatedWrite.ts'
+
+type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
+
+/** Returns the commands that the author wrote into one of the playbook's own steps. */
+export function listOwnStepCommands(step: Step): LabelledCommands {
+  const commands = step.run.flatMap(op => ('exec' in op ? [op.exec] : []))
+  const goalCommands = step.goal.flatMap(({ fact, args }) =>
+    fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
+  )
+  return [
+    ...listValidations(step, commands).map(command => ({ label: 'validated by', command })),
+    ...listMainCommands(step, commands).map(command => ({ label: '$', command })),
+    ...goalCommands.map(command => ({ label: 'checked by', command })),
+  ]
+}
+
+/** An author can give a command the name of one of runbook's scripts, so the name alone never hides a command. */
+function listMainCommands(step: Step, commands: readonly Command[]): readonly Command[] {
+  const withoutNotes = commands.filter(command => stripNoteHandling(command) !== undefined)
+  if (step.kind === 'steps.drain') return withoutNotes.filter(({ argv }) => !isNamedScript(argv))
+  if (step.kind !== 'step.command') return []
+  if (withoutNotes.length === 0) return commands
+  return isTriggeredByChange(step)
+    ? withoutNotes.flatMap(command => stripNoteHandling(command) ?? [])
+    : withoutNotes
+}
+
+function isNamedScript(argv: Command['argv']): boolean {
+  return argv[1] === '-c' && typeof argv[3] === 'string' && argv[3].startsWith('runbook-')
+}
+
+function isTriggeredByChange({ goal }: Step): boolean {
+  return goal.some(({ fact }) => fact === OWED_FACT)
+}
+
+/** The `validate` command follows the script's own arguments: the temporary file, or those of the edit that comes next. */
+function listValidations({ kind }: Step, commands: readonly Command[]): readonly Command[] {
+  if (kind === 'step.command') return []
+  return commands.flatMap(({ argv }, i) => {
+    if (argv[3] !== VALIDATE_SCRIPT_NAME) return []
+    const edit = commands.slice(i + 1).find(later => later.argv[2] === argv[2])
+    return [{ argv: argv.slice(edit?.argv.length ?? 5) }]
+  })
+}
+
+/** Facts that only serve runbook's bookkeeping, or that are shown as commands. */
+const UNDESCRIBED_FACTS = [OWED_FACT, 'step.decided', conditionFact.name, commandFact.name]
+const PATH_FACTS = ['step.path', 'step.file', 'step.same', 'step.exists', 'step.line']
+const CONTENT_FIELDS = ['sha256', 'same', 'content']
+
+/** Describes the unmet part of a step's goal, as in 'user ann: shell /bin/sh -> /bin/bash'. */
+export function describeGoal(step: Step, facts: Facts, diffed: ReadonlySet<string>): readonly string[] {
+  if (['step.command', 'step.pause', 'steps.drain'].includes(step.kind)) return []
+  const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
+  const unmet = checks.filter(check => !checkHolds(check, facts))
+  const subjectsByState = new Map<string, Set<string>>()
+  for (const check of unmet.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
+    const isDiffed = PATH_FACTS.includes(check.fact) && diffed.has(getSubjectName(check))
+    const state = describeState(check, facts.get(factKey(check)), isDiffed)
+    if (state === '') continue
+    const key = `${getSubjectNoun(check)}\0${state}`
+    subjectsByState.set(key, (subjectsByState.get(key) ?? new Set()).add(getSubjectName(check)))
+  }
+  return [
+    ...describeTriggeredAction(step, checks),
+    ...[...subjectsByState].map(([key, names]) => {
+      const [noun = '', state = ''] = key.split('\0')
+      return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
+    }),
+    ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${url}`) : []),
+  ]
+}
+
+function describeTriggeredAction(step: Step, [service]: readonly Check[]): readonly string[] {
+  if (step.kind !== 'step.service' || service === undefined || !isTriggeredByChange(step)) return []
+  return [`service ${getSubjectName(service)}: ${describePendingAction(step)}`]
+}
+
+function listUrls({ run }: Step): readonly string[] {
+  const words = run.flatMap(op => ('exec' in op ? op.exec.argv : []))
+  return [
+    ...new Set(words.filter(word => typeof word === 'string').filter(word => /^\w+:\/\/\S+$/.test(word))),
+  ]
+}
+
+const SUBJECT_ARGUMENTS = ['name', 'path', 'url']
+
+function getSubjectNoun({ fact }: Check): string {
+  return PATH_FACTS.includes(fact) ? '' : fact.replace(/^\w+\./, '')
+}
+
+function findSubjectArgument({ args }: Check): string | undefined {
+  return SUBJECT_ARGUMENTS.find(name => isObject(args) && typeof args[name] === 'string')
+}
+
+function getSubjectName(check: Check): string {
+  const name = findSubjectArgument(check)
+  return name !== undefined && isObject(check.args) ? formatValue(check.args[name] ?? '') : ''
+}
+
+/** Returns '' if the difference of the file says it all. */
+function describeState(check: Check, actual: Json | undefined, isDiffed: boolean): string {
+  const { args, is: wanted } = check
+  if (wanted === null) return 'removed'
+  const settings = Object.entries(isObject(args) ? args : {}).filter(
+    ([name]) => name !== findSubjectArgument(check) && name !== 'content',
+  )
+  const fields = isObject(wanted) ? listChangedFields(wanted, actual, isDiffed) : []
+  if (isDiffed) return fields.join(', ')
+  return (
+    [
+      ...settings.map(
+        ([name, value]) => `${name === getSubjectNoun(check) ? '' : `${name} `}${formatValue(value)}`,
+      ),
+      ...fields,
+    ].join(', ') || 'present'
+  )
+}
+
+function listChangedFields(
+  wanted: { readonly [name: string]: Json },
+  actual: Json | undefined,
+  isDiffed: boolean,
+): readonly string[] {
+  // A mount's entry in fstab says all that its current state would repeat.
+  if (isObject(wanted['boot']) && isObject(wanted['now']))
+    return listChangedFields(wanted['boot'], undefined, isDiffed)
+  return Object.entries(wanted).flatMap(([name, value]) => {
+    const current = isObject(actual) ? actual[name] : undefined
+    if (matchesSubset(value, current)) return []
+    if (CONTENT_FIELDS.includes(name))
+      return isDiffed ? [] : [current === undefined ? 'new content' : 'other content']
+    if (name === 'kind') return value === 'file' && current === undefined ? [] : [formatValue(value)]
+    if (name === 'mode' && value === '0644' && current === undefined) return []
+    const before = current === undefined || typeof current === 'object' ? '' : `${formatValue(current)} -> `
+    return [`${name} ${before}${formatValue(value)}`]
+  })
+}
+
+function formatValue(value: Json): string {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no'
+  if (Array.isArray(value)) return value.map(formatValue).join(' ') || 'none'
+  if (!isObject(value)) return String(value)
+  return Object.entries(value)
+    .map(([name, member]) => (member === true ? name : `${name}=${formatValue(member)}`))
+    .join(' ')
+}

@@ -1,0 +1,66 @@
+import type { Finding } from '../plan/finding.ts'
+import { formatHostRanges } from './hostRanges.ts'
+import { pluralize } from './layout.ts'
+import type { PlacedFinding, PlanReport } from './text.ts'
+import { groupBy } from './variants.ts'
+
+/** A finding as plans show it. Findings that differ only in their host share one entry. */
+export interface FindingEntry extends Pick<Finding, 'code' | 'severity' | 'message' | 'help'> {
+  /** The host and the position in the playbook, if known. */
+  readonly where: string
+}
+
+const SEVERITIES = ['error', 'warning', 'note']
+
+/**
+ * Lists the findings, most severe first.
+ * @param withInherited whether to include the findings that the change did not cause
+ */
+export function listFindings({ findings }: PlanReport, withInherited: boolean): readonly FindingEntry[] {
+  const shown = findings.filter(placed => withInherited || !isCountedOnly(placed))
+  return groupBy(shown, ({ finding: { code, severity, message, help, host } }) => {
+    const text = `${message}\n${help ?? ''}`
+    return `${code} ${severity} ${host === undefined ? text : text.replaceAll(host, '\0')}`
+  })
+    .flatMap(([first, ...others]) => {
+      if (first === undefined) return []
+      const otherHosts = [...new Set(others.flatMap(({ finding }) => finding.host ?? []))].filter(
+        host => host !== first.finding.host,
+      )
+      const place = [first.finding.host, first.place].filter(part => part !== undefined).join(', ')
+      const otherPlaces =
+        otherHosts.length > 0
+          ? formatHostRanges(otherHosts)
+          : others.flatMap(other => other.place ?? []).join(', ')
+      return [
+        { ...first.finding, where: otherPlaces === '' ? place : `${place}; the same for ${otherPlaces}` },
+      ]
+    })
+    .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity))
+}
+
+/** An error stops the plan, so it is always shown. */
+function isCountedOnly({ finding, inherited }: PlacedFinding): boolean {
+  return inherited === true && finding.severity !== 'error'
+}
+
+/** Returns a sentence that counts the findings that the change did not cause, or '' if there are none. */
+export function countInheritedFindings({ findings }: PlanReport): string {
+  const codes = findings.filter(isCountedOnly).map(({ finding }) => finding.code)
+  return codes.length === 0
+    ? ''
+    : `${pluralize(codes.length, 'finding')} from before this change: ${[...new Set(codes)].join(', ')}.`
+}
+
+/** Marks the findings that the earlier playbook or plan has too. */
+export function markInheritedFindings(
+  findings: readonly PlacedFinding[],
+  earlier: readonly Finding[],
+): readonly PlacedFinding[] {
+  const identify = ({ code, severity, message, host }: Finding): string =>
+    JSON.stringify([code, severity, message, host])
+  const known = new Set(earlier.map(identify))
+  return findings.map(placed =>
+    known.has(identify(placed.finding)) ? { ...placed, inherited: true } : placed,
+  )
+}

@@ -1,0 +1,72 @@
+import { escapeMarkdown, renderCodeBlock, renderCollapsible, renderOmittedCount } from './markdownText.ts'
+import { renderMarkdownTable } from './markup.ts'
+import type { OutlineEntry } from './outline.ts'
+import type { Detail } from './stepDetails.ts'
+import type { Variant } from './variants.ts'
+
+/** A line of the plan, with the details of its steps. */
+interface DetailedEntry {
+  readonly entry: OutlineEntry
+  readonly variants: readonly Variant[]
+}
+
+/** Details with more lines are folded. */
+const MAX_OPEN_LINES = 30
+
+/** @param withNotes puts details into the table if they are only short notes */
+export function renderChangeTable(
+  entries: readonly DetailedEntry[],
+  maxRows: number,
+  withNotes: boolean,
+): readonly string[] {
+  if (entries.length === 0) return []
+  const rows = entries.slice(0, maxRows).flatMap(({ entry, variants }) => {
+    const { numbers, marker, title, remarks, hosts, duration, rolling, steps } = entry
+    const notes = withNotes ? (findPlainNotes(variants) ?? []) : []
+    const words = [
+      steps[0].risk === 'none' ? escapeMarkdown(title) : `**${escapeMarkdown(title)}**`,
+      ...(remarks.length === 0 ? [] : [` _(${escapeMarkdown(remarks.join('; '))})_`]),
+      ...notes.map(note => ` · ${escapeMarkdown(note)}`),
+    ]
+    return [
+      ...(rolling === undefined ? [] : [['', '', `_${rolling}:_`, '', '']]),
+      [numbers, marker, words.join(''), escapeMarkdown(hosts), duration],
+    ]
+  })
+  return [
+    ...renderMarkdownTable(['step', '', 'change', 'hosts', 'time'], rows),
+    ...renderOmittedCount(entries.length - maxRows),
+  ]
+}
+
+/** Returns the texts of the details if all are notes that apply to every step. */
+function findPlainNotes([variant, ...others]: readonly Variant[]): readonly string[] | undefined {
+  if (variant === undefined || variant.scope !== undefined || others.length > 0) return undefined
+  return variant.details.every(({ type }) => type === 'note')
+    ? variant.details.map(({ text }) => text)
+    : undefined
+}
+
+/** @param areNotesInTable skips details that `renderChangeTable` has shown */
+export function renderEntryDetails(
+  { entry, variants }: DetailedEntry,
+  areNotesInTable: boolean,
+): readonly string[] {
+  if (variants.length === 0 || (areNotesInTable && findPlainNotes(variants) !== undefined)) return []
+  const heading = escapeMarkdown(`Step ${entry.numbers}: ${entry.title} (${entry.hosts})`)
+  const body = variants
+    .flatMap(({ scope, details }) => [
+      ...(scope === undefined ? [] : [`_${escapeMarkdown(scope)}:_`]),
+      ...details.map(renderDetail),
+    ])
+    .join('\n\n')
+  return body.split('\n').length > MAX_OPEN_LINES
+    ? renderCollapsible(heading, [body])
+    : [`**${heading}**`, '', body]
+}
+
+function renderDetail({ type, text }: Detail): string {
+  // A note that begins with "- " or "1. " must not become a list.
+  if (type === 'note') return escapeMarkdown(text).replace(/^(\s*\d*)([-+.=)])/, '$1\\$2')
+  return renderCodeBlock(type === 'diff' ? 'diff' : 'sh', text).join('\n')
+}

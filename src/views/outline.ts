@@ -1,0 +1,120 @@
+import { classifyChange } from '../plan/action.ts'
+import { isPlaybookAction } from '../plan/effects.ts'
+import { estimateStepDuration } from '../plan/pace.ts'
+import type { Step } from '../plan/step.ts'
+import { listFileChanges } from './fileChange.ts'
+import { countTurns, groupSteps, type StepGroup } from './groupSteps.ts'
+import { formatMinutes } from './layout.ts'
+import { describeRunCondition, listPendingSteps } from './overview.ts'
+import { findStepForecast, getStepPosition } from './stepLookup.ts'
+import type { PlanReport } from './text.ts'
+
+/** One line of a plan. Text, Markdown and HTML all show the same lines. */
+export interface OutlineEntry extends StepGroup {
+  /** '+' runs, '~' edits a file or has a risk, '-' removes something, and '?' may turn out to be unnecessary. */
+  readonly marker: '+' | '~' | '-' | '?'
+  /** Remarks such as 'one by one', 'cannot be undone' or 'only if still needed after step 5'. */
+  readonly remarks: readonly string[]
+  /** '3 min' or '2 x 3 min'. Empty if the steps take under a minute. */
+  readonly duration: string
+  /** Set on the first entry of a rolling change, whose entries are repeated for each batch of hosts. */
+  readonly rolling?: string
+}
+
+export interface PlanOutline {
+  readonly changes: readonly OutlineEntry[]
+  /** Steps that only wait until something is true. */
+  readonly checks: readonly OutlineEntry[]
+}
+
+const outlineCache = new WeakMap<PlanReport, PlanOutline>()
+
+/** Groups the steps that will or may run. */
+export function getPlanOutline(report: PlanReport): PlanOutline {
+  const outline = outlineCache.get(report) ?? {
+    changes: buildEntries(
+      report,
+      listPendingSteps(report).filter(step => !isCheck(step)),
+    ),
+    checks: buildEntries(report, listPendingSteps(report).filter(isCheck)),
+  }
+  outlineCache.set(report, outline)
+  return outline
+}
+
+/** A playbook's step may have no operations yet because it depends on a host's answer. Such a step is a change. */
+export function isCheck(step: Step): boolean {
+  const mayBeCheck = step.risk === 'none' && (!isPlaybookAction(step) || step.kind === 'step.waitFor')
+  return mayBeCheck && step.run.every(op => 'await' in op)
+}
+
+function buildEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
+  const { plan } = report
+  const groups = groupSteps(plan, steps, step => {
+    // Step numbers in a condition differ from host to host, but the id in "owed since run …" matters.
+    const condition = describeRunCondition(report, step).replaceAll(
+      /steps? \d+(?:(?:, | and | to )\d+)*/g,
+      '',
+    )
+    return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
+  })
+  const turns = groups.map(group => countTurns(plan, group))
+  // The groups of a rolling change alternate: each begins before the previous group has ended.
+  const alternatesWithNext = groups.map((group, i) => {
+    const next = groups[i + 1]
+    if (next === undefined || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1]) return false
+    return getStepPosition(plan, next.steps[0].id) < getStepPosition(plan, group.steps.at(-1)?.id ?? '')
+  })
+  return groups.map((group, i) => {
+    const [groupTurns = 1, isFirstOfRolling] = [turns[i], alternatesWithNext[i] && !alternatesWithNext[i - 1]]
+    const isRolling = alternatesWithNext[i] === true || alternatesWithNext[i - 1] === true
+    const pace = describePace(group.steps.length, groupTurns)
+    const lastStep = groups[alternatesWithNext.indexOf(false, i)]?.steps.at(-1) ?? group.steps[0]
+    const range = [group.steps[0], lastStep].map(({ id }) => getStepPosition(plan, id)).join(' to ')
+    return {
+      ...group,
+      marker: chooseMarker(report, group.steps),
+      remarks: [...(groupTurns > 1 && !isRolling ? [pace] : []), ...listRemarks(report, group.steps)],
+      duration: formatGroupDuration(report, group.steps[0], groupTurns),
+      ...(isFirstOfRolling && { rolling: `Steps ${range} roll through the hosts ${pace}` }),
+    }
+  })
+}
+
+function getForecast({ outlooks }: PlanReport, { id }: Step): string {
+  return findStepForecast(outlooks, id)?.will ?? 'depend'
+}
+
+function describePace(steps: number, turns: number): string {
+  return steps === turns ? 'one by one' : `in ${turns} turns`
+}
+
+function chooseMarker(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
+  if (getForecast(report, step) === 'depend') return '?'
+  const isRemoval = !isPlaybookAction(step) && /^(Remove|Delete|Uninstall) /.test(step.title)
+  if (isRemoval || classifyChange(step, report.facts) === 'delete') return '-'
+  const editsFile = listFileChanges(step, report.present ?? new Map()).some(
+    file => !file.isNew && file.diff !== '',
+  )
+  return editsFile || step.risk !== 'none' ? '~' : '+'
+}
+
+function listRemarks(report: PlanReport, [step, ...others]: StepGroup['steps']): readonly string[] {
+  const condition = describeRunCondition(report, step, others)
+  const isUnexplained = condition === '' && getForecast(report, step) === 'depend'
+  return [
+    ...(condition === '' ? [] : [condition]),
+    ...(isUnexplained ? ['only if needed, which could not be checked yet'] : []),
+    ...(step.opaque ? ['runs every time'] : []),
+    ...(step.risk === 'interrupts' ? ['interrupts'] : []),
+    ...(step.risk === 'irreversible'
+      ? [step.undo === undefined ? 'cannot be undone' : 'marked irreversible']
+      : []),
+  ]
+}
+
+function formatGroupDuration({ paces }: PlanReport, step: Step, turns: number): string {
+  const seconds = estimateStepDuration(step, paces).p50Seconds
+  if (seconds * turns < 30) return ''
+  return turns > 1 && seconds >= 60 ? `${turns} x ${formatMinutes(seconds)}` : formatMinutes(seconds * turns)
+}

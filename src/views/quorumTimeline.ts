@@ -1,0 +1,43 @@
+import { alignColumns, type Paint, truncate, wrapText } from './layout.ts'
+import { buildQuorumTimeline } from './overview.ts'
+import { formatQuorumCell } from './quorumText.ts'
+import type { PlanReport } from './text.ts'
+
+/** Shows one row per quorum change. Splits the columns into several tables if the terminal is too narrow. */
+export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly string[] {
+  const names = report.plan.quorums.map(quorum => quorum.name)
+  const rows = buildQuorumTimeline(report)
+  if (rows.length <= 1) return []
+  const labelWidth = Math.min(34, Math.max(10, ...rows.map(row => row.label.length)))
+  const tables: string[][] = []
+  let room = 0
+  for (const name of names) {
+    const wide =
+      2 + Math.max(name.length, ...rows.map(row => formatQuorumCell(row.low[name], row.after[name]).length))
+    if (tables.length === 0 || wide > room) {
+      tables.push([])
+      room = paint.columns - 2 - labelWidth
+    }
+    tables.at(-1)?.push(name)
+    room -= wide
+  }
+  const blocks: string[] = []
+  for (const [i, columns] of tables.entries()) {
+    const lines = alignColumns([
+      ['  after step'.padEnd(labelWidth + 2), ...columns],
+      ...rows.map(row => [
+        `  ${truncate(row.label, labelWidth)}`,
+        ...columns.map(name => formatQuorumCell(row.low[name], row.after[name])),
+      ]),
+    ])
+    blocks.push(...(i === 0 ? [] : ['']), ...lines)
+  }
+  return [
+    ...wrapText(
+      'Quorums: members up (how many more can be lost; "low": while the step runs)',
+      paint.columns,
+      '  ',
+    ).map(paint.bold),
+    ...blocks,
+  ]
+}

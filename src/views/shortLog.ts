@@ -1,0 +1,139 @@
+import type { StepForecast } from '../plan/preview.ts'
+import type { Plan, Step, StepId } from '../plan/step.ts'
+import type { Event, StepResult } from '../run/event.ts'
+import { escapePlanForDisplay } from './escapedPlan.ts'
+import { describeGroup, groupSteps, type StepGroup } from './groupSteps.ts'
+import { formatDuration } from './layout.ts'
+import type { View } from './view.ts'
+import { describeWait, type FactDescriptions } from './waiting.ts'
+
+/** CI systems kill silent jobs. The pause between two heartbeats doubles, from the first value up to the second. */
+const FIRST_HEARTBEAT_MS = 60_000
+const MAX_HEARTBEAT_MS = 240_000
+
+export interface ShortLogOptions {
+  readonly write: (text: string) => void
+  readonly subjects: FactDescriptions
+  /** Steps that were expected to hold get a line only if they did not. */
+  readonly forecasts: readonly StepForecast[]
+  /** Steps that ended before this run was resumed. */
+  readonly endedEarlier: ReadonlySet<StepId>
+  /** The file that has every command and its output. */
+  readonly fullLog: string
+}
+
+interface GroupProgress {
+  readonly group: StepGroup
+  readonly isExpectedToHold: boolean
+  readonly ended: { readonly step: Step; readonly result: StepResult }[]
+  /** Number of steps that have neither ended nor failed. */
+  open: number
+  startedMs?: number
+}
+
+/** Logs a line for each group of steps that ended, and for each step that failed. Times are UTC. */
+export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): View {
+  const plan = escapePlanForDisplay(rawPlan)
+  const { write, subjects, fullLog } = options
+  const progressByStep = trackGroups(plan, options)
+  const running = new Map<StepId, { readonly step: Step; readonly sinceMs: number; waitsFor?: string }>()
+  let quiet = { sinceMs: Infinity, limitMs: FIRST_HEARTBEAT_MS }
+
+  const log = (at: string, text: string, limitMs = FIRST_HEARTBEAT_MS): void => {
+    quiet = { sinceMs: Date.parse(at), limitMs }
+    write(`${at.slice(11, 19)} ${text}\n`)
+  }
+  const logSteps = (at: string, [first, ...others]: readonly Step[], outcome: string): void => {
+    if (first === undefined) return
+    const { numbers, title, hosts } = describeGroup(plan, [first, ...others])
+    log(at, `${numbers.padEnd(5)} ${title} [${hosts}] ${outcome}`)
+  }
+  const flushGroup = (at: string, progress: GroupProgress): void => {
+    const ended = progress.ended
+      .splice(0)
+      .filter(({ result }) => !progress.isExpectedToHold || result !== 'already')
+    const seconds = (Date.parse(at) - (progress.startedMs ?? Date.parse(at))) / 1000
+    const steps = new Set(ended.map(({ step }) => step))
+    logSteps(
+      at,
+      progress.group.steps.filter(step => steps.has(step)),
+      describeResults(ended, seconds),
+    )
+  }
+  const endStep = (event: Extract<Event, { kind: 'step-done' | 'step-failed' }>): void => {
+    const tracked = progressByStep.get(event.step)
+    const sinceMs = running.get(event.step)?.sinceMs ?? Date.parse(event.at)
+    running.delete(event.step)
+    if (tracked === undefined) return
+    const { step, progress } = tracked
+    progress.open -= 1
+    if (event.kind === 'step-done') progress.ended.push({ step, result: event.how })
+    if (progress.open === 0 || event.kind === 'step-failed') flushGroup(event.at, progress)
+    if (event.kind === 'step-failed')
+      logSteps(event.at, [step], `FAILED after ${formatDuration((Date.parse(event.at) - sinceMs) / 1000)}`)
+  }
+
+  return {
+    show(event): void {
+      if (event.kind === 'run-started')
+        log(event.at, `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}; full log: ${fullLog}`)
+      else if (event.kind === 'step-started') {
+        const tracked = progressByStep.get(event.step)
+        if (tracked === undefined) return
+        tracked.progress.startedMs ??= Date.parse(event.at)
+        running.set(event.step, { step: tracked.step, sinceMs: Date.parse(event.at) })
+      } else if (event.kind === 'waiting' || event.kind === 'op-started') {
+        const active = running.get(event.step)
+        if (active)
+          active.waitsFor = event.kind === 'waiting' ? describeWait(event.for, event.seen, subjects) : ''
+      } else if (event.kind === 'step-done' || event.kind === 'step-failed') endStep(event)
+      else if (event.kind === 'run-ended')
+        for (const { progress } of progressByStep.values())
+          if (progress.ended.length > 0) flushGroup(event.at, progress)
+    },
+    tick(nowMs): void {
+      const [oldest] = running.values()
+      if (oldest === undefined || nowMs - quiet.sinceMs < quiet.limitMs) return
+      const others = running.size > 1 ? ` and ${running.size - 1} more` : ''
+      const waiting = oldest.waitsFor ? `, ${oldest.waitsFor}` : ''
+      log(
+        new Date(nowMs).toISOString(),
+        `still running: ${oldest.step.title} (${formatDuration((nowMs - oldest.sinceMs) / 1000)}${waiting})${others}`,
+        Math.min(2 * quiet.limitMs, MAX_HEARTBEAT_MS),
+      )
+    },
+    say: text => write(`${text}\n`),
+    drop: () => {},
+    take: () => {},
+    end: () => Promise.resolve(),
+  }
+}
+
+function trackGroups(
+  plan: Plan,
+  { forecasts, endedEarlier }: ShortLogOptions,
+): ReadonlyMap<StepId, { readonly step: Step; readonly progress: GroupProgress }> {
+  const holding = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
+  const steps = plan.steps.filter(({ id, barrier }) => !barrier && !endedEarlier.has(id))
+  return new Map(
+    groupSteps(plan, steps, ({ id }) => String(holding.has(id))).flatMap(group => {
+      const progress = {
+        group,
+        isExpectedToHold: holding.has(group.steps[0].id),
+        ended: [],
+        open: group.steps.length,
+      }
+      return group.steps.map(step => [step.id, { step, progress }] as const)
+    }),
+  )
+}
+
+function describeResults(ended: GroupProgress['ended'], seconds: number): string {
+  const count = (result: StepResult): number => ended.filter(step => step.result === result).length
+  if (count('already') === ended.length) return 'already so'
+  return [
+    formatDuration(seconds),
+    ...(count('already') > 0 ? [`${count('already')} already so`] : []),
+    ...(count('assumed') > 0 ? [`${count('assumed')} taken as done`] : []),
+  ].join(', ')
+}

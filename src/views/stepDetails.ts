@@ -1,0 +1,148 @@
+import { isPlaybookAction } from '../plan/effects.ts'
+import { showCommand, showOp } from '../plan/show.ts'
+import type { Op, Step, Value } from '../plan/step.ts'
+import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
+import { type FileChange, listFileChanges } from './fileChange.ts'
+import { pluralize } from './layout.ts'
+import type { PlanReport } from './text.ts'
+
+/** One piece of information below a step's title. The text is escaped for display. Commands and diffs may span lines. */
+export interface Detail {
+  readonly type: 'note' | 'command' | 'diff'
+  readonly text: string
+}
+
+/**
+ * Lists what a reviewer has to see of a step: its goal, the commands from the playbook, and the changes to files.
+ * @param withContext whether diffs keep the unchanged lines around a change
+ */
+export function listChangeDetails(report: PlanReport, step: Step, withContext: boolean): readonly Detail[] {
+  const files = listLastingFileChanges(report, step)
+  const diffed = new Set(files.map(({ path }) => path))
+  // A file that runbook makes from scratch is left out like runbook's shell programs, and only named.
+  const generated = isPlaybookAction(step)
+    ? []
+    : files.filter(file => file.isNew || (file.diff === '' && file.note !== undefined))
+  const goal = report.describer?.goalLines(step, report.facts, diffed) ?? []
+  const commands = report.describer?.playbookCommands(step) ?? []
+  return [
+    ...goal.map(line => note(escapeToOneLine(line))),
+    ...commands.map(({ label, command }): Detail => ({
+      type: 'command',
+      text: `${label} ${showCommand(command)}`,
+    })),
+    ...(generated.length === 0
+      ? []
+      : [note(`writes ${generated.map(file => nameWrittenFile(step, file)).join(', ')}`)]),
+    ...files
+      .filter(file => !generated.includes(file))
+      .flatMap(file => describeFile(report, step, file, withContext)),
+  ]
+}
+
+/** runbook's own notes and temporary files on the hosts. */
+const BOOKKEEPING_FOLDER = '/var/lib/runbook/'
+
+/** A product's step may write a file twice, as when it drains a host and puts it back. Only the last text lasts. */
+function listLastingFileChanges({ present = new Map() }: PlanReport, step: Step): readonly FileChange[] {
+  const files = listFileChanges(step, present)
+  if (isPlaybookAction(step)) return files
+  const lastByName = new Map(files.map(file => [`${file.host}:${file.path}`, file]))
+  return [...lastByName.values()].filter(({ path }) => !path.startsWith(BOOKKEEPING_FOLDER))
+}
+
+/** Lists every operation of a step, and every file with its content. Shell programs go into `programs`. */
+export function listAllDetails(report: PlanReport, step: Step, programs: ShellPrograms): readonly Detail[] {
+  return [
+    ...step.run.map((op): Detail => {
+      const host = 'on' in op && op.on !== undefined && op.on !== step.host ? `(on ${op.on}) ` : ''
+      const shown = host + showOp(programs.replaceByName(op))
+      return 'exec' in op ? { type: 'command', text: shown } : note(shown)
+    }),
+    ...listFileChanges(step, report.present ?? new Map()).flatMap(file =>
+      describeFile(report, step, file, true),
+    ),
+  ]
+}
+
+function note(text: string): Detail {
+  return { type: 'note', text }
+}
+
+function nameFile(step: Step, { path, host }: FileChange): string {
+  return escapeToOneLine(host === step.host ? path : `${path} on ${host}`)
+}
+
+function nameWrittenFile(step: Step, file: FileChange): string {
+  if (file.source !== undefined) return `${nameFile(step, file)} (from ${escapeToOneLine(file.source)})`
+  return `${nameFile(step, file)}${file.added > 1 ? ` (${file.added} lines)` : ''}`
+}
+
+function describeFile(
+  report: PlanReport,
+  step: Step,
+  file: FileChange,
+  withContext: boolean,
+): readonly Detail[] {
+  // The plan's last line already says that bare hosts were assumed.
+  const isAssumedNew =
+    report.level === 'offline' && report.after === undefined && file.isNew && file.diff !== ''
+  const size =
+    file.diff === ''
+      ? []
+      : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
+  const remarks = [...size, ...(file.note === undefined || isAssumedNew ? [] : [file.note])]
+  // Only a product rewrites files that are already right, together with other files of the same step.
+  if (remarks.length === 0 && !isPlaybookAction(step)) return []
+  const heading = note(`${nameFile(step, file)}: ${remarks.join(', ') || 'same text'}`)
+  return file.diff === '' ? [heading] : [heading, { type: 'diff', text: trimDiff(file.diff, withContext) }]
+}
+
+/** Removes the headers of a unified diff. With context, a line of dots separates the hunks. */
+function trimDiff(diff: string, withContext: boolean): string {
+  const lines = diff.split('\n').slice(3)
+  return withContext
+    ? lines.map(line => (line.startsWith('@@') ? ' ...' : line)).join('\n')
+    : lines.filter(line => /^[+\\-]/.test(line)).join('\n')
+}
+
+interface ShellProgram {
+  /** Different programs of the same name get the suffixes '.2', '.3' and so on. */
+  readonly name: string
+  readonly text: string
+}
+
+/** Collects runbook's shell programs, so that a plan prints each program once and commands refer to it by name. */
+export class ShellPrograms {
+  readonly #programs = new Map<string, ShellProgram>()
+  readonly #countsByName = new Map<string, number>()
+
+  /** Replaces each `sh -c TEXT runbook-NAME` in a command with the name alone. */
+  replaceByName(op: Op): Op {
+    if (!('exec' in op)) return op
+    const argv: Value[] = []
+    for (const word of op.exec.argv) {
+      const [shell, flag, text] = argv.slice(-3)
+      const isName = typeof word === 'string' && /^runbook-[\w-]+$/.test(word)
+      if (isName && shell === 'sh' && flag === '-c' && typeof text === 'string')
+        argv.splice(-3, 3, this.#register(word, text))
+      else argv.push(word)
+    }
+    return { ...op, exec: { ...op.exec, argv } }
+  }
+
+  /** Returns the programs in the order of their first use, escaped for display. */
+  list(): readonly ShellProgram[] {
+    return [...this.#programs.values()]
+  }
+
+  #register(name: string, text: string): string {
+    const known = this.#programs.get(`${name} ${text}`)
+    if (known !== undefined) return known.name
+    const count = (this.#countsByName.get(name) ?? 0) + 1
+    const unique = count === 1 ? name : `${name}.${count}`
+    this.#countsByName.set(name, count)
+    this.#programs.set(`${name} ${text}`, { name: unique, text: escapeForDisplay(text) })
+    return unique
+  }
+}

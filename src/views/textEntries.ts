@@ -1,0 +1,121 @@
+import { showCheck } from '../plan/show.ts'
+import type { Plan, Step } from '../plan/step.ts'
+import { escapeReportForDisplay } from './escapedPlan.ts'
+import { type Paint, wrapCommand, wrapText } from './layout.ts'
+import type { OutlineEntry } from './outline.ts'
+import { describeRunCondition, formatDependencies } from './overview.ts'
+import { type Detail, listAllDetails, ShellPrograms } from './stepDetails.ts'
+import { findStepForecast } from './stepLookup.ts'
+import type { PlanReport } from './text.ts'
+import { mergeDetails } from './variants.ts'
+
+interface EntryLayout {
+  readonly plan: Plan
+  readonly paint: Paint
+  readonly listDetails: (step: Step) => readonly Detail[]
+  /** Prefers exact commands to a short plan. */
+  readonly isExact: boolean
+  readonly areChecks?: true
+}
+
+/** Shorter plans have no section headings, which would take as many lines as the changes. */
+const MIN_ENTRIES_FOR_HEADINGS = 12
+
+/** Renders a line for each entry, with the entry's details below. */
+export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLayout): readonly string[] {
+  const { plan, paint, listDetails, isExact, areChecks } = layout
+  const numberWidth = entries.reduce((width, { numbers }) => Math.max(width, numbers.length), 2)
+  const margin = ' '.repeat(numberWidth + 4)
+  const hasHeadings = !areChecks && entries.length >= MIN_ENTRIES_FOR_HEADINGS
+  return entries.flatMap((entry, i) => {
+    const { section } = entry.steps[0]
+    const variants = areChecks && !isExact ? [] : mergeDetails(plan, entry.steps, listDetails, isExact)
+    const prefix = ` ${entry.numbers.padStart(numberWidth)} ${areChecks ? ' ' : entry.marker} `
+    return [
+      ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [paint.bold(section)] : []),
+      ...(entry.rolling === undefined ? [] : wrapText(`${entry.rolling}:`, paint.columns)),
+      ...renderTitle(entry, prefix, paint.columns).map(chooseColour(entry, layout)),
+      ...variants.flatMap(({ scope, details }) => [
+        ...(scope === undefined ? [] : wrapText(`${margin}${scope}:`, paint.columns, margin)),
+        ...details.flatMap(detail =>
+          renderDetail(detail, scope === undefined ? margin : `${margin}  `, paint),
+        ),
+      ]),
+    ]
+  })
+}
+
+function chooseColour(
+  { marker, steps }: OutlineEntry,
+  { paint, areChecks }: EntryLayout,
+): (line: string) => string {
+  if (areChecks || marker === '?') return line => line
+  if (steps[0].risk === 'irreversible') return paint.red
+  return steps[0].risk === 'interrupts' ? paint.yellow : paint.green
+}
+
+/** Puts the hosts and the duration at the right edge, on the title's last line if they fit there. */
+function renderTitle(entry: OutlineEntry, prefix: string, columns: number): readonly string[] {
+  const margin = ' '.repeat(prefix.length)
+  const remarks = entry.remarks.length === 0 ? '' : ` [${entry.remarks.join('; ')}]`
+  const lines = wrapText(entry.title + remarks, columns - prefix.length).map(
+    (line, i) => (i === 0 ? prefix : margin) + line,
+  )
+  const where = entry.duration === '' ? entry.hosts : `${entry.hosts}, ${entry.duration}`
+  const last = lines.at(-1) ?? ''
+  if (last.length + 2 + where.length <= columns)
+    return [...lines.slice(0, -1), last + where.padStart(columns - last.length)]
+  return [...lines, ...wrapText(where, columns - margin.length).map(line => line.padStart(columns))]
+}
+
+function renderDetail({ type, text }: Detail, margin: string, paint: Paint): readonly string[] {
+  const width = paint.columns - margin.length
+  if (type === 'note') return wrapText(text, width, '  ').map(line => paint.dim(margin + line))
+  if (type === 'command') return wrapCommand(text, width).map(line => margin + line)
+  const colourLine = (line: string): string =>
+    (line.startsWith('+') ? paint.green : line.startsWith('-') ? paint.red : paint.dim)(margin + line)
+  return text.split('\n').map(colourLine)
+}
+
+/** Returns a paragraph for each shell program. */
+export function renderPrograms(programs: ShellPrograms, paint: Paint): readonly (readonly string[])[] {
+  return programs
+    .list()
+    .map(({ name, text }) => [
+      paint.bold(`${name} is sh -c with this program:`),
+      ...text.split('\n').map(line => paint.dim(`  ${line}`.trimEnd())),
+    ])
+}
+
+/**
+ * Renders one step with all its commands, files and conditions.
+ * @param position the step's number, starting at 1
+ */
+export function renderStepText(rawReport: PlanReport, position: number, paint: Paint): string {
+  const report = escapeReportForDisplay(rawReport)
+  const step = report.plan.steps[position - 1]
+  if (step === undefined) return ''
+  const programs = new ShellPrograms()
+  const forecasts = { run: 'will run', hold: 'already holds', depend: 'may run' }
+  const status = [
+    forecasts[findStepForecast(report.outlooks, step.id)?.will ?? 'depend'],
+    describeRunCondition(report, step),
+    step.risk === 'none' ? '' : step.risk,
+  ]
+  const field = (name: string, values: readonly string[]): readonly string[] =>
+    values.flatMap(value => (value === '' ? [] : wrapText(`  ${name}: ${value}`, paint.columns, '    ')))
+  const operations = (run: Step['run']): readonly string[] =>
+    listAllDetails(report, { ...step, run }, programs).flatMap(detail => renderDetail(detail, '    ', paint))
+  const lines = [
+    ...wrapText(`${position} ${step.title}`, paint.columns, '  ').map(paint.bold),
+    ...field(step.id, [status.filter(part => part !== '').join(', ')]),
+    ...field('after', [formatDependencies(report, step, String, String)]),
+    ...field('requires', step.requires.map(showCheck)),
+    `  runs on ${step.host}:`,
+    ...operations(step.run),
+    ...field('done when', step.goal.map(showCheck)),
+    ...(step.undo === undefined ? [] : ['  rollback runs:', ...operations(step.undo.run)]),
+    ...field('more about this kind of step', [`runbook explain ${step.kind}`]),
+  ]
+  return `${[lines, ...renderPrograms(programs, paint)].map(paragraph => paragraph.join('\n')).join('\n\n')}\n`
+}

@@ -1,0 +1,114 @@
+import type { Plan, Step } from '../plan/step.ts'
+import { formatStepNumbers } from './groupSteps.ts'
+import { formatHostRanges } from './hostRanges.ts'
+import type { Detail } from './stepDetails.ts'
+
+/** The details that some steps of a group share. */
+export interface Variant {
+  /** 'on w1 to w9' or 'step 12'. Absent if the details apply to the whole group. */
+  readonly scope?: string
+  readonly details: readonly Detail[]
+}
+
+interface DetailedStep {
+  readonly step: Step
+  readonly details: readonly Detail[]
+}
+
+/** A word that may differ between hosts, such as a name, a number or an address. The group makes `split` keep it. */
+const WORD = /(\w+(?:[.-]\w+)*)/
+const PLACEHOLDERS = ['«A»', '«B»', '«C»', '«D»', '«E»', '«F»']
+
+/**
+ * Shows the details of a group's steps with as little repetition as possible, and without losing any. Details that
+ * differ only in a few words are shown once, with placeholders and the values of each host.
+ * @param isExact uses placeholders only for many versions, so that commands can be copied
+ */
+export function mergeDetails(
+  plan: Plan,
+  steps: readonly Step[],
+  listDetails: (step: Step) => readonly Detail[],
+  isExact: boolean,
+): readonly Variant[] {
+  const minVariants = isExact ? 6 : 2
+  const hasUniqueHosts = new Set(steps.map(({ host }) => host)).size === steps.length
+  const name = (members: readonly DetailedStep[]): string =>
+    hasUniqueHosts
+      ? formatHostRanges(members.map(({ step }) => step.host))
+      : `step ${members.map(({ step }) => formatStepNumbers(plan, [step])).join(', ')}`
+  const toVariant = (members: readonly DetailedStep[], details: readonly Detail[]): Variant =>
+    members.length === steps.length
+      ? { details }
+      : { scope: `${hasUniqueHosts ? 'on ' : ''}${name(members)}`, details }
+  const detailed = steps.map(step => ({ step, details: listDetails(step) }))
+  const versions = groupBy(detailed, ({ details }) => JSON.stringify(details))
+  const shapes =
+    versions.length < minVariants ? versions.map(version => [version]) : groupBy(versions, getShape)
+  return shapes
+    .flatMap(alike => {
+      const merged = alike.length < minVariants ? undefined : insertPlaceholders(plan, alike.flat(), name)
+      return merged === undefined
+        ? alike.map(members => toVariant(members, members[0]?.details ?? []))
+        : [toVariant(alike.flat(), merged)]
+    })
+    .filter(({ details }) => details.length > 0)
+}
+
+function getShape([member]: readonly DetailedStep[]): string {
+  return JSON.stringify(
+    member?.details.map(({ type, text }) => [type, text.split(WORD).filter((_, i) => i % 2 === 0)]),
+  )
+}
+
+/** Returns undefined if too many words differ. All members must have the same shape. */
+function insertPlaceholders(
+  { hosts }: Plan,
+  members: readonly DetailedStep[],
+  name: (members: readonly DetailedStep[]) => string,
+): readonly Detail[] | undefined {
+  const words = members.map(({ details }) => details.map(({ text }) => text.split(WORD)))
+  const placeholders = new Map<string, readonly string[]>()
+  const mergeWord = (values: readonly string[]): string => {
+    const candidates = [
+      values,
+      members.map(
+        ({ step }, i) => values[i]?.replace(hosts[step.host]?.address ?? step.host, '«address»') ?? '',
+      ),
+      members.map(({ step }, i) => values[i]?.replace(step.host, '«host»') ?? ''),
+    ]
+    const common = candidates.find(candidate => candidate.every(value => value === candidate[0]))
+    if (common !== undefined) return common[0] ?? ''
+    const key = values.join(' ')
+    if (!placeholders.has(key)) placeholders.set(key, values)
+    return PLACEHOLDERS[[...placeholders.keys()].indexOf(key)] ?? ''
+  }
+  const merged = (members[0]?.details ?? []).map(({ type }, i) => ({
+    type,
+    text: (words[0]?.[i] ?? [])
+      .map((_, j) =>
+        placeholders.size > PLACEHOLDERS.length ? '' : mergeWord(words.map(own => own[i]?.[j] ?? '')),
+      )
+      .join(''),
+  }))
+  if (placeholders.size > PLACEHOLDERS.length) return undefined
+  const legend = [...placeholders.values()].map((values, i): Detail => {
+    const byValue = groupBy([...members.entries()], ([j]) => values[j] ?? '')
+    const entries = byValue.map(
+      same => `${name(same.map(([, member]) => member))}=${values[same[0]?.[0] ?? 0] ?? ''}`,
+    )
+    return { type: 'note', text: `${PLACEHOLDERS[i] ?? ''}: ${entries.join('; ')}` }
+  })
+  return [...merged, ...legend]
+}
+
+/** Groups items by key, in the order in which the keys first occur. */
+export function groupBy<T>(items: readonly T[], getKey: (item: T) => string): readonly (readonly T[])[] {
+  const groups = new Map<string, T[]>()
+  for (const item of items) {
+    const key = getKey(item)
+    const group = groups.get(key)
+    if (group === undefined) groups.set(key, [item])
+    else group.push(item)
+  }
+  return [...groups.values()]
+}
