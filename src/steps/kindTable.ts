@@ -18,6 +18,7 @@ import { laterFact } from './language/laterFact.ts'
 import { blockKind, lineKind } from './kinds/line.ts'
 import { firewallKind } from './kinds/firewall.ts'
 import { permissionsKind } from './kinds/permissions.ts'
+import { planNoteFacts, simulatePlanNotes } from './kinds/planNotes.ts'
 import { replaceKind } from './kinds/replace.ts'
 import { simulateUndo, undoableFact } from './kinds/undoNote.ts'
 import type { StepError } from './errors.ts'
@@ -83,6 +84,7 @@ export function deletesData(spec: ActionSpec): boolean {
 export const playbookStepFacts: readonly Fact[] = [
   ...[existsFact, pathFact, fileFact, sameContentFact, owedFact, notesFact, leftoverNotesFact, balancerFact],
   ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, undoableFact],
+  ...planNoteFacts,
   ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
 ]
 
@@ -116,7 +118,7 @@ export const playbookStepKindPages: readonly KindPage[] = [
 
 const simulators: readonly CommandModel[] = [
   ...[simulateNotes, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
-  ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite, simulateUndo],
+  ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite, simulateUndo, simulatePlanNotes],
   ...Object.values(STEP_KINDS).flatMap(({ simulate }) => simulate ?? []),
   // The fallback for user-written commands must come last.
   simulateUserCommand,

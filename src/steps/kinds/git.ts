@@ -23,7 +23,7 @@ const REMOTE_BRANCH = 'refs/remotes/origin/'
 const CHECKOUT_SCRIPT_NAME = 'runbook-step-git-set'
 
 /** Defines `as`, which runs a command as the checkout's owner. git refuses repositories that belong to another user. */
-const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
+export const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
 as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
 
 /** Compares a checkout with the wanted revision. Arguments: path, URL, commit or tag. */

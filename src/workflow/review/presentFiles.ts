@@ -5,8 +5,10 @@ import { forecastPlan } from '../../plan/preview.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { showValue } from '../../plan/show.ts'
 import type { FactRef, StepId, Value } from '../../plan/step.ts'
+import { getNoteKey } from '../../plan/stepNote.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
+import { findNoteQuery } from '../../steps/kinds/planNotes.ts'
 import { diffEditedFile, findLineEditCheck, hasSecret, isOwnerOnlyMode } from '../../views/fileChange.ts'
 import { maskOldText } from '../../views/masked.ts'
 import type { Survey } from '../reach/survey.ts'
@@ -76,10 +78,15 @@ export async function readCurrentFiles(
       },
     ]
   })
+  const noteQueries = survey.plan.steps.flatMap(step => {
+    const query = outlooks.get(step.id) === 'hold' ? undefined : findNoteQuery(step)
+    return query === undefined ? [] : [{ ...query, key: getNoteKey(step) }]
+  })
   const { facts } = await readFactsFromHosts(
     [
       ...files.flatMap(({ ref, isThere }) => (isThere ? [ref] : [])),
       ...edits.flatMap(({ before, after }) => [before, after]),
+      ...noteQueries.map(({ ref }) => ref),
     ],
     world,
     sessions,
@@ -95,7 +102,13 @@ export async function readCurrentFiles(
       [step, diffEditedFile(path, oldText === null ? null : redact(oldText), redact(text), isOwnerOnly)],
     ]
   })
+  const notes = noteQueries.flatMap(({ key, ref, describe }): [string, string][] => {
+    const answer = facts.get(factKey(ref))
+    const note = answer === undefined ? '' : describe(answer)
+    return note === '' ? [] : [[key, note]]
+  })
   return Object.fromEntries([
+    ...notes,
     ...diffs,
     ...files.flatMap(
       ({ ref, name, isThere, isPrivate: isOwnerOnly, after, copy }): [string, string | null][] => {

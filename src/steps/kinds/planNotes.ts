@@ -1,0 +1,113 @@
+/** Facts that tell a plan's reader more about a pending step. They change no step, and no digest covers their answers. */
+import type { Fact } from '../../plan/fact.ts'
+import type { FactRef, Json, Step } from '../../plan/step.ts'
+import { exit } from '../../catalog/os/model.ts'
+import { formatJsonValue, getProperty, textArg } from '../../catalog/os/text.ts'
+import { type CommandSimulator, parseScriptCall } from '../stepKind.ts'
+import { gitFact, RUN_AS_OWNER } from './git.ts'
+
+const PACKAGES_SCRIPT_NAME = 'runbook-step-dependencies'
+const COMMIT_SCRIPT_NAME = 'runbook-step-commit'
+
+/** Simulates an installation with the host's present package lists. The empty cache paths keep apt from writing. */
+const PACKAGES_SCRIPT = `command -v apt-get >/dev/null || { echo unknown; exit; }
+plan=$(LC_ALL=C apt-get -s -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= install "$@" 2>/dev/null) || { echo unknown; exit; }
+printf '%s\\n' "$plan" | grep '^Inst '
+echo end`
+
+const COMMIT_SCRIPT = `path=$1
+[ -e "$path/.git" ] || { echo none; exit; }
+${RUN_AS_OWNER}
+as git -C "$path" rev-parse HEAD`
+
+type Installation = { readonly name: string; readonly version: string; readonly from?: string }
+
+const dependenciesFact: Fact<{ readonly packages?: readonly Installation[] }> = {
+  name: 'step.dependencies',
+  about:
+    'What `apt-get install` with args {words} would install or upgrade: {packages: [{name, version, from?}]}, or {} if apt cannot tell. Used only to show what will change.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({
+    argv: ['sh', '-c', PACKAGES_SCRIPT, PACKAGES_SCRIPT_NAME, ...(getProperty(args, 'words') as readonly string[])],
+  }),
+  parse({ code, stdout }) {
+    if (stdout === 'unknown\n') return {}
+    if (code !== 0 || !stdout.endsWith('end\n')) return undefined
+    const packages = [...stdout.matchAll(/^Inst (\S+) (?:\[(\S+)\] )?\((\S+)/gm)].map(([, name = '', from, version = '']) => ({
+      name,
+      version,
+      ...(from !== undefined && { from }),
+    }))
+    return { packages }
+  },
+}
+
+const commitFact: Fact<{ readonly commit: string }> = {
+  name: 'step.commit',
+  about: 'The commit that is checked out at args {path}: {commit}, or null. Used only to show what will change.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({ argv: ['sh', '-c', COMMIT_SCRIPT, COMMIT_SCRIPT_NAME, textArg(args, 'path')] }),
+  parse({ code, stdout }) {
+    if (stdout === 'none\n') return null
+    return code === 0 && /^\S+\n$/.test(stdout) ? { commit: stdout.trim() } : undefined
+  },
+}
+
+export const planNoteFacts: readonly Fact[] = [dependenciesFact, commitFact]
+
+/** A question to a step's host, and the note that its answer gives. An empty note is not shown. */
+interface NoteQuery {
+  readonly ref: FactRef
+  readonly describe: (answer: Json) => string
+}
+
+/** Returns undefined for a step about which the host has nothing more to tell. */
+export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | undefined {
+  const checkout = goal.find(({ fact }) => fact === gitFact.name)?.args
+  if (checkout !== undefined)
+    return {
+      ref: { fact: commitFact.name, host, args: { path: textArg(checkout, 'path') } },
+      describe: answer => describeCheckout(answer, textArg(checkout, 'version')),
+    }
+  const packages = goal.filter(({ fact }) => kind === 'step.package' && fact === 'os.package')
+  if (packages.every(({ is }) => is === null)) return undefined
+  const names = packages.map(({ args }) => textArg(args, 'name'))
+  const words = packages.map(({ is }, i) => {
+    const version = getProperty(is, 'version')
+    return `${names[i] ?? ''}${is === null ? '-' : version === undefined ? '' : `=${formatJsonValue(version)}`}`
+  })
+  const options = JSON.stringify(run).includes('--no-install-recommends') ? ['--no-install-recommends'] : []
+  return {
+    ref: { fact: dependenciesFact.name, host, args: { words: [...options, ...words] } },
+    describe: answer => describeDependencies(getProperty(answer, 'packages') as readonly Installation[] | undefined, names),
+  }
+}
+
+function describeCheckout(answer: Json, version: string): string {
+  const shorten = (revision: string): string => revision.replace(/^refs\/\w+\/|(?<=^[0-9a-f]{12})[0-9a-f]{28}$/, '')
+  return answer === null
+    ? `new checkout of ${shorten(version)}`
+    : `from commit ${shorten(textArg(answer, 'commit'))} to ${shorten(version)}`
+}
+
+function describeDependencies(packages: readonly Installation[] | undefined, named: readonly string[]): string {
+  if (packages === undefined) return 'the packages that come along are known only when the step runs'
+  const others = packages.filter(({ name }) => !named.includes(name))
+  const added = others.filter(({ from }) => from === undefined).map(({ name }) => name)
+  const upgraded = others.flatMap(({ name, from, version }) => (from === undefined ? [] : `${name} ${from} to ${version}`))
+  return [
+    ...(added.length === 0 ? [] : [`also installs ${added.sort().join(', ')}`]),
+    ...(upgraded.length === 0 ? [] : [`also upgrades ${upgraded.sort().join(', ')}`]),
+  ].join('; ')
+}
+
+/** Simulated packages have no known dependencies. A simulated checkout names its revision in `.git/HEAD`. */
+export const simulatePlanNotes: CommandSimulator = (line, host, estate) => {
+  const script = parseScriptCall(line)
+  if (script?.name === PACKAGES_SCRIPT_NAME) return exit(0, 'end\n')
+  if (script?.name !== COMMIT_SCRIPT_NAME) return undefined
+  const head = estate.hosts[host]?.files[`${script.words[0] ?? ''}/.git/HEAD`]
+  return exit(0, head?.content.replace(/^\S+ /, '') ?? 'none\n')
+}
