@@ -18,6 +18,7 @@ const long = isLong
       'test/lab/objectStore.lab.test.ts',
       'test/lab/releases.lab.test.ts',
       'test/lab/everyday.lab.test.ts',
+      'test/lab/library.lab.test.ts',
       'test/lab/registry.lab.test.ts',
       'test/lab/registryContainer.lab.test.ts',
       'test/lab/registryChanges*.lab.test.ts',
