@@ -34,8 +34,8 @@ function departures(example: string, playbook: Document): readonly string[] {
   return [...paths].filter(path => shipped.get(path) !== filled.get(path) && !usersOwn.test(path))
 }
 
-const everyday = readdirSync(join(examplesFolder, 'everyday'))
-  .map(name => `everyday/${name}`)
+const everyday = ['everyday', 'library/examples']
+  .flatMap(folder => readdirSync(join(examplesFolder, folder)).map(name => `${folder}/${name}`))
   .filter(example => example.endsWith('.yml') && readExample(example).has('runbook'))
 
 describe("the lab's playbooks", () => {

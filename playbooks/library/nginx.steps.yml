@@ -13,7 +13,7 @@ steps:
       path: /etc/nginx/conf.d/${{ item.name }}.conf
       variables: { site: "${{ item }}" }
   - name: Configuration is valid
-    command: { argv: [nginx, -t] }
+    command: { argv: [/usr/sbin/nginx, -t] }
     onChange: [Site]
   - name: Service
     service: { name: nginx, state: reloaded }

@@ -5,12 +5,11 @@ steps:
     package: { names: [postgresql, cron] }
   - name: Service
     service: { name: postgresql }
-  - name: Accepts connections
-    waitFor: { command: { argv: [pg_isready] } }
   - name: Database
     forEach: ${{ vars.databases }}
     steps:
       - name: Owner of
+        retries: 3 # while the server starts
         command:
           user: postgres
           env: { PGPASSWORD: "${{ item.password }}" }

@@ -93,6 +93,7 @@ export const flags = {
     requiresArg: true,
   },
   'dry-run': { describe: 'Show the plan and stop', type: 'boolean', default: false },
+  locked: { describe: 'Only fetch the commits that runbook.lock pins', type: 'boolean', default: false },
   inventory: {
     describe: 'The inventory that a playbook of Ansible is for',
     type: 'string',

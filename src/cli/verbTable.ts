@@ -165,6 +165,14 @@ export const verbTable: readonly VerbEntry[] = [
     load: async () => (await import('./verbs/inspect.ts')).inspect,
   },
   {
+    typed: 'update [file]',
+    does: 'Fetch the steps that playbooks use from git, pin them in runbook.lock, and show how the plans change',
+    words: { file: { describe: 'A playbook, or a folder of playbooks; by default the current folder' } },
+    flags: ['dry-run', 'locked', 'set'],
+    instead: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
+    load: async () => (await import('./verbs/update.ts')).update,
+  },
+  {
     typed: 'bundle <file>',
     does: 'Make the folder that hosts without internet are installed and upgraded from; run it where there is internet',
     words: playbook,

@@ -32,6 +32,7 @@ import type { Problem } from './problem.ts'
 import { find, resolvePlaybook } from './resolve.ts'
 import { checkShape } from './shape.ts'
 import { type Source, Sources } from './sources.ts'
+import type { GitSource } from './stepLock.ts'
 import type { Topology } from './topology.ts'
 import { parseYaml } from './yaml.ts'
 
@@ -51,6 +52,8 @@ export interface LoadedPlaybook {
   readonly topology?: Topology
   /** Hash of the topology. Editing comments or reordering hosts does not change it. */
   readonly digest?: Digest
+  /** The repositories that `uses` names. Absent if the playbook has syntax or schema errors. */
+  readonly gitSources?: readonly GitSource[]
   /** Converts findings made after loading into diagnostics with line numbers in this file. */
   readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
   /** Checks the same playbook against different rules without parsing it again. */
@@ -116,7 +119,7 @@ export function readPlaybook(
     }
     return loaded
   }
-  const sources = new Sources(file, read, find)
+  const sources = new Sources(file, read, find, shape.playbook.bundle)
   const { topology, findings, placeOf: elsewhere } = resolvePlaybook(shape.playbook, { read, sources, given })
   const place = (laterFindings: readonly Finding[]) =>
     sortDiagnostics(
@@ -126,6 +129,7 @@ export function readPlaybook(
         return locateFinding({ ...finding, path }, other)
       }),
     )
+  const isReadable = !hasErrors(placed)
   let cachedDigest: Digest | undefined
   const under = (activeRules: Rules): LoadedPlaybook => {
     const ofText = [...placed, ...sources.diagnostics]
@@ -138,7 +142,15 @@ export function readPlaybook(
           digest: (cachedDigest ??= digest(topology)),
           findings: [...ofText.map(toFinding), ...ofRules],
         }
-    return { file, source, diagnostics, place, under, ...good }
+    return {
+      file,
+      source,
+      diagnostics,
+      place,
+      under,
+      ...(isReadable && { gitSources: sources.gitSources }),
+      ...good,
+    }
   }
   return under(rules)
 }

@@ -1866,9 +1866,24 @@ export interface OwnStep {
   waitFor?: WaitForAction
   pause?: PauseAction
   /**
-   * A file with steps, relative to this one, in place of an action. It has `steps`, and `vars` with its parameters and their defaults. Its steps see only those values. The name of the step is by default that of the file.
+   * A file with steps, relative to this one or in a git repository, in place of an action. It has `steps`, and `vars` with its parameters and their defaults. Its steps see only those values. The name of the step is by default that of the file.
    */
-  uses?: string
+  uses?:
+    | string
+    | {
+        /**
+         * URL of the repository, without a password. `runbook update` fetches it and pins it in `runbook.lock`.
+         */
+        git: string
+        /**
+         * A tag, a branch or a full commit id.
+         */
+        version: string
+        /**
+         * The file with steps, relative to the root of the repository.
+         */
+        path: string
+      }
   /**
    * Values for the `vars` of the file under `uses`. May contain `${{ … }}`.
    */

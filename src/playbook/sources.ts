@@ -1,4 +1,5 @@
-import { dirname, join } from 'node:path'
+import { dirname, join, normalize } from 'node:path'
+import { getOrCompute } from '../plan/cached.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
@@ -8,6 +9,7 @@ import { pinFile, type ReadLocal } from './localFile.ts'
 import { findFilesMatchingPathTemplate } from './matchingFiles.ts'
 import { getSeverity } from './pages.ts'
 import type { Path, LocatedNode } from './placed.ts'
+import { type GitSource, locateCheckout, type PinProblem } from './stepLock.ts'
 import { parseYaml } from './yaml.ts'
 
 /** A parsed YAML or JSON file with the source positions of its values. */
@@ -21,13 +23,23 @@ export interface Source {
 /** Loads and caches the variable files and step files that a playbook includes, and collects their syntax errors. */
 export class Sources {
   readonly diagnostics: Diagnostic[] = []
+  /** The repositories that `uses` names, whether or not they are pinned. */
+  readonly gitSources: GitSource[] = []
+  readonly #checkouts = new Map<string, string | PinProblem>()
+  readonly #bundle: string
   readonly #read: ReadLocal
   readonly #playbook: string
   readonly #find: ReturnType<typeof createFindingFactory>
   readonly #mounts: { readonly at: Path; readonly source: Source }[] = []
   readonly #known = new Map<string, Source | undefined>()
 
-  constructor(playbook: string, read: ReadLocal, find: ReturnType<typeof createFindingFactory>) {
+  constructor(
+    playbook: string,
+    read: ReadLocal,
+    find: ReturnType<typeof createFindingFactory>,
+    bundle = 'bundle',
+  ) {
+    this.#bundle = bundle
     this.#playbook = playbook
     this.#read = read
     this.#find = find
@@ -46,6 +58,29 @@ export class Sources {
     const source = wrong.length > 0 ? undefined : this.#parse(name)
     this.#known.set(name, source)
     return source
+  }
+
+  /** Returns the folder with the pinned files of a repository, or reports why there is none. */
+  locate({ git, version }: GitSource, path: Path, findings: Finding[]): string | undefined {
+    const found = getOrCompute(this.#checkouts, `${git} ${version}`, () => {
+      this.gitSources.push({ git, version })
+      return locateCheckout({ git, version }, this.#read, this.#bundle)
+    })
+    if (typeof found === 'string') return found
+    findings.push(this.#find(found.code, path, found.message, found.help))
+    return undefined
+  }
+
+  /** True unless `file` is outside the repository that `from` comes from, where the lock file does not pin it. Reports that. */
+  mayName(from: string, file: string, path: Path, findings: Finding[]): boolean {
+    const folders = [...this.#checkouts.values()].filter(folder => typeof folder === 'string')
+    const root = folders.find(folder => from.startsWith(`${folder}/`))
+    if (root === undefined || `${normalize(file)}/`.startsWith(`${root}/`)) return true
+    const message = `'${normalize(file)}' is outside the git repository that these steps come from`
+    findings.push(
+      this.#find('RB0929', path, message, "put the file into that repository, or pass its text under 'with'"),
+    )
+    return false
   }
 
   /** Lists the existing files that a name could refer to. The name may contain expressions. */

@@ -29,9 +29,11 @@ interface IncludeContext {
   readonly findings: Finding[]
 }
 
+const MINIMAL_PLAYBOOK = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } } }
+
 /** Derives a step name from a file path: 'lib/node-exporter.steps.yml' becomes 'node-exporter'. */
-export function stepNameFromFile(file: string): string {
-  return basename(file).replace(/(\.steps)?\.(ya?ml|json)$/, '')
+export function stepNameFromFile(uses: NonNullable<OwnStep['uses']>): string {
+  return basename(typeof uses === 'string' ? uses : uses.path).replace(/(\.steps)?\.(ya?ml|json)$/, '')
 }
 
 /**
@@ -44,8 +46,14 @@ export function loadStepFile(
   within: readonly string[],
   { sources, find, findings }: IncludeContext,
 ): UsedFile | undefined {
+  // The schema check reports an invalid URL or version, which must never reach git.
+  if (typeof uses !== 'string' && !validate({ ...MINIMAL_PLAYBOOK, steps: [{ uses }] })) return undefined
   const here = [...path, 'uses']
-  const file = join(dirname(within.at(-1) ?? ''), uses)
+  const folder =
+    typeof uses === 'string' ? dirname(within.at(-1) ?? '') : sources.locate(uses, here, findings)
+  if (folder === undefined) return undefined
+  const file = join(folder, typeof uses === 'string' ? uses : uses.path)
+  if (!sources.mayName(`${folder}/`, file, here, findings)) return undefined
   if (within.includes(file)) {
     const cycle = [...within.slice(within.indexOf(file)), file]
     const message = cycle
@@ -101,7 +109,7 @@ function validateStepFile(
         findKeyRange(root, [], key),
       )
   const { vars = {}, varsFiles = [], steps } = value
-  const wrapper = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } }, vars, varsFiles, steps }
+  const wrapper = { ...MINIMAL_PLAYBOOK, vars, varsFiles, steps }
   if (validate(wrapper)) return { vars, varsFiles, steps }
   const fileKind = { schema: playbookSchema, name: 'playbook' }
   const { problems, isTyped } = describeSchemaErrors(validate.errors ?? [], root, source.source, fileKind)
@@ -112,14 +120,18 @@ function validateStepFile(
 /** Returns file accessors that resolve names relative to the including step file. */
 export function resolveFilesRelativeTo(
   within: string | undefined,
-  { text, copy, like, lineEnds, tree }: LocalFileAccess,
+  { text, copy, like, lineEnds, tree, sources, findings }: LocalFileAccess & IncludeContext,
 ): LocalFileAccess {
   const folder = dirname(within ?? '')
   if (folder === '.') return { text, copy, like, lineEnds, tree, folder: '' }
+  const resolve = (file: string, path: Path): string => {
+    sources.mayName(`${folder}/`, join(folder, file), path, findings)
+    return join(folder, file)
+  }
   return {
     folder: `${folder}/`,
-    text: (file, path) => text(join(folder, file), path),
-    copy: (file, path) => copy(join(folder, file), path),
+    text: (file, path) => text(resolve(file, path), path),
+    copy: (file, path) => copy(resolve(file, path), path),
     tree: name => tree(join(folder, name)),
     like: (name, path) => like(`${folder}/${name}`, path).map(file => file.slice(folder.length + 1)),
     lineEnds: (file, path, isForLinux) => lineEnds(join(folder, file), path, isForLinux),

@@ -34,6 +34,7 @@ export function loadSectionLayers(
   const files = varsFiles.flatMap((entry, i) => {
     const here = [...path, 'varsFiles', i]
     const names = [entry].flat().map(name => (folder === '.' ? name : `${folder}/${name}`))
+    if (!names.every(name => context.sources.mayName(`${folder}/`, name, here, context.findings))) return []
     const [only = ''] = names
     return typeof entry === 'string' && !only.includes('${{')
       ? loadFile(only, here, context)

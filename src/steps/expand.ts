@@ -30,6 +30,7 @@ import { HostScopes } from './language/hostScopes.ts'
 import { readMachineFacts, type Scope } from './language/scope.ts'
 import type { RawVars } from './language/variables.ts'
 import { buildSlugs } from './placing/slug.ts'
+import { undoableFact } from './kinds/undoNote.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
 import { type ValueReader, createValueReader } from './language/reader.ts'
 
@@ -358,6 +359,8 @@ function assembleStep(
   topology: Topology,
 ): Step {
   const { spec } = entry
+  // An undo that runbook adds by itself must not cancel the author's point of no return.
+  const isDeclaredFinal = spec.risk === 'irreversible' && draft.undo?.goal[0]?.fact === undoableFact.name
   const hasSeveralHosts = countHosts(topology) > 1
   return {
     id: `step.${action.kind}@${host}:${slug}`,
@@ -375,7 +378,7 @@ function assembleStep(
     ...assessRisk(spec.risk, action, draft),
     inDoubt: draft.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
-    ...(draft.undo !== undefined && { undo: draft.undo }),
+    ...(draft.undo !== undefined && !isDeclaredFinal && { undo: draft.undo }),
     ...(draft.touches !== undefined && { touches: draft.touches }),
     ...(draft.opaque && { opaque: true }),
   }

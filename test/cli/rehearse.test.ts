@@ -46,6 +46,18 @@ describe('rehearse', () => {
     expect(out.replaceAll(/\s+/g, ' ')).toMatch(/failures injected \(seed 2\), 3 pairs as well, 0 stuck/)
   })
 
+  it.each(readdirSync(join(findPackageRoot(), 'playbooks/library/examples')))(
+    'rehearses the library example %s',
+    async name => {
+      const here = {
+        ...io,
+        cwd: join(io.cwd, 'library/examples'),
+        env: { ...io.env, SHOP_PASSWORD: 'lab-pass' },
+      }
+      expect(await rehearseFile({ ...few, file: name, format: 'text' }, here)).toBe(0)
+    },
+  )
+
   it('plays a drill with failures: it is gone on with, and no fault stays on', async () => {
     out = ''
     expect(await rehearseFile({ ...few, file: 'drills/storage-loss.yml', format: 'md' }, io)).toBe(0)

@@ -10,7 +10,8 @@ import { placeExample, type Site } from './shipped.ts'
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
-const PACKAGES = 'nginx prometheus-node-exporter postgresql cron unattended-upgrades ufw firewalld nftables gnupg'
+const PACKAGES =
+  'nginx prometheus-node-exporter postgresql cron unattended-upgrades ufw firewalld nftables gnupg'
 
 /** The examples of `playbooks/library`, and the kinds of steps that need a real firewall or package manager. */
 describe.skipIf(reason !== undefined)('the library on real hosts', () => {
@@ -21,7 +22,11 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
   beforeAll(async () => {
     await labDown()
     lab = await labUp({ hosts: ['w1', 'w2', 'lb1'], images: false })
-    await offerFromDebian(lab.hosts, await rootFileSystem(lab.layout, 'bookworm', () => undefined), PACKAGES.split(' '))
+    await offerFromDebian(
+      lab.hosts,
+      await rootFileSystem(lab.layout, 'bookworm', () => undefined),
+      PACKAGES.split(' '),
+    )
   })
   afterAll(async () => {
     await labDown()
@@ -35,13 +40,15 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
     sites.push(site)
   }
   const applyTwice = async (...more: string[]): Promise<void> => {
-    const apply = async (): Promise<string> => (await site.done('apply', site.file, '--yes', ...more)).match(/\b\d+ changes?\b/g)?.at(-1) ?? ''
+    const apply = async (): Promise<string> =>
+      (await site.done('apply', site.file, '--yes', ...more)).match(/\b\d+ changes?\b/g)?.at(-1) ?? ''
     const counts = [await apply(), await apply()]
     console.info(`${site.file}: ${counts.join(', then ')}`)
     expect(counts).toEqual([expect.stringMatching(/^[1-9]/), '0 changes'])
   }
   const isReachable = async (from: string, host: string, port: number): Promise<boolean> =>
-    (await lab.host(from).exec(`socat -u /dev/null TCP:${addressOf(host)}:${port},connect-timeout=2`)).code === 0
+    (await lab.host(from).exec(`socat -u /dev/null TCP:${addressOf(host)}:${port},connect-timeout=2`))
+      .code === 0
 
   test('sites: nginx serves a folder, and passes requests on to the node exporter', async () => {
     await place('sites')
@@ -60,8 +67,13 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
       await applyTwice()
     }
     await on('w2', "PGPASSWORD=two psql -h localhost -U shop -c 'CREATE TABLE orders (id int)' shop")
-    await on('w2', "runuser -u postgres -- $(awk '/postgres/ && !/^#/ { print $NF }' /etc/cron.d/*postgresql-dump)")
-    expect(await on('w2', 'zcat /var/backups/postgresql/all-*.sql.gz')).toContain('CREATE TABLE public.orders')
+    await on(
+      'w2',
+      "runuser -u postgres -- $(awk '/postgres/ && !/^#/ { print $NF }' /etc/cron.d/*postgresql-dump)",
+    )
+    expect(await on('w2', 'zcat /var/backups/postgresql/all-*.sql.gz')).toContain(
+      'CREATE TABLE public.orders',
+    )
   })
 
   test('upgrades: updates and a reboot in turn, and apt has the settings', async () => {
@@ -73,6 +85,9 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
     )
     const bootId = (): Promise<string> => on('w2', 'cat /proc/sys/kernel/random/boot_id')
     const before = await bootId()
+    // Debian ships these timers enabled; the lab masks them.
+    for (const host of ['w1', 'w2'])
+      await on(host, 'systemctl unmask apt-daily.timer apt-daily-upgrade.timer')
     await place('upgrades')
     await applyTwice()
     expect(await bootId()).not.toBe(before)
@@ -110,7 +125,8 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
     )
     await place('offboarding')
     await applyTwice()
-    const left = 'getent passwd eve; ls /etc/sudoers.d | grep eve; grep laptop /root/.ssh/authorized_keys; pgrep -fx "sleep 600"'
+    const left =
+      'getent passwd eve; ls /etc/sudoers.d | grep eve; grep laptop /root/.ssh/authorized_keys; pgrep -fx "sleep 600"'
     expect(await on('w1', `${left}; stat -c %U:%a /home/eve`)).toBe('root:700')
   })
 
@@ -126,37 +142,46 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
   /** Replaces the steps of an example that has the one host. */
   const placeSteps = async (host: string, ...steps: readonly object[]): Promise<void> => {
     await place('hardening', { w1: host })
-    site.set('steps', steps.map((step, i) => ({ name: `Step ${i + 1}`, ...step })))
+    site.set(
+      'steps',
+      steps.map((step, i) => ({ name: `Step ${i + 1}`, ...step })),
+    )
   }
 
-  const NFTABLES = 'flush ruleset\ntable inet filter {\n chain input {\n  type filter hook input priority 0; policy drop;\n  ct state established accept\n  tcp dport 22 accept\n }\n}'
+  const NFTABLES =
+    'flush ruleset\ntable inet filter {\n chain input {\n  type filter hook input priority 0; policy drop;\n  ct state established accept\n  tcp dport 22 accept\n }\n}'
   test.each([
     ['ufw', 'w1', 'w2', 'lb1', 'ufw reload'],
     ['firewalld', 'w2', 'w1', 'lb1', 'firewall-cmd --reload'],
     ['nftables', 'lb1', 'w1', 'w2', 'systemctl restart nftables'],
-  ])('firewall: %s admits one address, keeps the rule, and rolls it back', async (backend, host, friend, stranger, reload) => {
-    await on(host, `apt-get install -qy --no-install-recommends ${backend} && busybox httpd -p 7001`)
-    if (backend === 'nftables') await on(host, `printf '${NFTABLES}' >/etc/nftables.conf && systemctl restart nftables`)
-    else {
-      await on(host, backend === 'ufw' ? 'ufw disable' : 'systemctl disable --now firewalld')
-      await placeSteps(host, { firewall: { ports: [22, 7100], enable: true } })
+  ])(
+    'firewall: %s admits one address, keeps the rule, and rolls it back',
+    async (backend, host, friend, stranger, reload) => {
+      await on(host, `apt-get install -qy --no-install-recommends ${backend} && busybox httpd -p 7001`)
+      if (backend === 'nftables')
+        await on(host, `printf '${NFTABLES}' >/etc/nftables.conf && systemctl restart nftables`)
+      else {
+        await on(host, backend === 'ufw' ? 'ufw disable' : 'systemctl disable --now firewalld')
+        await placeSteps(host, { firewall: { ports: [22, 7100], enable: true } })
+        await applyTwice()
+      }
+      const reach = (): Promise<readonly boolean[]> =>
+        Promise.all([friend, stranger].map(from => isReachable(from, host, 7001)))
+      const rule = { ports: ['7000-7002', '7001/udp'], from: addressOf(friend) }
+      await placeSteps(host, { firewall: rule })
+      await site.done('apply', site.file, '--yes')
+      expect(await reach()).toEqual([true, false])
+      await site.done('rollback', '--yes')
+      expect(await reach()).toEqual([false, false])
       await applyTwice()
-    }
-    const reach = (): Promise<readonly boolean[]> => Promise.all([friend, stranger].map(from => isReachable(from, host, 7001)))
-    const rule = { ports: ['7000-7002', '7001/udp'], from: addressOf(friend) }
-    await placeSteps(host, { firewall: rule })
-    await site.done('apply', site.file, '--yes')
-    expect(await reach()).toEqual([true, false])
-    await site.done('rollback', '--yes')
-    expect(await reach()).toEqual([false, false])
-    await applyTwice()
-    await on(host, reload)
-    expect(await reach()).toEqual([true, false])
-    await placeSteps(host, { firewall: { ...rule, state: 'absent' } })
-    await applyTwice()
-    await on(host, reload)
-    expect(await reach()).toEqual([false, false])
-  })
+      await on(host, reload)
+      expect(await reach()).toEqual([true, false])
+      await placeSteps(host, { firewall: { ...rule, state: 'absent' } })
+      await applyTwice()
+      await on(host, reload)
+      expect(await reach()).toEqual([false, false])
+    },
+  )
 
   test('packageSource: apt trusts a source by a binary key from a URL or from a file', async () => {
     const sha256 = await on(
@@ -169,7 +194,12 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
     const source = { url: 'http://localhost:8001', suites: ['./'] }
     await placeSteps('w2', { packageSource: { ...source, name: 'signed' } })
     expect((await site.run(['apply', site.file, '--yes'])).code).toBe(15)
-    site.set('steps.0.packageSource', { ...source, name: 'signed', keyUrl: `${source.url}/key.gpg`, keySha256: sha256 })
+    site.set('steps.0.packageSource', {
+      ...source,
+      name: 'signed',
+      keyUrl: `${source.url}/key.gpg`,
+      keySha256: sha256,
+    })
     await applyTwice()
     writeFileSync(join(site.directory, 'key.gpg'), await on('w2', 'base64 /srv/signed/key.gpg'), 'base64')
     site.set('steps.0.packageSource', { ...source, name: 'signed', key: 'key.gpg' })

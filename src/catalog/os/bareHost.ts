@@ -48,6 +48,8 @@ export function createBareHost(hostname: string, address: string, options: BareH
     packages: engine === undefined ? {} : { 'docker-ee': engine },
     services: {
       'unattended-upgrades': { active: true, enabled: true },
+      'apt-daily.timer': { active: true, enabled: true },
+      'apt-daily-upgrade.timer': { active: true, enabled: true },
       ssh: { active: true, enabled: true },
       ...(engine !== undefined && { docker: { active: true, enabled: true } }),
     },

@@ -1,4 +1,4 @@
-import { join, relative, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import type { Release } from '../../catalog/images/release.ts'
 import { listNeededReleases } from '../../catalog/images/wanted.ts'
@@ -6,11 +6,13 @@ import type { Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { BUNDLE_LIST } from '../../playbook/resolveBundle.ts'
+import { BUNDLED_CHECKOUTS_FOLDER, LOCK_FILE } from '../../playbook/stepLock.ts'
 import { makeBundle } from '../../workflow/bundle/make.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { surveyOffline } from '../../workflow/reach/survey.ts'
 import { createSimulatedHosts, surveySimulated } from '../../workflow/review/rehearsal.ts'
 import { readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
+import { bundleCheckouts, restorePinned } from '../../workflow/sharedSteps/pins.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -32,27 +34,37 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       '--after and --from cannot be combined: both describe the current state of the hosts',
       'leave one of them out',
     )
+  const path = resolve(io.cwd, args.file)
+  const pins = restorePinned(dirname(path), [path], io)
   const loaded = await loadValidPlaybook(args.file, io)
   const playbook = withoutBundle(loaded)
   const { topology } = playbook
-  if (!topology.ucp)
+  if (!topology.ucp && pins.length === 0)
     throw new Quit(
       'refused',
       `${args.file} has no UCP, so there are no images to bundle`,
       'name a playbook with `ucp:`',
     )
+  const { folder: own, store } = loaded.topology.bundle ?? {}
+  const folder =
+    args.out === undefined ? resolve(playbook.folder, own ?? 'bundle') : resolve(io.cwd, args.out)
+  const shown = relative(io.cwd, folder) || '.'
+  bundleCheckouts(playbook.folder, pins, folder)
+  for (const { git, version } of pins) io.out(`${shown}: steps ${version} of ${git}\n`)
+  if (!topology.ucp) {
+    io.err(
+      `copy ${shown} and ${LOCK_FILE} beside the playbook, where the folder must be named '${own ?? 'bundle'}'\n`,
+    )
+    return exits.ok
+  }
   const bare = surveyOffline(topology, playbook.digest, products).facts
   const wanted = [bare, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts =>
     listNeededReleases(topology, facts),
   )
   const releases = new Map(wanted.map(({ host: _host, ...one }): [string, Release] => [one.image, one]))
-  const { folder: own, store } = loaded.topology.bundle ?? {}
-  const folder =
-    args.out === undefined ? resolve(playbook.folder, own ?? 'bundle') : resolve(io.cwd, args.out)
   const keep =
     store && (await (await import('../../workflow/bundle/store.ts')).openBucket(store, playbook.folder, io))
   const { archives, packages } = await makeBundle(folder, [...releases.values()], topology, io)
-  const shown = relative(io.cwd, folder) || '.'
   const bytes = [...archives, ...packages].reduce((sum, one) => sum + one.bytes, 0)
   io.out(
     `${shown}: ${archives.map(one => `${one.product} ${one.version}`).join(', ')}; ${formatBytes(bytes)}\n`,
@@ -63,7 +75,8 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       `no packages of engine ${version}: where hosts have none yet, put them into ${shown}/engine-${version} with all that they depend on, and run this again\n`,
     )
   await keep?.([...archives, ...packages], folder)
-  const copied = store ? join(shown, BUNDLE_LIST) : shown
+  const stepsFolder = pins.length === 0 ? '' : ` and ${join(shown, BUNDLED_CHECKOUTS_FOLDER)}`
+  const copied = store ? join(shown, BUNDLE_LIST) + stepsFolder : shown
   io.err(
     own === undefined
       ? `copy ${shown} beside the playbook, and write there: bundle: bundle\n`

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { buildPathProbe, parsePathProbe } from '../../plan/pathProbe.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
+import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, textArg } from '../../catalog/os/text.ts'
 import { type CommandSimulator, parseScriptCall, type HostContext } from '../stepKind.ts'
@@ -275,8 +276,9 @@ export const simulateFileCommands: CommandSimulator = (line, host, estate) => {
       ':',
     )
     const [newUser = '', newGroup = ''] = ownership.split(':')
-    // An unknown user may come from a package, so leave the command unsimulated instead of failing.
-    if (newUser !== '' && !hasUser(estate, host, newUser)) return undefined
+    // Packages bring users that are named after them. Any other unknown user leaves the command unsimulated instead of failing.
+    const isOfPackage = Object.keys(getOsState(estate, host).packages).some(name => name.startsWith(newUser))
+    if (newUser !== '' && !isOfPackage && !hasUser(estate, host, newUser)) return undefined
     const { owners } = editStepState(estate, host)
     owners[path] = `${newUser === '' ? user : newUser}:${newGroup === '' ? group : newGroup}`
     return exit(0)

@@ -29,23 +29,32 @@ const dependenciesFact: Fact<{ readonly packages?: readonly Installation[] }> = 
   scope: 'host',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', PACKAGES_SCRIPT, PACKAGES_SCRIPT_NAME, ...(getProperty(args, 'words') as readonly string[])],
+    argv: [
+      'sh',
+      '-c',
+      PACKAGES_SCRIPT,
+      PACKAGES_SCRIPT_NAME,
+      ...(getProperty(args, 'words') as readonly string[]),
+    ],
   }),
   parse({ code, stdout }) {
     if (stdout === 'unknown\n') return {}
     if (code !== 0 || !stdout.endsWith('end\n')) return undefined
-    const packages = [...stdout.matchAll(/^Inst (\S+) (?:\[(\S+)\] )?\((\S+)/gm)].map(([, name = '', from, version = '']) => ({
-      name,
-      version,
-      ...(from !== undefined && { from }),
-    }))
+    const packages = [...stdout.matchAll(/^Inst (\S+) (?:\[(\S+)\] )?\((\S+)/gm)].map(
+      ([, name = '', from, version = '']) => ({
+        name,
+        version,
+        ...(from !== undefined && { from }),
+      }),
+    )
     return { packages }
   },
 }
 
 const commitFact: Fact<{ readonly commit: string }> = {
   name: 'step.commit',
-  about: 'The commit that is checked out at args {path}: {commit}, or null. Used only to show what will change.',
+  about:
+    'The commit that is checked out at args {path}: {commit}, or null. Used only to show what will change.',
   scope: 'host',
   volatile: true,
   probe: args => ({ argv: ['sh', '-c', COMMIT_SCRIPT, COMMIT_SCRIPT_NAME, textArg(args, 'path')] }),
@@ -81,22 +90,29 @@ export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | unde
   const options = JSON.stringify(run).includes('--no-install-recommends') ? ['--no-install-recommends'] : []
   return {
     ref: { fact: dependenciesFact.name, host, args: { words: [...options, ...words] } },
-    describe: answer => describeDependencies(getProperty(answer, 'packages') as readonly Installation[] | undefined, names),
+    describe: answer =>
+      describeDependencies(getProperty(answer, 'packages') as readonly Installation[] | undefined, names),
   }
 }
 
 function describeCheckout(answer: Json, version: string): string {
-  const shorten = (revision: string): string => revision.replace(/^refs\/\w+\/|(?<=^[0-9a-f]{12})[0-9a-f]{28}$/, '')
+  const shorten = (revision: string): string =>
+    revision.replace(/^refs\/\w+\/|(?<=^[0-9a-f]{12})[0-9a-f]{28}$/, '')
   return answer === null
     ? `new checkout of ${shorten(version)}`
     : `from commit ${shorten(textArg(answer, 'commit'))} to ${shorten(version)}`
 }
 
-function describeDependencies(packages: readonly Installation[] | undefined, named: readonly string[]): string {
+function describeDependencies(
+  packages: readonly Installation[] | undefined,
+  named: readonly string[],
+): string {
   if (packages === undefined) return 'the packages that come along are known only when the step runs'
   const others = packages.filter(({ name }) => !named.includes(name))
   const added = others.filter(({ from }) => from === undefined).map(({ name }) => name)
-  const upgraded = others.flatMap(({ name, from, version }) => (from === undefined ? [] : `${name} ${from} to ${version}`))
+  const upgraded = others.flatMap(({ name, from, version }) =>
+    from === undefined ? [] : `${name} ${from} to ${version}`,
+  )
   return [
     ...(added.length === 0 ? [] : [`also installs ${added.sort().join(', ')}`]),
     ...(upgraded.length === 0 ? [] : [`also upgrades ${upgraded.sort().join(', ')}`]),

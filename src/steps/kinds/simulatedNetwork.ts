@@ -35,14 +35,15 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
   return undefined
 }
 
-/** Guesses the ports of running units from the numbers in their ExecStart lines, as in `httpd -p 80`. */
+/** Guesses the ports of running units from the numbers in their ExecStart lines and their ARGS in /etc/default, as in `httpd -p 80`. */
 function listUnitPorts(host: string, estate: Estate): readonly number[] {
   const { services } = getOsState(estate, host)
   return Object.entries(estate.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
-    const [, unit] = /\/systemd\/system\/([^/]+)\.service$/.exec(path) ?? []
+    const [, ofUnitFile, unit = ofUnitFile] =
+      /\/systemd\/system\/([^/]+)\.service$|^\/etc\/default\/([^/]+)$/.exec(path) ?? []
     if (unit === undefined || services[unit]?.active !== true) return []
-    return [...content.matchAll(/^ExecStart=.*$/gm)].flatMap(([line]) =>
-      [...line.matchAll(/(?<=[\s:=])\d{1,5}(?!\S)/g)].map(Number),
+    return [...content.matchAll(/^(ExecStart|ARGS)=.*$/gm)].flatMap(([line]) =>
+      [...line.matchAll(/(?<=[\s:=])\d{1,5}(?![^\s"])/g)].map(Number),
     )
   })
 }

@@ -45,6 +45,9 @@ const INITIAL_STATE: SimulatedStepState = {
     'vm.max_map_count': '65530',
     'vm.swappiness': '60',
     'net.ipv4.ip_forward': '0',
+    'net.ipv4.conf.all.accept_redirects': '1',
+    'net.ipv4.conf.all.send_redirects': '1',
+    'net.ipv4.tcp_syncookies': '1',
     'fs.inotify.max_user_instances': '128',
   },
 }

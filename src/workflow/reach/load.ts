@@ -130,7 +130,7 @@ function loadAndCheckPlaybookFile(
 }
 
 /** Loads a playbook with all rules. The template engines and the catalog are imported only if it has custom steps. */
-async function loadWithAllRules(
+export async function loadWithAllRules(
   read: (rules: Rules) => LoadedPlaybook,
   checkFiles: Rules,
 ): Promise<LoadedPlaybook> {

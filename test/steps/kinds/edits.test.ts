@@ -17,10 +17,11 @@ import { isObject } from '../../../src/plan/check.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Change } from '../../../src/plan/step.ts'
 import type { ActionSpec, BlockSpec, PermissionsSpec, ReplaceSpec } from '../../../src/playbook/steps.ts'
+import { expandSteps } from '../../../src/steps/expand.ts'
 import { applyEdit } from '../../../src/steps/kinds/editFile.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { runReal, seeReal } from '../real.ts'
-import { facts, made, wrong } from '../toy.ts'
+import { facts, made, seen, step, topologyOf, wrong } from '../toy.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'edits-'))
 const path = `${folder}/file`
@@ -45,13 +46,13 @@ function holds(change: Change | undefined): boolean {
 
 /** Applies a step to real files, runs `check`, and rolls the step back. */
 function applyAndUndo(spec: ActionSpec, check: () => void): void {
-  const step = made(spec)
-  expect(holds(step)).toBe(false)
-  expect(run(step)).toEqual({ code: 0, stdout: '', stderr: '' })
-  expect([holds(step), holds(step.undo)]).toEqual([true, false])
+  const planned = made(spec)
+  expect(holds(planned)).toBe(false)
+  expect(run(planned)).toEqual({ code: 0, stdout: '', stderr: '' })
+  expect([holds(planned), holds(planned.undo)]).toEqual([true, false])
   check()
-  expect(run(step.undo)).toEqual({ code: 0, stdout: '', stderr: '' })
-  expect([holds(step), holds(step.undo)]).toEqual([false, true])
+  expect(run(planned.undo)).toEqual({ code: 0, stdout: '', stderr: '' })
+  expect([holds(planned), holds(planned.undo)]).toEqual([false, true])
 }
 
 const block = (keys: Partial<BlockSpec>): BlockSpec => ({
@@ -129,20 +130,30 @@ describe('an edit of a file', () => {
 
   it('is not rolled back over a later change', () => {
     writeFileSync(path, 'a\n')
-    const step = made(replace('a', 'b'))
-    run(step)
+    const planned = made(replace('a', 'b'))
+    run(planned)
     writeFileSync(path, 'by hand\n')
-    expect(run(step.undo)?.stderr).toContain('was changed after this step')
+    expect(run(planned.undo)?.stderr).toContain('was changed after this step')
     expect(readFile()).toBe('by hand\n')
     writeFileSync(path, 'b\n')
-    expect(run(step.undo)?.code).toBe(0)
+    expect(run(planned.undo)?.code).toBe(0)
+  })
+
+  it('stays a point of no return if its author says so', () => {
+    const { made: entries } = expandSteps(
+      topologyOf([step(replace('a', 'b'), { risk: 'irreversible' })]),
+      seen,
+    )
+    expect(entries.flatMap(({ steps }) => steps).map(({ risk, undo }) => [risk, undo])).toEqual([
+      ['irreversible', undefined],
+    ])
   })
 
   it('refuses a replacement that would grow on every apply', () => {
     writeFileSync(path, 'a\n')
-    const step = made(replace('a', 'aa'))
-    expect(holds(step)).toBe(false)
-    expect(run(step)?.stderr).toContain('every apply would change the file again')
+    const planned = made(replace('a', 'aa'))
+    expect(holds(planned)).toBe(false)
+    expect(run(planned)?.stderr).toContain('every apply would change the file again')
     expect(readFile()).toBe('a\n')
   })
 

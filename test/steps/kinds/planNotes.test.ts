@@ -34,7 +34,8 @@ it('names the old and the new commit of a checkout', () => {
   const path = mkdtempSync(join(tmpdir(), 'notes-'))
   const spec = { kind: 'git', url: '/srv/origin', path, version: 'ab'.repeat(20) } as const
   expect(readNote({ ...spec, version: 'v2' }, runReal)).toBe('new checkout of v2')
-  const script = 'git init -q && git -c user.name=a -c user.email=a commit -qm a --allow-empty && git rev-parse HEAD'
+  const script =
+    'git init -q && git -c user.name=a -c user.email=a commit -qm a --allow-empty && git rev-parse HEAD'
   const commit = execFileSync('sh', ['-c', script], { cwd: path, encoding: 'utf8' })
   expect(readNote(spec, runReal)).toBe(`from commit ${commit.slice(0, 12)} to abababababab`)
   rmSync(path, { recursive: true })

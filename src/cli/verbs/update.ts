@@ -1,0 +1,161 @@
+import { readdirSync, statSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
+import { quote } from '../../plan/quote.ts'
+import { readText } from '../../playbook/read.ts'
+import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
+import { type GitSource, isSameSource, LOCK_FILE, type Pin } from '../../playbook/stepLock.ts'
+import { loadValidPlaybook } from '../../workflow/reach/load.ts'
+import { loadWithPins, planOnSimulatedHosts, renderPlanChange } from '../../workflow/sharedSteps/compare.ts'
+import { fetchCheckout, restoreCheckout } from '../../workflow/sharedSteps/fetch.ts'
+import {
+  listGitSources,
+  loadPins,
+  pinSources,
+  removeOtherCheckouts,
+  restorePinned,
+  savePins,
+} from '../../workflow/sharedSteps/pins.ts'
+import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import type { Io } from '../../workflow/terminal/io.ts'
+
+export interface UpdateArgs {
+  /** A playbook, or a folder of playbooks. */
+  readonly file?: string
+  readonly dryRun: boolean
+  readonly locked: boolean
+}
+
+/** Fetches the step files that playbooks use from git, pins them, and shows how the plans change. Contacts no host. */
+export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io): Promise<number> {
+  if (dryRun && locked)
+    throw new Quit('usage', '--dry-run and --locked cannot be combined', 'leave one of them out')
+  const target = resolve(io.cwd, file)
+  const isFolder = statSync(target, { throwIfNoEntry: false })?.isDirectory() === true
+  const folder = isFolder ? target : dirname(target)
+  const chosen = isFolder ? listPlaybooks(folder) : [target]
+  if (chosen.length === 0)
+    throw new Quit('usage', `there is no playbook in ${folder}`, 'name one: runbook update FILE')
+  // Report a playbook that cannot be parsed as every other command does.
+  for (const path of chosen)
+    if (listGitSources(path, []) === undefined) await loadValidPlaybook(relative(io.cwd, path), io)
+  if (locked) {
+    for (const pin of restorePinned(folder, chosen, io)) io.out(`${describePin(pin)}\n`)
+    return exits.ok
+  }
+  const oldPins = loadPins(folder)
+  const fetched = pinSources(chosen, source => fetchCheckout(folder, source, source.version, io))
+  const all = [...new Set([...chosen, ...listPlaybooks(folder)])]
+  const pins = [...fetched, ...listPinsToKeep(oldPins, fetched, all)]
+  if (fetched.length === 0) io.out('no steps come from git\n')
+  const previous = fetched.flatMap(pin => {
+    const old = findPreviousPin(pin, oldPins, pins)
+    io.out(`${describePin(pin)}${describeMove(pin, old)}\n`)
+    return old === undefined ? [] : [{ ...old, version: pin.version }]
+  })
+  const changed = fetched.filter(
+    pin => !oldPins.some(old => isSameSource(old, pin) && old.commit === pin.commit),
+  )
+  const affected = all.filter(path =>
+    listGitSources(path, pins)?.some(source => changed.some(pin => isSameSource(pin, source))),
+  )
+  if (affected.length > 0) for (const pin of oldPins) tryRestore(folder, pin, io)
+  let code: number = exits.ok
+  for (const path of affected)
+    if (!(await showPlanChange(path, [...previous, ...oldPins], pins, io))) code = exits.invalid
+  if (!dryRun && pins.length + oldPins.length > 0) savePins(folder, pins)
+  removeOtherCheckouts(folder, dryRun ? oldPins : pins)
+  const [first] = affected
+  if (first !== undefined)
+    io.err(
+      dryRun
+        ? `${LOCK_FILE} was not changed\nnext: runbook update ${quote(file)}\n`
+        : `${LOCK_FILE} was written: commit it\nnext: runbook plan ${quote(relative(io.cwd, first))}\n`,
+    )
+  return code
+}
+
+function listPlaybooks(folder: string): readonly string[] {
+  return readdirSync(folder)
+    .filter(name => /\.(ya?ml|json)$/.test(name))
+    .sort()
+    .map(name => join(folder, name))
+    .filter(path => {
+      const text = readText(path)
+      return (
+        typeof text === 'string' &&
+        ['runbook', 'hosts'].every(key => new RegExp(`^(${key}|\\s*"${key}"):`, 'm').test(text))
+      )
+    })
+}
+
+/** Returns the old pins that were not fetched again, unless it is certain that no playbook of the folder uses them. */
+function listPinsToKeep(
+  oldPins: readonly Pin[],
+  fetched: readonly Pin[],
+  playbooks: readonly string[],
+): readonly Pin[] {
+  const others = oldPins.filter(old => !fetched.some(pin => isSameSource(pin, old)))
+  const used = playbooks.map(path => listGitSources(path, [...fetched, ...others]))
+  const isFetched = (source: GitSource): boolean => fetched.some(pin => isSameSource(pin, source))
+  // A repository that was not fetched may be missing on this machine, and hide the repositories that it uses.
+  return used.every(sources => sources?.every(isFetched)) ? [] : others
+}
+
+/** Returns the pin of the same version, or else that of the version which the playbook named before. */
+function findPreviousPin(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
+  const ofRepository = oldPins.filter(({ git }) => git === pin.git)
+  return (
+    ofRepository.find(old => isSameSource(old, pin)) ??
+    ofRepository.find(old => !pins.some(kept => isSameSource(kept, old))) ??
+    ofRepository.at(-1)
+  )
+}
+
+function describePin({ git, version, commit }: Pin): string {
+  return `${git} ${version}: ${commit.slice(0, 12)}`
+}
+
+function describeMove(pin: Pin, old: Pin | undefined): string {
+  if (old === undefined) return ', new'
+  if (old.version !== pin.version) return `, was ${old.version} at ${old.commit.slice(0, 12)}`
+  return old.commit === pin.commit
+    ? ', unchanged'
+    : `, MOVED in the repository from ${old.commit.slice(0, 12)}`
+}
+
+/** The old files serve only the comparison, so a commit that has left the repository does not stop the update. */
+function tryRestore(folder: string, pin: Pin, io: Io): void {
+  try {
+    restoreCheckout(folder, pin, io)
+  } catch (error) {
+    if (!(error instanceof Quit)) throw error
+    io.err(`${error.message}\n`)
+  }
+}
+
+/** Returns false if the playbook has errors with the new pins. */
+async function showPlanChange(
+  path: string,
+  oldPins: readonly Pin[],
+  pins: readonly Pin[],
+  io: Io,
+): Promise<boolean> {
+  io.out(`\n${io.outPaint.bold(relative(io.cwd, path))}\n`)
+  const loaded = await loadWithPins(path, pins, io.set ?? [])
+  const after = await planOnSimulatedHosts(loaded)
+  if (after === undefined) {
+    const diagnostics = loaded.diagnostics.map(diagnostic => ({
+      ...diagnostic,
+      file: relative(io.cwd, diagnostic.file),
+    }))
+    io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
+    return false
+  }
+  const before = await planOnSimulatedHosts(await loadWithPins(path, oldPins, io.set ?? []))
+  io.out(
+    before === undefined
+      ? 'there is no earlier plan to compare with\n'
+      : renderPlanChange(before, after, io.outPaint),
+  )
+  return true
+}

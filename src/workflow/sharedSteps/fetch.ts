@@ -1,0 +1,123 @@
+import { spawnSync } from 'node:child_process'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join, sep } from 'node:path'
+import { quote } from '../../plan/quote.ts'
+import { createLocalReader } from '../../playbook/read.ts'
+import {
+  CHECKOUTS_FOLDER,
+  digestCheckout,
+  type GitSource,
+  LOCK_FILE,
+  MAX_CHECKOUT_ENTRIES,
+  type Pin,
+} from '../../playbook/stepLock.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+
+const GIT_TIMEOUT_MS = 300_000
+const MAX_FILE_BYTES = 256 * 1024 * 1024
+const LINK_MODE = '120000'
+
+/** Runs git in a scratch repository and returns its output. @throws Quit */
+type Git = (...args: string[]) => Buffer
+
+/** Makes sure that the files of a pin are beside the playbook, and fetches them if they are missing or changed. @throws Quit */
+export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
+  if (digestCheckout(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalReader(folder)) === pin.sha256) return
+  if (fetchCheckout(folder, pin, pin.commit, io).sha256 !== pin.sha256)
+    throw new Quit(
+      'refused',
+      `the files of commit ${pin.commit} of ${pin.git} do not have the digest in ${LOCK_FILE}`,
+      `find out who changed ${LOCK_FILE}; to pin the repository as it is now: runbook update`,
+    )
+}
+
+/** Fetches one revision into the folder of its commit beside the playbook. Nothing from the repository is executed. @throws Quit */
+export function fetchCheckout(folder: string, source: GitSource, revision: string, io: Io): Pin {
+  const parent = join(folder, CHECKOUTS_FOLDER)
+  mkdirSync(parent, { recursive: true })
+  const scratch = mkdtempSync(join(parent, '.fetch-'))
+  try {
+    const git = createGit(join(scratch, 'repository'), source, io)
+    const commit = fetchRevision(git, source.git, revision)
+    writeFiles(git, commit, join(scratch, 'files'), source)
+    const sha256 = digestCheckout('files', createLocalReader(scratch)) ?? ''
+    rmSync(join(parent, commit), { recursive: true, force: true })
+    renameSync(join(scratch, 'files'), join(parent, commit))
+    return { git: source.git, version: source.version, commit, sha256 }
+  } finally {
+    rmSync(scratch, { recursive: true, force: true })
+  }
+}
+
+function createGit(repository: string, { git: url, version }: GitSource, { env, interactive }: Io): Git {
+  const git: Git = (...args) => {
+    const { error, status, stdout, stderr } = spawnSync('git', ['--git-dir', repository, ...args], {
+      env: { ...env, ...(!interactive && { GIT_TERMINAL_PROMPT: '0' }) },
+      timeout: GIT_TIMEOUT_MS,
+      maxBuffer: MAX_FILE_BYTES,
+    })
+    if (status === 0) return stdout
+    const reason = error?.message ?? stderr.toString().trim().split('\n').slice(0, 3).join('; ')
+    throw new Quit(
+      'failed',
+      `${version} of ${url} could not be fetched: ${reason}`,
+      `this needs git and access to the repository; list its versions with: git ls-remote ${quote(url)}`,
+    )
+  }
+  git('init', '--quiet', '--bare')
+  return git
+}
+
+/** Returns the commit of a tag, branch or commit. */
+function fetchRevision(git: Git, url: string, revision: string): string {
+  let name = 'FETCH_HEAD'
+  try {
+    git('fetch', '--quiet', '--depth=1', '--', url, revision)
+  } catch (error) {
+    if (!/^[0-9a-f]{40}$/.test(revision)) throw error
+    // Some servers hand out a commit only as part of a branch or tag.
+    git('fetch', '--quiet', '--', url, '+refs/heads/*:refs/heads/*', '+refs/tags/*:refs/tags/*')
+    name = revision
+  }
+  return git('rev-parse', '--verify', `${name}^{commit}`).toString().trim()
+}
+
+/** Writes the blobs as they are stored. A checkout would apply this machine's line ends and filters, and change the digest. */
+function writeFiles(git: Git, commit: string, target: string, source: GitSource): void {
+  const refuse = (reason: string): Quit =>
+    new Quit(
+      'refused',
+      `${source.version} of ${source.git} cannot be used: ${reason}`,
+      'name another version',
+    )
+  const listing = git('ls-tree', '-r', '-t', '-z', commit).toString().split('\0').slice(0, -1)
+  if (listing.length > MAX_CHECKOUT_ENTRIES)
+    throw refuse(`it has more than ${MAX_CHECKOUT_ENTRIES} files and folders`)
+  const blobs = listing.flatMap(line => {
+    const [, mode, id = '', name = ''] = /^(\d+) blob (\w+)\t(.+)$/s.exec(line) ?? []
+    if (/(^|\/)(\.\.?|\.git|)(\/|$)/i.test(name) && mode !== undefined)
+      throw refuse(`it has a file named '${name}'`)
+    return mode === undefined ? [] : [{ mode, id, name, path: join(target, name) }]
+  })
+  mkdirSync(target)
+  // Folders and files come before links, so that nothing is written through a link.
+  for (const { path } of blobs) mkdirSync(dirname(path), { recursive: true })
+  for (const { mode, id, path } of blobs.filter(blob => blob.mode !== LINK_MODE))
+    writeFileSync(path, git('cat-file', 'blob', id), { mode: mode === '100755' ? 0o755 : 0o644 })
+  const links = blobs.filter(blob => blob.mode === LINK_MODE)
+  for (const { id, path } of links) symlinkSync(git('cat-file', 'blob', id), path)
+  const root = realpathSync.native(target) + sep
+  for (const { name, path } of links)
+    if (!existsSync(path) || !(realpathSync.native(path) + sep).startsWith(root))
+      throw refuse(`the link '${name}' leads to no file of the repository`)
+}

@@ -1,0 +1,95 @@
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { ReadLocal } from '../../playbook/localFile.ts'
+import { createLocalReader, readPlaybook, readText } from '../../playbook/read.ts'
+import {
+  BUNDLED_CHECKOUTS_FOLDER,
+  CHECKOUTS_FOLDER,
+  formatLock,
+  type GitSource,
+  isSameSource,
+  LOCK_FILE,
+  type Pin,
+  readPins,
+} from '../../playbook/stepLock.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { restoreCheckout } from './fetch.ts'
+
+/** @throws Quit if the lock file is damaged */
+export function loadPins(folder: string): readonly Pin[] {
+  const pins = readPins(createLocalReader(folder))
+  if (pins !== undefined) return pins
+  throw new Quit(
+    'invalid',
+    `${join(folder, LOCK_FILE)} is damaged`,
+    'restore it from version control, or delete it and run: runbook update',
+  )
+}
+
+export function savePins(folder: string, pins: readonly Pin[]): void {
+  const path = join(folder, LOCK_FILE)
+  writeFileSync(`${path}.new`, formatLock(pins))
+  renameSync(`${path}.new`, path)
+}
+
+/** Deletes the checkouts that none of the pins names. */
+export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void {
+  const parent = join(folder, CHECKOUTS_FOLDER)
+  for (const name of existsSync(parent) ? readdirSync(parent) : [])
+    if (/^[0-9a-f]{40}$/.test(name) && !pins.some(({ commit }) => commit === name))
+      rmSync(join(parent, name), { recursive: true })
+}
+
+/** Returns a reader of the folder that sees these pins in place of the lock file. */
+export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
+  const read = createLocalReader(folder)
+  return Object.assign(
+    (name: string) => (name === LOCK_FILE ? Buffer.from(formatLock(pins)) : read(name)),
+    read,
+  )
+}
+
+/** Returns the repositories that a playbook uses, as far as these pins lead. Returns undefined if the playbook cannot be parsed. */
+export function listGitSources(path: string, pins: readonly Pin[]): readonly GitSource[] | undefined {
+  const text = readText(path)
+  return typeof text === 'string'
+    ? readPlaybook(text, path, readWithPins(dirname(path), pins)).gitSources
+    : undefined
+}
+
+/** Pins every repository that the playbooks use. A fetched file may use further repositories, so this repeats until none is new. */
+export function pinSources(playbooks: readonly string[], pin: (source: GitSource) => Pin): readonly Pin[] {
+  const pins: Pin[] = []
+  for (;;) {
+    const source = playbooks
+      .flatMap(path => listGitSources(path, pins) ?? [])
+      .find(candidate => !pins.some(known => isSameSource(known, candidate)))
+    if (source === undefined) return pins
+    pins.push(pin(source))
+  }
+}
+
+/** Fetches the pinned commits that the playbooks use and that are missing or changed. Returns their pins. @throws Quit */
+export function restorePinned(folder: string, playbooks: readonly string[], io: Io): readonly Pin[] {
+  return pinSources(playbooks, source => {
+    const pin = loadPins(folder).find(candidate => isSameSource(candidate, source))
+    if (pin === undefined)
+      throw new Quit(
+        'invalid',
+        `${source.version} of ${source.git} is not in ${LOCK_FILE}`,
+        "pin it, in the playbook's folder: runbook update",
+      )
+    restoreCheckout(folder, pin, io)
+    return pin
+  })
+}
+
+/** Copies the checkouts into an offline bundle, where a playbook finds them if they are not beside it. */
+export function bundleCheckouts(folder: string, pins: readonly Pin[], bundleFolder: string): void {
+  for (const { commit } of pins) {
+    const target = join(bundleFolder, BUNDLED_CHECKOUTS_FOLDER, commit)
+    rmSync(target, { recursive: true, force: true })
+    cpSync(join(folder, CHECKOUTS_FOLDER, commit), target, { recursive: true, verbatimSymlinks: true })
+  }
+}
