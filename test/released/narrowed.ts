@@ -16,6 +16,13 @@ const nested = new Set(['properties', 'items', 'additionalProperties', 'property
 const some = new Set(['anyOf', 'oneOf'])
 const atLeast = new Set(['minimum', 'minLength', 'minItems', 'minProperties'])
 const atMost = new Set(['maximum', 'maxLength', 'maxItems', 'maxProperties'])
+/** Keywords that refuse values of one type only, and so nothing that a schema without that type accepted. */
+const typeLimitedBy: { readonly [keyword: string]: string } = {
+  items: 'array',
+  minItems: 'array',
+  required: 'object',
+  additionalProperties: 'object',
+}
 
 const isObject = (value: unknown): value is Schema =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -82,6 +89,9 @@ function compared(
     const [a, b] = [old[keyword], now[keyword]]
     const changed = [`${at}: ${keyword} was ${JSON.stringify(a)}, is ${JSON.stringify(b)}`]
     if (notes.has(keyword)) return []
+    const limitedType = typeLimitedBy[keyword]
+    if (limitedType !== undefined && old['type'] !== undefined && !takes(listOf(old['type']), limitedType))
+      return []
     if (keyword === 'pattern' && takesMore(a, b)) return []
     if (keyword === 'properties') {
       const [then, today] = [membersOf(a), membersOf(b)]

@@ -40,6 +40,11 @@ describe('narrowed', () => {
       object({ a: text, b: text }),
       object({ a: text, b: text }, { dependentRequired: { a: ['b'] } }),
     ],
+    [
+      'a list that may not be empty now',
+      { type: ['string', 'array'] },
+      { type: ['string', 'array'], minItems: 1 },
+    ],
     ['a higher minimum', { minimum: 1 }, { minimum: 2 }],
     ['a name that was free', { additionalProperties: text }, { properties: { a: { type: 'number' } } }],
     ['a pattern', text, { type: 'string', pattern: '^a' }],
@@ -63,6 +68,11 @@ describe('narrowed', () => {
     ],
     ['a new key where others are let be', { properties: {} }, { properties: { b: text } }],
     ['a new type', text, { type: ['string', 'number'] }],
+    [
+      'a new type with limits of its own',
+      text,
+      object({ a: text }, { type: ['string', 'object'], required: ['a'] }),
+    ],
     ['a new value', { const: 'a' }, { enum: ['a', 'b'] }],
     ['a lower minimum', { minimum: 2 }, { minimum: 1 }],
     ['an end that may be there', { type: 'string', pattern: '^a$' }, { type: 'string', pattern: '^a/?$' }],
