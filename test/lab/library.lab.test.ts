@@ -11,7 +11,7 @@ const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
 const PACKAGES =
-  'nginx prometheus-node-exporter postgresql cron unattended-upgrades ufw firewalld nftables gnupg'
+  'nginx prometheus-node-exporter postgresql cron unattended-upgrades ufw firewalld nftables gnupg git'
 
 /** The examples of `playbooks/library`, and the kinds of steps that need a real firewall or package manager. */
 describe.skipIf(reason !== undefined)('the library on real hosts', () => {
@@ -182,6 +182,25 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
       expect(await reach()).toEqual([false, false])
     },
   )
+
+  test('git: a branch is planned before git is installed, and later plans name both commits', async () => {
+    const commit = `git -c user.name=a -c user.email=a -C /srv/origin commit -qm change --allow-empty && git -C /srv/origin rev-parse --short=12 HEAD`
+    const first = await on(
+      'w2',
+      `apt-get install -qy --no-install-recommends git >/dev/null && git init -qb main /srv/origin && ${commit}`,
+    )
+    await on('w2', 'apt-get purge -qy git')
+    await placeSteps(
+      'w2',
+      { package: { names: ['git'] } },
+      { git: { url: '/srv/origin', branch: 'main', path: '/srv/code' } },
+    )
+    await applyTwice()
+    const second = await on('w2', commit)
+    expect(await site.done('plan', site.file, '--format', 'json')).toContain(
+      `from commit ${first} to ${second}`,
+    )
+  })
 
   test('packageSource: apt trusts a source by a binary key from a URL or from a file', async () => {
     const sha256 = await on(
