@@ -41,7 +41,7 @@ export interface SavedPlan {
   readonly places: { readonly [host: HostName]: string }
   /**
    * The current content of managed files by `host:path`, or null for a missing file. For steps that edit a file, the diff by step
-   * id. Secrets, and lines that only the file's owner may read, are masked.
+   * id. Notes on steps are under `getNoteKey`. Secrets, and lines that only the file's owner may read, are masked.
    */
   readonly present: { readonly [file: string]: string | null }
   /** The SSH host key of each host, as 'ssh-ed25519 SHA256:…'. A different key at apply time means a different host. */

@@ -91,7 +91,7 @@ function listUrls({ run }: Step): readonly string[] {
   ]
 }
 
-const SUBJECT_ARGUMENTS = ['name', 'path', 'url']
+const SUBJECT_ARGUMENTS = ['name', 'path', 'url', 'port']
 
 function getSubjectNoun({ fact }: Check): string {
   return PATH_FACTS.includes(fact) ? '' : fact.replace(/^\w+\./, '')
@@ -110,8 +110,10 @@ function getSubjectName(check: Check): string {
 function describeState(check: Check, actual: Json | undefined, isDiffed: boolean): string {
   const { args, is: wanted } = check
   if (wanted === null) return 'removed'
+  const tree = isObject(args) ? args['tree'] : undefined
+  if (tree !== undefined) return `${formatValue(tree)}, also for everything below`
   const settings = Object.entries(isObject(args) ? args : {}).filter(
-    ([name]) => name !== findSubjectArgument(check) && name !== 'content',
+    ([name, value]) => ![findSubjectArgument(check), 'content', 'ifMissing'].includes(name) && value !== '',
   )
   const fields = isObject(wanted) ? listChangedFields(wanted, actual, isDiffed) : []
   if (isDiffed) return fields.join(', ')

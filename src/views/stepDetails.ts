@@ -1,6 +1,7 @@
 import { isPlaybookAction } from '../plan/effects.ts'
 import { showCommand, showOp } from '../plan/show.ts'
 import type { Op, Step, Value } from '../plan/step.ts'
+import { getNoteKey } from '../plan/stepNote.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { type FileChange, listFileChanges } from './fileChange.ts'
 import { pluralize } from './layout.ts'
@@ -27,6 +28,7 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   const commands = report.describer?.playbookCommands(step) ?? []
   return [
     ...goal.map(line => note(escapeToOneLine(line))),
+    ...listHostNotes(report, step),
     ...commands.map(({ label, command }): Detail => ({
       type: 'command',
       text: `${label} ${showCommand(command)}`,
@@ -59,10 +61,16 @@ export function listAllDetails(report: PlanReport, step: Step, programs: ShellPr
       const shown = host + showOp(programs.replaceByName(op))
       return 'exec' in op ? { type: 'command', text: shown } : note(shown)
     }),
+    ...listHostNotes(report, step),
     ...listFileChanges(step, report.present ?? new Map()).flatMap(file =>
       describeFile(report, step, file, true),
     ),
   ]
+}
+
+function listHostNotes({ present }: PlanReport, step: Step): readonly Detail[] {
+  const text = present?.get(getNoteKey(step))
+  return typeof text === 'string' ? [note(escapeToOneLine(text))] : []
 }
 
 function note(text: string): Detail {

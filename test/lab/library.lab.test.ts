@@ -52,7 +52,7 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
 
   test('sites: nginx serves a folder, and passes requests on to the node exporter', async () => {
     await place('sites')
-    expect(await site.done('plan', site.file, '--format', 'json')).toMatch(/also installs [^"]*nginx-common/)
+    expect(await site.done('plan', site.file)).toMatch(/also installs[^]*nginx-common/)
     await applyTwice()
     const get = (domain: string, path: string): Promise<string> =>
       on('w2', `curl -sf -H 'Host: ${domain}' http://${addressOf('w1')}${path}`)
@@ -197,9 +197,7 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
     )
     await applyTwice()
     const second = await on('w2', commit)
-    expect(await site.done('plan', site.file, '--format', 'json')).toContain(
-      `from commit ${first} to ${second}`,
-    )
+    expect(await site.done('plan', site.file)).toContain(`from commit ${first} to ${second}`)
   })
 
   test('packageSource: apt trusts a source by a binary key from a URL or from a file', async () => {

@@ -2,6 +2,7 @@ import { beforeAll, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { listFileChanges } from '../../../src/views/fileChange.ts'
+import { listChangeDetails } from '../../../src/views/stepDetails.ts'
 import { readCurrentFiles } from '../../../src/workflow/review/presentFiles.ts'
 import { stageOf, step, topologyOf } from '../../steps/toy.ts'
 
@@ -24,4 +25,18 @@ it.each<[string, string, string]>([
   expect(change).toMatchObject({ path: '/etc/a', added: 1, removed: 1 })
   expect(change?.diff.split('\n').slice(3).join('\n')).toBe(expected)
   expect(JSON.stringify([plan, [...facts], present])).not.toContain('hunter3')
+})
+
+it('a plan shows the commit that a checkout leaves', async () => {
+  const topology = topologyOf([step({ kind: 'git', url: '/srv/origin', path: '/srv/a', version: 'v2' })])
+  const stage = stageOf(topology)
+  const host = stage.estate.hosts['m1']
+  if (host) host.files['/srv/a/.git/HEAD'] = { content: `/srv/origin ${'ab'.repeat(20)}\n`, mode: '0644' }
+  const { plan, facts } = await stage.plan()
+  const sessions = openSessions(topology.hosts, stage.world.connect)
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, stage.world, sessions)
+  const report = { plan, facts, present: new Map(Object.entries(present)) }
+  expect(plan.steps.flatMap(planned => listChangeDetails(report as never, planned, false))).toEqual([
+    { type: 'note', text: 'from commit abababababab to v2' },
+  ])
 })
