@@ -9,7 +9,7 @@ export interface EffectGuard {
 }
 
 /** Session methods that only read from the host or store run records. */
-type UnguardedMethod = 'probe' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
+type UnguardedMethod = 'probe' | 'hold' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
 /** All other session methods. Adding a method to `Session` causes a compile error until the method is classified. */
 type GuardedMethods = { readonly [name in Exclude<keyof Session, UnguardedMethod>]: unknown }
 

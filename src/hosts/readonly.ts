@@ -18,6 +18,7 @@ export function connectReadOnly(connect: Connect): Connect {
       probe: (lines, options) => session.probe(lines, options),
       exec: line => Promise.resolve().then(() => refuse(`"${line.argv[0] ?? ''}"`)),
       write: path => Promise.resolve().then(() => refuse(`writing ${path}`)),
+      ...(session.hold && { hold: session.hold.bind(session) }),
       ...(session.read && { read: session.read.bind(session) }),
       ...(session.audit && { audit: (lines: number) => session.audit?.(lines) ?? Promise.resolve('') }),
       ...(session.hostKey !== undefined && {

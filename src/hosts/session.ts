@@ -1,4 +1,5 @@
 import type { Exit } from '../plan/fact.ts'
+import type { Shortcut } from '../plan/shortcut.ts'
 import type { Host } from '../plan/step.ts'
 import type { Batch, BatchStop } from './protocol/batch.ts'
 import type { Fence, RunStoreAction, LeaseAction, LeaseStatus } from './agent/lease.ts'
@@ -10,6 +11,8 @@ export interface CommandLine {
   readonly env: { readonly [name: string]: string }
   /** True if the command returns immediately, so the host does not need to enforce a timeout. */
   readonly quick?: true
+  /** A cheaper way to the result of a probe. A session may ignore the shortcut. */
+  readonly shortcut?: Shortcut
 }
 
 export interface ExecOptions {
@@ -39,6 +42,11 @@ export const TIMED_OUT = 124
 export interface Session {
   /** Runs read-only commands in one round trip and returns their results in the same order. */
   probe(lines: readonly CommandLine[], options: ProbeOptions): Promise<readonly Exit[]>
+  /**
+   * Runs a read-only command that blocks until something happens. Returns 'ended' if the command ended with 0, 'expired'
+   * after the timeout, and 'failed' if the host cannot hold an answer open.
+   */
+  hold?(line: CommandLine, timeoutMs: number): Promise<'ended' | 'expired' | 'failed'>
   /** Runs a command that changes the host. The result has `code: undefined` if the outcome is unknown. */
   exec(line: CommandLine, options: ExecOptions): Promise<Exit>
   /** Writes a file atomically, by renaming a temporary file that already has the right mode. */

@@ -2,6 +2,7 @@ import { getOrCompute } from './cached.ts'
 import type { Command, FactRef, HostName, Json } from './step.ts'
 import { canonicalJson } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
+import type { Shortcut } from './shortcut.ts'
 
 /** The result of a command. `code` is undefined if the outcome is unknown, as after a lost connection. */
 export interface Exit {
@@ -18,6 +19,13 @@ export interface Exit {
   readonly atWork?: true
   /** For a fact query: when it was sent and answered, by the controller's clock. */
   readonly asking?: { readonly askedMs: number; readonly answeredMs: number }
+}
+
+/** A read-only command, with optional ways to run the command less often. Plans show only the command. */
+export type Probe = Command & {
+  readonly shortcut?: Shortcut
+  /** A read-only command that blocks until the probe's result may have changed, and then ends with 0. */
+  readonly wake?: readonly string[]
 }
 
 /**
@@ -42,7 +50,7 @@ export interface Fact<Answer extends Json = Json> {
   subject?(args: Json | undefined, host: HostName): string
   /** Explains why an answer is not the awaited one, or what to do about it. Returns undefined if there is no explanation. */
   reason?(seen: Answer | null, host: HostName): string | undefined
-  probe(args: Json | undefined): Command
+  probe(args: Json | undefined): Probe
   /** @param masked hides secrets in quoted output. Call it before truncating, or part of a secret could remain visible */
   parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
   /** Returns patterns with which the host can evaluate a check itself, or undefined if only `parse` can. */

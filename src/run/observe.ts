@@ -130,11 +130,13 @@ export async function buildFactQuery(
   if (cached) return cached
   const fact = requireFact(ref, world)
   const lateRefs: FactRef[] = []
-  const bound = await bindCommand(fact.probe(ref.args), world, (other, pick) => {
+  const probe = fact.probe(ref.args)
+  const bound = await bindCommand(probe, world, (other, pick) => {
     lateRefs.push(other)
     return late(other, pick)
   })
-  const line: CommandLine = fact.quick ? { ...bound, quick: true } : bound
+  const { shortcut } = probe
+  const line: CommandLine = { ...bound, ...(fact.quick && { quick: true }), ...(shortcut && { shortcut }) }
   const question = { ref, key, fact, line, commandKey: JSON.stringify(line) }
   // Do not cache a query with late values, which must be read again each time.
   if (lateRefs.length === 0) cache.set(key, question)

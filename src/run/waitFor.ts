@@ -6,12 +6,13 @@ import type { Check, Json, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
 import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
+import { createWakeableSleep } from './wake.ts'
 
 /** How long to retry an unreadable fact, so that a restarted service has time to respond. */
 const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
-/** Backoff factor. A change is noticed within 0.5 s plus a tenth of the time waited so far. */
+/** Backoff factor. Without a `wake` command, a change is noticed within 0.5 s plus a tenth of the time waited so far. */
 const POLL_GROWTH = 1.1
 /** Interval for polling all checks, so that the progress display shows what is currently missing. */
 const FULL_POLL_MS = 30_000
@@ -41,7 +42,7 @@ export async function readChecks(
       const detail = `could not tell whether ${showCheck(unknown)}${formatUnknownReason(unknown, observed)}`
       throw new StepFailed({ why: 'unobservable', host: unknown.host, detail, help: HELP })
     }
-    deadlineMs += await sleepAndDetectClockJump(POLL_MAX_MS, context)
+    deadlineMs += await sleepAndDetectClockJump(POLL_MAX_MS, ms => clock.sleep(ms), context)
   }
 }
 
@@ -63,6 +64,7 @@ export async function waitUntil(
   let pauseMs = POLL_FIRST_MS
   let lastStatus = ''
   const isReadOnly = isWaitOnlyStep(step)
+  const sleep = createWakeableSleep(context)
   for (;;) {
     if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
@@ -95,6 +97,7 @@ export async function waitUntil(
     do {
       startedMs += await sleepAndDetectClockJump(
         Math.min(pauseMs, deadlineMs() - clock.now()),
+        ms => sleep(ms, last),
         context,
         isReadOnly,
       )
@@ -173,11 +176,12 @@ export function createStopFailure({ host }: Step, detail = 'stopped while it onl
  */
 async function sleepAndDetectClockJump(
   ms: number,
+  sleep: (ms: number) => Promise<void>,
   { world: { clock }, stop, unlessBroken }: StepContext,
   mayStop = false,
 ): Promise<number> {
   const untilMs = clock.now() + ms
-  await unlessBroken(mayStop ? waitUnlessStopped(clock.sleep(ms), stop) : clock.sleep(ms))
+  await unlessBroken(mayStop ? waitUnlessStopped(sleep(ms), stop) : sleep(ms))
   if (stop.aborted && mayStop) return 0
   const leapMs = clock.now() - untilMs
   return leapMs < CLOCK_JUMP_MS ? 0 : leapMs

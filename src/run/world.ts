@@ -11,7 +11,8 @@ export interface Clock {
   now(): number
   /** Monotonic milliseconds. Absent if `now` cannot jump. */
   passedMs?(): number
-  sleep(ms: number): Promise<void>
+  /** @param cancel frees the timer, so that an abandoned sleep does not keep the process alive. The sleep may then never end. */
+  sleep(ms: number, cancel?: AbortSignal): Promise<void>
 }
 
 /** Returns monotonic time for measuring durations, unaffected by changes to the system clock. */

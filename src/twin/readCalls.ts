@@ -87,7 +87,12 @@ function parseCall(text: string): AgentCall {
     case 'rb_hello':
       return { call: 'hello', nonce: word(0), env: Object.fromEntries(words.slice(1).map(splitAssignment)) }
     case 'rb_probe':
-      return { call: 'probe', id: number(0), seconds: number(1), line: parseCommandLine(words.slice(2)) }
+    case 'rb_joint':
+    case 'rb_fallback':
+      return {
+        call: name === 'rb_probe' ? 'probe' : name === 'rb_joint' ? 'joint' : 'fallback',
+        ...{ id: number(0), seconds: number(1), line: parseCommandLine(words.slice(2)) },
+      }
     case 'rb_paths':
       return { call: 'paths', id: number(0), seconds: number(1), files: number(2), paths: words.slice(3) }
     case 'rb_job':

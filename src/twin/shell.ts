@@ -81,6 +81,11 @@ export function serveShell(
       case 'more':
         if (!ON_DEMAND_SCRIPTS.includes(call.text)) stop('this is not the prelude of this version')
         return
+      // Simulated hosts run no HTTP servers, so each probe is answered by its own command.
+      case 'joint':
+        endCall(call, '127')
+        return
+      case 'fallback':
       case 'probe': {
         const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
         if (exit === undefined) throw new Error('no answer')

@@ -2,6 +2,8 @@ import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import { isProgramMissing, getProperty, objectOrEmpty, parseJson, textArg } from '../os/text.ts'
+import { wakeOnContainerEvent } from './engineApi.ts'
+import { containerShortcut, containersShortcut, versionShortcut, volumeShortcut } from './shortcuts.ts'
 import { facts as swarmFacts } from './swarmFacts.ts'
 
 /** True if the docker client could not connect to the daemon. */
@@ -23,7 +25,7 @@ export const engineFact: Fact<Engine> = {
   about:
     "The engine: null if it is not installed, else {version, running, asWanted}. args {wanted}: a version; '19.03' matches any 19.03.x.",
   scope: 'host',
-  probe: () => ({ argv: ['docker', 'version', '--format', '{{json .}}'] }),
+  probe: () => ({ argv: ['docker', 'version', '--format', '{{json .}}'], shortcut: versionShortcut }),
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return null
     const answer = parseJson(exit.stdout)
@@ -90,6 +92,8 @@ export const containersFact: Fact<{ readonly [name: string]: Container }> = {
       ...['docker', 'ps', '--all', '--no-trunc', '--filter', `name=${textArg(args, 'prefix')}`],
       ...['--format', '{{.Names}}|{{.Image}}|{{.Status}}'],
     ],
+    shortcut: containersShortcut(textArg(args, 'prefix')),
+    wake: wakeOnContainerEvent(textArg(args, 'prefix')),
   }),
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return {}
@@ -133,6 +137,8 @@ export const containerFact: Fact<{
       '{"state":{{json .State.Status}},"image":{{json .Config.Image}},"labels":{{json .Config.Labels}}}',
       textArg(args, 'name'),
     ],
+    shortcut: containerShortcut(textArg(args, 'name')),
+    wake: wakeOnContainerEvent(textArg(args, 'name')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
@@ -153,7 +159,10 @@ export const volumeFact: Fact<{
   name: 'docker.volume',
   about: 'A volume by exact name, args {name}: null, or {driver, mountpoint, options, labels}.',
   scope: 'cluster',
-  probe: args => ({ argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', textArg(args, 'name')] }),
+  probe: args => ({
+    argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', textArg(args, 'name')],
+    shortcut: volumeShortcut(textArg(args, 'name')),
+  }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
     const inspected = parseJson(exit.stdout)

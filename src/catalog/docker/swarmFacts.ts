@@ -10,7 +10,17 @@ import {
   textArg,
   stringOrEmpty,
 } from '../os/text.ts'
+import { WAKE_ON_NODE_EVENT } from './engineApi.ts'
 import { type Node, classifyNodeState } from './nodeState.ts'
+import {
+  configNamesShortcut,
+  joinTokenShortcut,
+  membersShortcut,
+  networksShortcut,
+  nodeListShortcut,
+  ownLabelsShortcut,
+  swarmStateShortcut,
+} from './shortcuts.ts'
 
 /** Swarm state from `docker info`. A locked or failed member reports neither its id nor its role. */
 export type Swarm = {
@@ -55,7 +65,7 @@ export const swarmStateFact: Fact<Swarm> = {
     // The pattern is anchored because the manager list later in the output also has NodeID fields.
     nodeId: `sed -n 's/^{"NodeID":"\\([^"]*\\)".*/\\1/p'`,
   },
-  probe: () => ({ argv: ['docker', 'info', '--format', '{{json .Swarm}}'] }),
+  probe: () => ({ argv: ['docker', 'info', '--format', '{{json .Swarm}}'], shortcut: swarmStateShortcut }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return NOT_IN_SWARM
     const info = parseJson(exit.stdout)
@@ -120,7 +130,11 @@ function stripCurrentTime(error: Json | undefined): string | null {
     .trim()
 }
 
-const LIST_NODES = { argv: ['docker', 'node', 'ls', '--format', '{{json .}}'] } as const
+const LIST_NODES = {
+  argv: ['docker', 'node', 'ls', '--format', '{{json .}}'],
+  shortcut: nodeListShortcut,
+  wake: WAKE_ON_NODE_EVENT,
+} as const
 
 /** Lists all nodes, sorted by hostname. The result is undefined if the swarm has no leader. */
 export const nodeListFact: Fact<readonly Node[]> = {
@@ -184,7 +198,10 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
   secret: true,
   scope: 'cluster',
   picks: { token: 'cat' },
-  probe: args => ({ argv: ['docker', 'swarm', 'join-token', '--quiet', textArg(args, 'role')] }),
+  probe: args => ({
+    argv: ['docker', 'swarm', 'join-token', '--quiet', textArg(args, 'role')],
+    shortcut: joinTokenShortcut(textArg(args, 'role')),
+  }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
     const token = exit.stdout.trim()
@@ -201,7 +218,10 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   about:
     'A swarm config, args {name}, also one that has a version behind its name (NAME-1), read on a manager: null, or {name}.',
   scope: 'cluster',
-  probe: () => ({ argv: ['docker', 'config', 'ls', '--format', '{{.Name}}'] }),
+  probe: args => ({
+    argv: ['docker', 'config', 'ls', '--format', '{{.Name}}'],
+    shortcut: configNamesShortcut(textArg(args, 'name')),
+  }),
   parse(exit, args) {
     if (isNotSwarmManager(exit)) return null
     if (exit.code !== 0) return undefined
@@ -264,6 +284,7 @@ export const nodeLabelsFact: Fact<{ readonly labels: { readonly [name: string]: 
   scope: 'cluster',
   probe: args => ({
     argv: ['docker', 'node', 'inspect', '--format', '{{json .Spec.Labels}}', textArg(args, 'name')],
+    ...(textArg(args, 'name') === 'self' && { shortcut: ownLabelsShortcut }),
   }),
   parse(exit) {
     if (isNotSwarmManager(exit) || exit.stderr.includes('No such node')) return null
@@ -279,6 +300,7 @@ export const networksFact: Fact<{ readonly names: readonly string[] }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['docker', 'network', 'ls', '--filter', `name=${textArg(args, 'prefix')}`, '--format', '{{.Name}}'],
+    shortcut: networksShortcut(textArg(args, 'prefix')),
   }),
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return null
@@ -308,7 +330,10 @@ export const swarmMembersFact: Fact<readonly MemberNode[]> = {
   about:
     'All nodes with their addresses, read on a manager: [{id, hostname, role, address, os}]; null on a host that is not a manager.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', LIST_MEMBERS_SCRIPT, 'runbook-docker-members'] }),
+  probe: () => ({
+    argv: ['sh', '-c', LIST_MEMBERS_SCRIPT, 'runbook-docker-members'],
+    shortcut: membersShortcut,
+  }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')

@@ -1,6 +1,7 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Json, Value } from '../../plan/step.ts'
+import { wakeOnContainerEvent } from '../docker/engineApi.ts'
 import {
   noMasking,
   parseCaResponse,
@@ -14,7 +15,7 @@ import {
   textArg,
   stringOrEmpty,
 } from '../os/text.ts'
-import { parseWebCertificate } from '../ucp/facts.ts'
+import { parseWebCertificate, wakeOnPing } from '../ucp/facts.ts'
 import { WEB_CERTIFICATE } from '../ucp/scripts.ts'
 import {
   type ClusterStatus,
@@ -33,8 +34,19 @@ import {
   settingsScript,
 } from './scripts.ts'
 import { parseDtrSettings, type DtrSettings } from './settings.ts'
+import {
+  clusterStatusShortcut,
+  featuresShortcut,
+  listReplicasShortcut,
+  portsShortcut,
+  settingsShortcut,
+} from './shortcuts.ts'
 
-const listReplicasCommand = { argv: ['sh', '-c', listReplicasScript, 'runbook-dtr-replica'] } as const
+const listReplicasCommand = {
+  argv: ['sh', '-c', listReplicasScript, 'runbook-dtr-replica'],
+  shortcut: listReplicasShortcut,
+  wake: wakeOnContainerEvent('dtr-'),
+} as const
 
 export const replicaFact: Fact<{ readonly [id: string]: ReplicaContainers }> = {
   name: 'dtr.replica',
@@ -110,6 +122,7 @@ export const pingFact: Fact<{
       ...['curl', '-sS', '-k', '--max-time', '5', '-w', '\\n%{http_code}\\n'],
       `https://127.0.0.1:${textArg(args, 'port')}/_ping`,
     ],
+    wake: wakeOnPing(textArg(args, 'port')),
   }),
   parse(exit, _, masked = noMasking) {
     if (exit.code === 7) return null
@@ -147,6 +160,7 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   probe: args => ({
     argv: ['sh', '-c', clusterStatusScript, 'runbook-dtr-cluster', textArg(args, 'port')],
     stdin: curlLoginFromArgs(args),
+    shortcut: clusterStatusShortcut(textArg(args, 'port')),
   }),
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
@@ -239,6 +253,7 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
   probe: args => ({
     argv: ['sh', '-c', settingsScript, 'runbook-dtr-settings', textArg(args, 'port')],
     stdin: curlLoginFromArgs(args),
+    shortcut: settingsShortcut(textArg(args, 'port')),
   }),
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
 }
@@ -259,6 +274,7 @@ export const loginManagerFact: Fact<{
       `https://127.0.0.1:${textArg(args, 'port')}/api/v0/meta/features`,
     ],
     stdin: curlLoginFromArgs(args),
+    shortcut: featuresShortcut(textArg(args, 'port')),
   }),
   parse(exit, args) {
     if (exit.code === 7) return null
@@ -296,7 +312,7 @@ export const portsFact: Fact<{
   about:
     'Where replicas on a host listen: null, or {id: {httpPort, httpsPort, repository}}. The ports of a replica that does not run are null.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', portsScript, 'runbook-dtr-ports'] }),
+  probe: () => ({ argv: ['sh', '-c', portsScript, 'runbook-dtr-ports'], shortcut: portsShortcut }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')

@@ -2,6 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
+import { mountShortcut } from './shortcuts.ts'
 
 /** Prints the options of a replica's NFS volume. Argument: ID. Manuals and real output differ on the volume's name. */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
@@ -16,7 +17,10 @@ export const mountFact: Fact<{ readonly options: readonly string[] }> = {
   about:
     'The options with which a replica mounts its NFS export, args {id}: null if none is mounted, else {options}: sorted, without addr.',
   scope: 'cluster',
-  probe: args => ({ argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', textArg(args, 'id')] }),
+  probe: args => ({
+    argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', textArg(args, 'id')],
+    shortcut: mountShortcut(textArg(args, 'id')),
+  }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
     const fields = parseKeyValueLines(exit.stdout)

@@ -16,8 +16,7 @@ export type Listener = {
  * the socket, the highest PID wins, so systemd is named only if it has not started the socket's service yet.
  */
 export const listenerScript = `[ -r /proc/net/tcp ] || exit 1
-socket=$(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
-  awk -v port="$(printf ':%04X$' "$1")" '$4 == "0A" && $2 ~ port { print "socket:[" $10 "]"; exit }')
+socket=$(awk -v port="$1" '$4 == "0A" && $2 ~ sprintf(":%04X$", port) { print "socket:[" $10 "]"; exit }' /proc/net/tcp /proc/net/tcp6 2>/dev/null)
 [ -n "$socket" ] || exit 3
 pid=$(ls -l /proc/[0-9]*/fd /dev/null 2>/dev/null |
   awk -v socket="$socket" '/^\\/proc\\// { split($0, part, "/") } $NF == socket && part[3] + 0 > pid { pid = part[3] + 0 } END { print pid }')

@@ -3,6 +3,7 @@ import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { parseCidr, formatCidr } from '../cidr.ts'
+import { wakeOnContainerEvent } from '../docker/engineApi.ts'
 import {
   parseCaResponse,
   parseKeyValueLines,
@@ -17,6 +18,7 @@ import { getConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './licenseEnd.ts'
 import { ownCertificateFact } from './ownCertificate.ts'
 import {
+  AWAIT_PING_SCRIPT,
   LIST_CERTIFICATES_SCRIPT,
   COUNT_RUNNING_SCRIPT,
   CONTROLLER_PORTS_SCRIPT,
@@ -24,6 +26,14 @@ import {
   COUNT_LEFTOVERS_SCRIPT,
   WEB_CERTIFICATE,
 } from './scripts.ts'
+import {
+  configSectionShortcut,
+  controllerPortsShortcut,
+  countLeftoversShortcut,
+  countRunningShortcut,
+  licenseShortcut,
+  proxyImageShortcut,
+} from './shortcuts.ts'
 
 /** Detects UCP by the `ucp-proxy` container, which runs on every UCP node. Does not check health. */
 export const ucpNodeFact: Fact<{ readonly version: string; readonly image: string }> = {
@@ -31,7 +41,11 @@ export const ucpNodeFact: Fact<{ readonly version: string; readonly image: strin
   subject: (_, host) => `UCP on ${host}`,
   about: 'UCP on a node, according to the image of its ucp-proxy: null or {version, image}.',
   scope: 'cluster',
-  probe: () => ({ argv: ['docker', 'container', 'inspect', '--format', '{{.Config.Image}}', 'ucp-proxy'] }),
+  probe: () => ({
+    argv: ['docker', 'container', 'inspect', '--format', '{{.Config.Image}}', 'ucp-proxy'],
+    shortcut: proxyImageShortcut,
+    wake: wakeOnContainerEvent('ucp-proxy'),
+  }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr)))
       return null
@@ -74,12 +88,17 @@ export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: bool
       ...['--output', '/dev/null', '--write-out', '%{http_code}'],
       `https://127.0.0.1:${textArg(args, 'port')}/_ping`,
     ],
+    wake: wakeOnPing(textArg(args, 'port')),
   }),
   parse(exit) {
     if (exit.code === 7) return null
     const status = Number(/^(\d{3})\s*$/.exec(exit.stdout)?.[1])
     return exit.code === 0 && status >= 100 ? { status, healthy: status === 200 } : undefined
   },
+}
+
+export function wakeOnPing(port: string): readonly string[] {
+  return ['sh', '-c', AWAIT_PING_SCRIPT, 'runbook-await-ping', port]
 }
 
 type Config = {
@@ -96,11 +115,13 @@ export const ucpConfigFact: Fact<Config> = {
   about:
     "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
   scope: 'cluster',
-  probe: args =>
-    getConfigCommand(Number(textArg(args, 'port')), textArg(args, 'section'), {
+  probe: args => ({
+    ...getConfigCommand(Number(textArg(args, 'port')), textArg(args, 'section'), {
       username: textArg(args, 'username'),
       password: secretArg(args),
     }),
+    shortcut: configSectionShortcut(textArg(args, 'port'), textArg(args, 'section')),
+  }),
   parse(exit) {
     if (exit.code === 7) return null
     if (exit.code === 22 && exit.stderr.includes('UCP refused the login')) return { login: 'refused' }
@@ -201,6 +222,7 @@ export const controllerPortFact: Fact<{ readonly port: number | null }> = {
   scope: 'cluster',
   probe: () => ({
     argv: ['sh', '-c', CONTROLLER_PORTS_SCRIPT, 'runbook-ucp-front'],
+    shortcut: controllerPortsShortcut,
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
@@ -230,7 +252,10 @@ export const ucpLicenseFact: Fact<{ readonly expires: string }> = {
   name: 'ucp.license',
   about: 'The licence stored in the swarm, read on a manager: null without one, else {expires}, an ISO time.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', READ_LICENSE_SCRIPT, 'runbook-ucp-license'] }),
+  probe: () => ({
+    argv: ['sh', '-c', READ_LICENSE_SCRIPT, 'runbook-ucp-license'],
+    shortcut: licenseShortcut,
+  }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
     const fields = parseKeyValueLines(exit.stdout)
@@ -251,7 +276,11 @@ export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
       : undefined,
   about: 'Whether containers of UCP run on a host, those of an installation included: {atWork}.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', COUNT_RUNNING_SCRIPT, 'runbook-ucp-deploying'] }),
+  probe: () => ({
+    argv: ['sh', '-c', COUNT_RUNNING_SCRIPT, 'runbook-ucp-deploying'],
+    shortcut: countRunningShortcut,
+    wake: wakeOnContainerEvent('ucp'),
+  }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return { atWork: false }
     const state = parseKeyValueLines(exit.stdout)
@@ -266,7 +295,11 @@ export const ucpLeftoversFact: Fact<{ readonly containers: number; readonly volu
   about:
     "What UCP has or has left on a host: {containers, volumes} as numbers, including Kubernetes' containers.",
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', COUNT_LEFTOVERS_SCRIPT, 'runbook-ucp-remains'] }),
+  probe: () => ({
+    argv: ['sh', '-c', COUNT_LEFTOVERS_SCRIPT, 'runbook-ucp-remains'],
+    shortcut: countLeftoversShortcut,
+    wake: wakeOnContainerEvent(''),
+  }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return { containers: 0, volumes: 0 }
     const fields = parseKeyValueLines(exit.stdout)

@@ -2,9 +2,10 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Value } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
+import { REQUIRE_OPENSSL } from './scripts.ts'
 
 /** Prints the digests of the certificate files and whether the controller on port $1 serves that certificate. */
-export const READ_CERTIFICATE_SCRIPT = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
+export const READ_CERTIFICATE_SCRIPT = `${REQUIRE_OPENSSL}
 folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
 for name in ca.pem cert.pem; do if [ -f "$name" ]; then echo "$name=$(sha256sum < "$name" | cut -d ' ' -f 1)"; fi; done

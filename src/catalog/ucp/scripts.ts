@@ -3,12 +3,24 @@
  * and tokens are passed on stdin, never as process arguments, and are sent only to 127.0.0.1.
  */
 
-/** Logs in with the JSON in $body and sets $token. Exits with 22 if UCP refuses, or with curl's exit code. */
-export const LOGIN = `url=https://127.0.0.1:$1
+export const LOGIN_REFUSED = 'UCP refused the login of its administrator'
+
+/** Logs in with the JSON in $body and sets $token, which stays empty if UCP refuses. Exits with curl's code if curl fails. */
+const FETCH_TOKEN = `url=https://127.0.0.1:$1
 said=$(printf '%s' "$body" | curl -sSk --max-time 20 -H 'Content-Type: application/json' --data-binary @- "$url/auth/login") || exit
-token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')
-[ -n "$token" ] || { echo 'UCP refused the login of its administrator' >&2; exit 22; }
+token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')`
+
+/** Logs in and defines `as_admin`, a curl with the token. Exits with 22 if UCP refuses. */
+export const LOGIN = `${FETCH_TOKEN}
+[ -n "$token" ] || { echo '${LOGIN_REFUSED}' >&2; exit 22; }
 as_admin() { printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -sSk --fail --max-time 60 --config - "$@"; }`
+
+/** Runs curl as the administrator, or prints LOGIN_REFUSED. Arguments: PORT CURL-ARGUMENTS…; stdin has the credentials. */
+export const CURL_AS_ADMIN_SCRIPT = `body=$(cat)
+${FETCH_TOKEN}
+[ -n "$token" ] || { echo '${LOGIN_REFUSED}'; exit 0; }
+shift
+printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -k --config - "$@"`
 
 /** Go template that finds the swarm config holding ucp.toml. UCP 3.0 has no configuration API. */
 const AGENT_CONFIG_TEMPLATE = `'{{range .Spec.TaskTemplate.ContainerSpec.Configs}}{{if eq "/etc/ucp/ucp.toml" .File.Name}}{{.ConfigName}}{{end}}{{end}}'`
@@ -113,9 +125,20 @@ echo end=1`
 export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
 
+/** Ends the script without openssl. No certificate is verified, so openssl need not spend 30 ms on loading the system's CAs. */
+export const REQUIRE_OPENSSL = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
+export SSL_CERT_FILE=/dev/null`
+
 /** Prints the expiry and alternative names of the certificate served on port $1. */
-export const WEB_CERTIFICATE = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
+export const WEB_CERTIFICATE = `${REQUIRE_OPENSSL}
 text=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | LC_ALL=C openssl x509 -noout -text 2>/dev/null) || { echo 'nothing answers with a certificate' >&2; exit 4; }
 printf '%s\\n' "$text" | sed -n 's/^ *Not After *: */notAfter=/p'
 printf '%s\\n' "$text" | sed -n '/Subject Alternative Name/{n;s/^ */names=/p;}'
 echo end=1`
+
+/** Ends with 0 once /_ping of UCP or DTR on port $1 answers 200, or after some 5 s. */
+export const AWAIT_PING_SCRIPT = `command -v curl >/dev/null || exit
+for try in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
+  sleep 0.3 || exit
+  ! curl -sfk -o /dev/null --max-time 5 "https://127.0.0.1:$1/_ping" || exit 0
+done`

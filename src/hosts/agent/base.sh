@@ -111,7 +111,15 @@ rb_probe() {
   -) (rb_env "$@") </dev/null ;;
   *) printf %b "$rb_in" | (rb_env "$@") ;;
   esac
-  rb_mark e "$rb_id" $?
+  rb_probed=$?
+  rb_mark e "$rb_id" "$rb_probed"
+}
+rb_joint() {
+  rb_probe "$@"
+  rb_joined=$rb_probed
+}
+rb_fallback() {
+  if [ "$rb_joined" = 0 ]; then rb_mark e "$1" skipped; else rb_probe "$@"; fi
 }
 rb_paths() {
   rb_id=$1 rb_seconds=$2 rb_n=$3

@@ -13,7 +13,13 @@ export type AgentCall =
   | BatchCall
   /** Starts the session. `env` overrides the login environment for all commands. */
   | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
-  | { readonly call: 'probe'; readonly id: number; readonly seconds: number; readonly line: CommandLine }
+  /** Runs a read-only command. A `fallback` runs only if the last `joint` has failed. */
+  | {
+      readonly call: 'probe' | 'joint' | 'fallback'
+      readonly id: number
+      readonly seconds: number
+      readonly line: CommandLine
+    }
   /** Fetches the metadata of many paths, and checksums for some, in one call. */
   | {
       readonly call: 'paths'
@@ -97,6 +103,8 @@ function callArguments(call: AgentCall): string[] {
     case 'more':
       return [call.text]
     case 'probe':
+    case 'joint':
+    case 'fallback':
       return [String(call.id), String(call.seconds), ...commandArguments(call.line)]
     case 'paths':
       return [String(call.id), String(call.seconds), String(call.files), ...call.paths]

@@ -217,7 +217,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
 
 /** Returns how many of the on-demand scripts the host needs to run this call. */
 function scriptsNeededBy({ call }: AgentCall): number {
-  if (['probe', 'paths', 'lease', 'audit', 'keep', 'fence'].includes(call)) return 0
+  if (['probe', 'joint', 'fallback', 'paths', 'lease', 'audit', 'keep', 'fence'].includes(call)) return 0
   return ['batch', 'step', 'there', 'see', 'glance', 'act', 'effect', 'put', 'over'].includes(call) ? 1 : 2
 }
 

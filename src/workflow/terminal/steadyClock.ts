@@ -21,6 +21,10 @@ export function createSteadyClock(wallMs = () => Date.now(), passedMs = () => pe
       return last.nowMs
     },
     passedMs,
-    sleep: ms => new Promise(resolve => setTimeout(resolve, ms)),
+    sleep: (ms, cancel) =>
+      new Promise(resolve => {
+        const timer = setTimeout(resolve, ms)
+        cancel?.addEventListener('abort', () => clearTimeout(timer))
+      }),
   }
 }

@@ -1,0 +1,79 @@
+import type { Shortcut } from '../../plan/shortcut.ts'
+import {
+  containersPath,
+  formatNames,
+  formatPorts,
+  listVolumeNames,
+  volumesPath,
+} from '../docker/containerListing.ts'
+import { engineShortcut, filterParameter, itemsOf, textAt } from '../docker/engineApi.ts'
+import { configsPath } from '../docker/shortcuts.ts'
+import { CURL_AS_ADMIN_SCRIPT, LOGIN_REFUSED } from './scripts.ts'
+
+/** Shortcuts for the probes in facts.ts. Each prints what the probe's script in scripts.ts prints. */
+
+export const proxyImageShortcut = engineShortcut(['/containers/ucp-proxy/json'], proxy => [
+  textAt(proxy, 'Config.Image'),
+])
+
+export const controllerPortsShortcut = engineShortcut([containersPath('ucp-controller')], containers => [
+  ...itemsOf(containers).map(container => `${formatNames(container)}|${formatPorts(container)}`),
+  'end',
+])
+
+export const countRunningShortcut = engineShortcut(
+  [`/containers/json?${filterParameter({ name: ['^/?ucp(-|$)'] })}`],
+  containers => [`running=${itemsOf(containers).length}`, 'end=1'],
+)
+
+export const countLeftoversShortcut = engineShortcut(
+  [containersPath('^/?(ucp-|k8s_)'), volumesPath('ucp-')],
+  (containers, volumes) => [
+    `containers=${itemsOf(containers).length}`,
+    `volumes=${listVolumeNames(volumes).filter(name => name.startsWith('ucp-')).length}`,
+    'end=1',
+  ],
+)
+
+export const licenseShortcut = engineShortcut([configsPath('com.docker.license')], configs => {
+  const newest = itemsOf(configs)
+    .flatMap(config => {
+      const found = /^com\.docker\.license(?:-(\d+))?$/.exec(textAt(config, 'Spec.Name'))
+      return found ? [{ config, version: Number(found[1] ?? -1) }] : []
+    })
+    .sort((a, b) => a.version - b.version)
+    .at(-1)
+  if (newest === undefined) return ['none=1', 'end=1']
+  const text = Buffer.from(textAt(newest.config, 'Spec.Data'), 'base64').toString().replaceAll('\n', '')
+  const signed = text.startsWith('eyJ') ? text : /"authorization": *"([^"]*)"/.exec(text)?.[1]
+  return [...(signed === undefined ? [] : [`signed=${signed}`]), 'end=1']
+})
+
+/** Reads all requested sections of UCP's configuration with one login, because UCP limits the sessions per user. */
+export function configSectionShortcut(port: string, section: string): Shortcut {
+  return {
+    curl: ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port, '-H', 'Accept: application/toml'],
+    urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
+    onlyIfShared: true,
+    toExit: ([response]) =>
+      response?.status === 200
+        ? { code: 0, stdout: printSection(response.body, section), stderr: '' }
+        : undefined,
+    // Repeating a refused login for each section could lock the account.
+    toExitWithoutResponses: stdout =>
+      stdout === `${LOGIN_REFUSED}\n` ? { code: 22, stdout: '', stderr: stdout } : undefined,
+  }
+}
+
+function printSection(toml: string, section: string): string {
+  const lines: string[] = []
+  let isInSection = false
+  let podRange: string | undefined
+  for (const line of toml.split('\n')) {
+    const packed = line.replaceAll(/[ \t\r]/g, '')
+    if (packed.startsWith('pod_cidr=')) podRange = `# ${packed}`
+    if (packed.startsWith('[')) isInSection = packed === `[${section}]`
+    else if (isInSection) lines.push(line)
+  }
+  return `${[...lines, ...(podRange === undefined ? [] : [podRange]), '# end'].join('\n')}\n`
+}

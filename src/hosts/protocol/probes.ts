@@ -1,0 +1,168 @@
+import type { Exit } from '../../plan/fact.ts'
+import { parseLease } from '../agent/lease.ts'
+import { type CommandLine, type ProbeOptions, TIMED_OUT } from '../session.ts'
+import type { AgentCall } from './calls.ts'
+import { createOutputBuffer } from './collect.ts'
+import { type JointRequest, joinShortcuts, SHORTCUT_SECONDS, splitJointResult } from './httpAnswers.ts'
+import type { HostLink } from './link.ts'
+import { MAX_PATHS_PER_CALL, splitPathResults, toCombinablePathQuery } from './pathAnswers.ts'
+import { MAX_SHELLS } from './pool.ts'
+import { appendNote, ceilToSeconds, requestResponse, RESPONSE_GRACE_MS } from './request.ts'
+import { ShellLost } from './shell.ts'
+
+/** A call whose id is assigned when its message is put together. */
+type ProbeCall = Extract<AgentCall, { readonly call: 'probe' | 'joint' | 'fallback' | 'paths' }>
+
+/** Calls that run in order on one shell and together answer some probes. */
+interface CallGroup {
+  readonly lines: readonly CommandLine[]
+  readonly calls: readonly ProbeCall[]
+  /** Returns one result per line. An undefined result means that the line must be repeated by itself. */
+  readonly split: (exits: readonly Exit[]) => readonly (Exit | undefined)[]
+}
+
+const UNANSWERED: Exit = { code: undefined, stdout: '', stderr: '' }
+
+/**
+ * Runs the probes in one round trip. Path queries share one command, and so do HTTP requests to one server. A probe whose
+ * share of a joint answer is uncertain is repeated by itself in a second round trip.
+ */
+export async function runProbes(
+  link: HostLink,
+  lines: readonly CommandLine[],
+  options: ProbeOptions,
+): Promise<readonly Exit[]> {
+  const { timeoutMs } = options
+  const joints = joinShortcuts(lines).map(request => groupRequests(request, timeoutMs))
+  const paths = groupPathQueries(lines, timeoutMs)
+  const jointOf = new Map(joints.flatMap(group => group.lines.map(line => [line, group] as const)))
+  const pathLines = new Set(paths.flatMap(group => group.lines))
+  // Joint requests keep the position of their first probe, so a hanging server delays only what came after that probe.
+  const ordered = lines.flatMap(line =>
+    pathLines.has(line) ? [] : (jointOf.get(line) ?? groupAlone(line, timeoutMs)),
+  )
+  const results = await spreadOverShells(link, [...new Set(ordered), ...paths], options)
+  const open = lines.filter(line => results.get(line) === undefined).map(line => groupAlone(line, timeoutMs))
+  const repeated = await spreadOverShells(link, open, { timeoutMs })
+  return lines.map(line => results.get(line) ?? repeated.get(line) ?? UNANSWERED)
+}
+
+/** Runs a blocking command on a shell of its own. The command goes as a `joint` call, which a host may refuse. */
+export async function holdAnswerOpen(
+  link: HostLink,
+  line: CommandLine,
+  timeoutMs: number,
+): Promise<'ended' | 'expired' | 'failed'> {
+  return link.use(async (shell, pool) => {
+    // Polls, jobs and the lease must not queue behind a held answer.
+    if (pool.limit() < MAX_SHELLS) return 'failed'
+    const call = { call: 'joint', id: 0, seconds: ceilToSeconds(timeoutMs), line } as const
+    const [code] = (await requestResponse(shell, [call], 0, timeoutMs + RESPONSE_GRACE_MS)).status
+    return code === '0' ? 'ended' : code === String(TIMED_OUT) ? 'expired' : 'failed'
+  })
+}
+
+function buildCall(call: 'probe' | 'fallback', line: CommandLine, timeoutMs: number): ProbeCall {
+  return { call, id: 0, seconds: line.quick ? 0 : ceilToSeconds(timeoutMs), line }
+}
+
+function groupAlone(line: CommandLine, timeoutMs: number): CallGroup {
+  return { lines: [line], calls: [buildCall('probe', line, timeoutMs)], split: exits => exits }
+}
+
+/** The members' own commands go in the same message. The host runs them only if the joint request fails. */
+function groupRequests(request: JointRequest, timeoutMs: number): CallGroup {
+  return {
+    lines: request.members,
+    calls: [
+      { call: 'joint', id: 0, seconds: SHORTCUT_SECONDS, line: request.line },
+      ...request.members.map(line => buildCall('fallback', line, timeoutMs)),
+    ],
+    split: ([joint, ...fallbacks]) => (joint?.code === 0 ? splitJointResult(request, joint) : fallbacks),
+  }
+}
+
+function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): readonly CallGroup[] {
+  const queries = lines
+    .flatMap(line => {
+      const query = toCombinablePathQuery(line)
+      return query === undefined ? [] : [{ ...query, line }]
+    })
+    // The `paths` call expects the paths that need a checksum first.
+    .sort((query, other) => Number(other.asks === 'file') - Number(query.asks === 'file'))
+  if (queries.length < 2) return []
+  return Array.from({ length: Math.ceil(queries.length / MAX_PATHS_PER_CALL) }, (_, i) => {
+    const share = queries.slice(i * MAX_PATHS_PER_CALL, (i + 1) * MAX_PATHS_PER_CALL)
+    const files = share.filter(({ asks }) => asks === 'file').length
+    const paths = share.map(({ path }) => path)
+    return {
+      lines: share.map(({ line }) => line),
+      calls: [{ call: 'paths', id: 0, seconds: ceilToSeconds(timeoutMs), files, paths }],
+      split: ([exit = UNANSWERED]) =>
+        exit.code === undefined ? share.map(() => exit) : splitPathResults(share, exit),
+    }
+  })
+}
+
+/** Distributes the groups over the idle shells. With `onLease`, uses one shell, because the lease must be read first. */
+async function spreadOverShells(
+  link: HostLink,
+  groups: readonly CallGroup[],
+  options: ProbeOptions,
+): Promise<ReadonlyMap<CommandLine, Exit | undefined>> {
+  const shells = options.onLease === undefined ? Math.min(link.idle(), Math.ceil(groups.length / 2)) : 1
+  const parts = Math.max(1, shells)
+  const results = new Map<CommandLine, Exit | undefined>()
+  await Promise.all(
+    Array.from({ length: parts }, async (_, part) => {
+      const share = groups.filter((_, i) => i % parts === part)
+      const calls = share.flatMap(group => group.calls).map((call, id) => ({ ...call, id }))
+      const exits = await sendProbes(link, calls, options)
+      let from = 0
+      for (const { lines, calls, split } of share) {
+        const own = split(exits.slice(from, (from += calls.length)))
+        for (const [i, line] of lines.entries()) results.set(line, own[i])
+      }
+    }),
+  )
+  return results
+}
+
+/** Sends the probes in one message. The id of each call must equal its index. */
+async function sendProbes(
+  link: HostLink,
+  calls: readonly ProbeCall[],
+  { timeoutMs, onLease }: ProbeOptions,
+): Promise<readonly Exit[]> {
+  if (calls.length === 0) return []
+  const look: readonly AgentCall[] =
+    onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
+  // A joint request that times out must not shorten the time that is left for the other commands.
+  const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
+  return link.use(async shell => {
+    const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))
+    const held = createOutputBuffer()
+    const ends = new Map<number, readonly string[]>()
+    const result = await shell.ask(
+      [...look, ...calls],
+      Array.from({ length: calls.length + look.length }, (_, id) => id),
+      (id, stream, bytes) => (outputs[id]?.[stream] ?? held).add(bytes),
+      timeoutMs + jointMs + RESPONSE_GRACE_MS,
+      ends,
+    )
+    // A shell that never started is a connection failure, not a probe timeout.
+    if (result === 'late' && !shell.greeted()) throw new ShellLost(false, 'it did not answer in time')
+    if (ends.has(calls.length)) onLease?.(parseLease(held.text()))
+    return outputs.map(({ out, err }, id) => {
+      const code = Number(ends.get(id)?.[0] ?? Number.NaN)
+      const stdout = out.text()
+      const stderr = err.text()
+      if (Number.isInteger(code) && code !== 124 && code !== 137) return { code, stdout, stderr }
+      const reason =
+        result === 'late' && !ends.has(id)
+          ? 'was not answered in time'
+          : `was stopped after ${String(ceilToSeconds(timeoutMs))} s`
+      return { code: undefined, stdout, stderr: appendNote(stderr, `the question ${reason}`) }
+    })
+  })
+}

@@ -1,0 +1,45 @@
+import { factKey } from '../plan/fact.ts'
+import type { FactRef } from '../plan/step.ts'
+import type { StepContext } from './stepContext.ts'
+
+/** How long a host holds one answer open. */
+const HOLD_MS = 5_000
+/** Minimum pause between two polls, so that a burst of events does not keep a host busy. */
+const MIN_PAUSE_MS = 250
+
+/**
+ * Creates the sleep of one wait, which ends early when a fact may have changed. The host runs the probe's `wake` command
+ * and answers when the command ends. An early end only brings the next poll forward, and the poll decides. If the host
+ * cannot run the command, the sleep has its full length.
+ */
+export function createWakeableSleep({
+  world: { clock, facts },
+  sessions,
+  cache,
+}: Pick<StepContext, 'world' | 'sessions' | 'cache'>): (ms: number, ref: FactRef) => Promise<void> {
+  /** Held answers by `factKey`. An answer that is still open serves the next sleep too; a failed one never settles. */
+  const held = new Map<string, Promise<void>>()
+
+  const hold = async (ref: FactRef, argv: readonly string[]): Promise<void> => {
+    const outcome = await sessions
+      .to(ref.host)
+      .then(session => session.hold?.({ argv, env: {} }, HOLD_MS))
+      .catch(() => undefined)
+    if (outcome !== 'ended' && outcome !== 'expired') return new Promise(() => undefined)
+    held.delete(factKey(ref))
+  }
+
+  return async (ms, ref) => {
+    const wake = facts.get(ref.fact)?.probe(ref.args).wake
+    // A host that did not answer the last poll gets no further request.
+    if (wake === undefined || ms <= MIN_PAUSE_MS || !cache.latest().has(factKey(ref))) return clock.sleep(ms)
+    const woken = held.get(factKey(ref)) ?? hold(ref, wake)
+    held.set(factKey(ref), woken)
+    const earliestMs = clock.now() + MIN_PAUSE_MS
+    const timer = new AbortController()
+    const isEarly = await Promise.race([woken.then(() => true), clock.sleep(ms, timer.signal)])
+    if (!isEarly) return
+    timer.abort()
+    await clock.sleep(Math.min(MIN_PAUSE_MS, Math.max(0, earliestMs - clock.now())))
+  }
+}

@@ -1,0 +1,105 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { products } from '../../src/catalog/index.ts'
+import { quote } from '../../src/plan/quote.ts'
+import type { Json } from '../../src/plan/step.ts'
+import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
+import { type EngineRecording, recordingsFolder, type Scene } from '../catalog/docker/engineRecordings.ts'
+import { sleep } from './command.ts'
+import { type LabHost, labOf } from './harness.ts'
+import { currentLayout } from './up.ts'
+
+/**
+ * `tsx test/lab/recordEngine.ts A B ORIGIN`: takes two new hosts of the lab that is up through the states of a swarm, and
+ * records the engine's API and its client in each state. ORIGIN says where the engine came from.
+ */
+
+const ID = '0000000000a1'
+const QUERIES: readonly (readonly [string, Json?])[] = [
+  ['docker.engine', { wanted: '20.10' }],
+  ['docker.containers', { prefix: 'dtr-' }],
+  ...['ucp-proxy', 'dtr-phase2', 'ucp'].map(name => ['docker.container', { name }] as const),
+  ...[`dtr-registry-nfs-${ID}`, 'none'].map(name => ['docker.volume', { name }] as const),
+  ...['com.docker.license', 'none'].map(name => ['docker.config', { name }] as const),
+  ...['manager', 'worker'].map(role => ['docker.jointoken', { role }] as const),
+  ...[ID, '0000000000ff'].map(id => ['dtr.mount', { id }] as const),
+  ['docker.networks', { prefix: 'dtr-' }],
+  ['docker.nodelabels', { name: 'self' }],
+  ...['docker.swarm', 'swarm.settings', 'docker.nodes', 'docker.members'].map(name => [name] as const),
+  ...['ucp.node', 'ucp.front', 'ucp.license', 'ucp.deploying', 'ucp.remains'].map(name => [name] as const),
+  ...['dtr.replica', 'dtr.helper', 'dtr.ports'].map(name => [name] as const),
+]
+
+const MAKE_OBJECTS = `set -e
+tar -C /usr -cf - bin/busybox | docker import - docker/ucp-agent:3.2.6
+run() { name=$1; shift; docker run -d --name "$name" "$@" docker/ucp-agent:3.2.6 /bin/busybox sleep 9999; }
+run ucp-proxy --network none --label a=b
+run ucp-controller -p 443:8443
+run dtr-nginx-${ID} -p 80:80 -p 4443:443 --expose 81 --label com.docker.dtr.version=2.7.6
+run dtr-api-${ID} --network none --label 'com.docker.compose.project=Docker Trusted Registry 2.0.3 - (Replica ${ID})'
+run dtr-garant-${ID} --network none --health-cmd false --health-interval 1h
+docker pause dtr-api-${ID}
+docker create --name dtr-phase2 docker/ucp-agent:3.2.6 /bin/busybox true
+docker volume create ucp-kv
+docker volume create --opt type=nfs --opt device=:/export --opt o=addr=127.0.0.1,rw,sync dtr-registry-nfs-${ID}
+docker network create dtr-br`
+
+const STORE_LICENSES = `set -e
+for year in 2 10; do
+  signed=$(printf '{"payload":"%s"}' "$(printf '{"expiration":"%s-01-01T00:00:00Z"}' $((2030 + year)) | base64 -w 0)" | base64 -w 0)
+  printf '{"key_id": "none",\\n "authorization": "%s"}' "$signed" | docker config create com.docker.license-$year -
+done`
+
+const facts = indexFactDefinitions(products)
+
+async function recordScene(host: LabHost, queries = QUERIES): Promise<Scene> {
+  const responses: Record<string, string> = {}
+  const client: Scene['client'][number][] = []
+  for (const [fact, args] of queries) {
+    const { argv = [], shortcut } = facts.get(fact)?.probe(args) ?? {}
+    for (const url of shortcut?.urls ?? [])
+      responses[url] ??= (await host.enter([...(shortcut?.curl ?? []), '-sgi', '--max-time', '30', url])).out
+    const { code, out, err } = await host.enter(['sh', '-c', (argv as string[]).map(quote).join(' ')])
+    client.push({ fact, ...(args !== undefined && { args }), exit: { code, stdout: out, stderr: err } })
+  }
+  return { responses, client }
+}
+
+async function recordEngine(first: LabHost, second: LabHost, origin: string): Promise<void> {
+  const scenes: Record<string, Scene> = { empty: await recordScene(first) }
+  await first.must(MAKE_OBJECTS)
+  await first.must(`docker swarm init --advertise-addr ${first.address} && ${STORE_LICENSES}`)
+  const token = await first.must('docker swarm join-token --quiet worker')
+  await second.must(`docker swarm join --token ${token} ${first.address}`)
+  await first.must(`docker node update --label-add disk=ssd --availability drain ${first.name}`)
+  await sleep(3000)
+  scenes['manager'] = await recordScene(first)
+  scenes['worker'] = await recordScene(second)
+  await first.must(`docker node promote ${second.name} && docker swarm update --autolock`)
+  await sleep(8000)
+  await second.must('systemctl restart docker')
+  scenes['locked'] = await recordScene(second)
+  await sleep(25_000)
+  scenes['no leader'] = await recordScene(
+    first,
+    QUERIES.filter(([fact]) => ['docker.swarm', 'docker.nodes', 'docker.config'].includes(fact)),
+  )
+  // A paused container would survive the power cut that takes the lab down.
+  await first.must(`docker unpause dtr-api-${ID}`)
+  const version = await first.must(`docker version --format '{{.Server.Version}}'`)
+  const recording: EngineRecording = {
+    source: `Docker Engine ${version} and its client, from ${origin}`,
+    scenes,
+  }
+  writeFileSync(
+    join(recordingsFolder, `${version.replace(/[+~].*/, '')}.json.gz`),
+    gzipSync(JSON.stringify(recording)),
+  )
+}
+
+const [first = '', second = '', origin] = process.argv.slice(2)
+const layout = currentLayout()
+if (layout === undefined || origin === undefined)
+  throw new Error('usage, with a lab that is up: tsx test/lab/recordEngine.ts HOST HOST ORIGIN')
+await recordEngine(labOf(layout).host(first), labOf(layout).host(second), origin)
