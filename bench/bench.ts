@@ -9,6 +9,7 @@ import { measureOutputOverhead, measurePlanning, measureStartup, measureSweepRat
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { writeResults } from './cluster/page.ts'
 import { type BenchHosts, startHosts } from './hosts.ts'
+import { benchLook } from './look/look.ts'
 import { describeMachine, installPeerTools } from './machine.ts'
 import { type Profile, profilerFlags, readProfile } from './profile.ts'
 import { type BenchResults, renderResults } from './report.ts'
@@ -24,6 +25,7 @@ import { type Workload, workloads } from './workloads.ts'
  *     npm run bench -- full              also W3 and W6, Ansible as it comes, more rounds: at most some 20 minutes
  *     npm run bench -- quick --only W1   one workload; nothing is written, unless --out names a file
  *     npm run bench -- cluster           a cluster from bare hosts, beside a script of the vendor's commands
+ *     npm run bench -- look              status, plan and apply of a cluster where nothing is to be done
  */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -38,6 +40,8 @@ const { values, positionals } = parseArgs({
     out: { type: 'string' },
     /** Comma-separated paths to the main.cjs of other builds, to compare with this build. */
     builds: { type: 'string' },
+    /** For `look`: uses the lab that is up, and leaves the lab up. */
+    'keep-lab': { type: 'boolean' },
   },
 })
 const [size = ''] = positionals
@@ -85,11 +89,12 @@ async function withBenchLock<T>(work: () => Promise<T>): Promise<T> {
 }
 
 async function main(): Promise<number> {
-  if (size === 'cluster') return runClusterBench()
+  if (size === 'cluster' || size === 'look') return runLabBench(size)
   if (size !== 'quick' && size !== 'full') {
     say(
       `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--rounds N] [--slow-rounds N] [--out FILE]
-       npm run bench -- cluster [--only there,pulled] [--tools runbook,script] [--rounds N] [--out FILE]`,
+       npm run bench -- cluster [--only there,pulled] [--tools runbook,script] [--rounds N] [--out FILE]
+       npm run bench -- look [--only lab,fleet] [--rounds N] [--keep-lab] [--out FILE]`,
     )
     return 2
   }
@@ -125,8 +130,8 @@ async function main(): Promise<number> {
   }
 }
 
-async function runClusterBench(): Promise<number> {
-  const reason = await whyNoCluster()
+async function runLabBench(section: 'cluster' | 'look'): Promise<number> {
+  const reason = (await whyNoCluster()) ?? (section === 'look' ? await findMissingRequirement() : undefined)
   if (reason !== undefined) {
     say(reason)
     return 3
@@ -136,18 +141,15 @@ async function runClusterBench(): Promise<number> {
   }
   process.once('SIGINT', stop).once('SIGTERM', stop)
   let last = ''
+  const keep = (made: string): void => {
+    last = made
+    if (out !== undefined) writeResults(out, { [section]: made })
+  }
+  const common = { only: values.only?.split(','), command: commandLine, keep, say }
   const isWhole = await withBenchLock(() =>
-    benchCluster({
-      rounds: Number(values.rounds ?? 1),
-      only: values.only?.split(','),
-      sides: values.tools?.split(','),
-      command: commandLine,
-      keep: made => {
-        last = made
-        if (out !== undefined) writeResults(out, { cluster: made })
-      },
-      say,
-    }),
+    section === 'look'
+      ? benchLook({ ...common, rounds: Number(values.rounds ?? 5), keepLab: values['keep-lab'] === true })
+      : benchCluster({ ...common, rounds: Number(values.rounds ?? 1), sides: values.tools?.split(',') }),
   )
   process.stdout.write(last)
   return isWhole ? 0 : 1

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { LOOK_HEADING } from '../look/page.ts'
 import { markdownRow, formatSpread, computeSpread } from '../statistics.ts'
 import type { Part } from './parts.ts'
 
@@ -33,16 +34,20 @@ export interface Found {
 
 const HEADING = '\n# A whole cluster\n'
 
-/** Updates one of the two sections of RESULTS.md and leaves the other section unchanged. */
+/** Updates some sections of RESULTS.md and leaves the other sections unchanged. */
 export function writeResults(
   file: string,
-  made: { readonly bench: string } | { readonly cluster: string },
+  made: { readonly bench?: string; readonly cluster?: string; readonly look?: string },
 ): void {
   const old = existsSync(file) ? readFileSync(file, 'utf8') : ''
-  const at = old.includes(HEADING) ? old.indexOf(HEADING) : old.length
-  const bench = 'bench' in made ? made.bench : old.slice(0, at)
-  const cluster = 'cluster' in made ? made.cluster : old.slice(at)
-  writeFileSync(file, `${bench}${cluster}`)
+  const lookAt = old.includes(LOOK_HEADING) ? old.indexOf(LOOK_HEADING) : old.length
+  const clusterAt = old.includes(HEADING) ? old.indexOf(HEADING) : lookAt
+  const {
+    bench = old.slice(0, clusterAt),
+    cluster = old.slice(clusterAt, lookAt),
+    look = old.slice(lookAt),
+  } = made
+  writeFileSync(file, `${bench}${cluster}${look}`)
 }
 
 export function clusterPage({ command, date, minutes, machine, situations, runs }: Found): string {
