@@ -5,7 +5,7 @@ import { outputs, RUNS_DIR } from '../workflow/terminal/options.ts'
 export const flags = {
   file: { describe: 'The playbook', type: 'string', demandOption: true },
   json: { describe: 'Print the result as one JSON document', type: 'boolean', default: false },
-  format: { describe: 'How the plan is shown', choices: planFormats, default: 'text' },
+  format: { describe: 'The output format of the plan', choices: planFormats, default: 'text' },
   commands: {
     describe: "Show every command of the plan, also runbook's own",
     type: 'boolean',
@@ -22,7 +22,7 @@ export const flags = {
     default: false,
   },
   offline: {
-    describe: 'Ask no host: the plan for bare hosts, or for what --from says',
+    describe: 'Contact no host: plan for empty hosts, or for the snapshot given with --from',
     type: 'boolean',
     default: false,
   },
@@ -37,7 +37,7 @@ export const flags = {
     requiresArg: true,
   },
   rehearse: {
-    describe: 'Also run the plan on pretended hosts, once for each call and way to fail',
+    describe: 'Also run the plan on simulated hosts, injecting each kind of failure at each call',
     type: 'boolean',
     default: false,
   },
@@ -46,17 +46,22 @@ export const flags = {
     type: 'number',
   },
   pairs: {
-    describe: 'Also rehearse so many pairs, the second failure during the resume; by default 40 (drill: 10)',
+    describe:
+      'Also rehearse this many pairs of failures, the second one during the resume; by default 40 (drill: 10)',
     type: 'number',
   },
-  seed: { describe: 'Picks the failures when not all are rehearsed', type: 'number', default: 1 },
+  seed: {
+    describe: 'Random seed that selects the failures when not all are rehearsed',
+    type: 'number',
+    default: 1,
+  },
   'approvals-from': {
     describe: 'Check approvals by the rules of this branch',
     type: 'string',
     requiresArg: true,
   },
   key: { describe: 'The SSH key to sign with', type: 'string', requiresArg: true },
-  as: { describe: 'Your name in the rules', type: 'string', requiresArg: true },
+  as: { describe: 'Your name as listed in the approval rules', type: 'string', requiresArg: true },
   previous: { describe: 'The saved plan of the previous push', type: 'string', requiresArg: true },
   base: {
     describe: "The base branch's saved plan, to tell drift from the change",
@@ -78,29 +83,29 @@ export const flags = {
   'detailed-exitcode': { describe: 'Exit 2 when something would change', type: 'boolean', default: false },
   prune: { describe: 'Also remove what is no longer in the playbook', type: 'boolean', default: false },
   without: {
-    describe: 'Go on without these hosts or sites (d3,w1): what needs them is left undone',
+    describe: 'Skip these hosts or sites (d3,w1), and the steps that need them',
     type: 'string',
     requiresArg: true,
   },
   only: {
-    describe: 'Only these hosts, roles or own steps (web,db1): nothing else is asked or done',
+    describe: 'Limit the run to these hosts, roles or playbook steps (web,db1)',
     type: 'string',
     requiresArg: true,
   },
   'may-fail': {
-    describe: 'On so many hosts your own steps may fail before everything stops',
+    describe: "Number of hosts on which the playbook's own steps may fail before the run stops",
     type: 'number',
     requiresArg: true,
   },
   'dry-run': { describe: 'Show the plan and stop', type: 'boolean', default: false },
   locked: { describe: 'Only fetch the commits that runbook.lock pins', type: 'boolean', default: false },
   inventory: {
-    describe: 'The inventory that a playbook of Ansible is for',
+    describe: 'The Ansible inventory that belongs to the imported playbook',
     type: 'string',
     alias: 'i',
     requiresArg: true,
   },
-  yes: { describe: 'Do not ask', type: 'boolean', alias: 'y', default: false },
+  yes: { describe: 'Do not ask for confirmation', type: 'boolean', alias: 'y', default: false },
   plan: { describe: 'Apply only if the plan is still this saved one', type: 'string', requiresArg: true },
   output: {
     describe: 'How progress is shown, on stderr (json: on stdout)',
@@ -118,19 +123,19 @@ export const flags = {
     default: false,
   },
   'runs-dir': {
-    describe: 'Where runs are kept',
+    describe: 'The folder where runs are stored',
     type: 'string',
     default: RUNS_DIR,
     requiresArg: true,
   },
   'lock-timeout': {
-    describe: 'How long to wait for hosts that somebody else holds (90s, 10m)',
+    describe: 'How long to wait for hosts that another run has locked (90s, 10m)',
     type: 'string',
     default: '0s',
     requiresArg: true,
   },
   'despite-freeze': {
-    describe: 'Run although the hosts are frozen, and why; they are frozen again afterwards',
+    describe: 'Run although the hosts are frozen, giving the reason; they are frozen again afterwards',
     type: 'string',
     requiresArg: true,
   },
@@ -140,7 +145,8 @@ export const flags = {
     requiresArg: true,
   },
   assume: {
-    describe: 'Say how the step in doubt ended, after looking: STEP=done or STEP=not-done',
+    describe:
+      'Declare the outcome of a step that is in doubt, after checking the host: STEP=done or STEP=not-done',
     type: 'string',
     requiresArg: true,
   },
@@ -149,19 +155,19 @@ export const flags = {
     choices: ['stop', 'rollback'],
     default: 'stop',
   },
-  reason: { describe: 'Why; shown to others', type: 'string', requiresArg: true },
+  reason: { describe: 'The reason, which is shown to others', type: 'string', requiresArg: true },
   ttl: { describe: 'How long to freeze (4h)', type: 'string', requiresArg: true },
-  allow: { describe: 'What may go on while the hosts are frozen', choices: ['backup'] },
+  allow: { describe: 'Commands that may still run while the hosts are frozen', choices: ['backup'] },
   name: { describe: 'The name of the cluster', type: 'string', requiresArg: true },
   force: { describe: 'Overwrite an existing file', type: 'boolean', default: false },
   balancer: {
-    describe: 'Hosts that are balancers, and no nodes: NAME=ADDRESS,NAME=ADDRESS',
+    describe: 'Load balancer hosts that are not swarm nodes: NAME=ADDRESS,NAME=ADDRESS',
     type: 'string',
     requiresArg: true,
   },
   'identity-file': { describe: 'The SSH key to log in with', type: 'string', requiresArg: true },
   'known-hosts': {
-    describe: 'File with the host keys in the form of OpenSSH; without it what OpenSSH would look into',
+    describe: 'An OpenSSH known_hosts file; by default the files that OpenSSH uses',
     type: 'string',
     requiresArg: true,
   },
@@ -196,7 +202,7 @@ export const flags = {
     requiresArg: true,
   },
   set: {
-    describe: "Put a value in place of the playbook's (NAME=VALUE); may be repeated",
+    describe: 'Override a variable of the playbook (NAME=VALUE); may be repeated',
     type: 'string',
     requiresArg: true,
   },
@@ -292,41 +298,41 @@ export const flags = {
     requiresArg: true,
   },
   mode: {
-    describe: 'How real the drill is, in place of what its file says',
+    describe: 'The drill mode, overriding the mode in the drill file',
     choices: ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'],
   },
   answers: {
-    describe: 'What people answer, written down beforehand (a YAML file)',
+    describe: 'A YAML file with prepared answers to the questions of the drill',
     type: 'string',
     requiresArg: true,
   },
   'drills-dir': {
-    describe: 'Where drills are kept',
+    describe: 'The folder where drill records are stored',
     type: 'string',
     default: '.runbook/drills',
     requiresArg: true,
   },
-  sign: { describe: 'Sign it with your SSH key (--key)', type: 'boolean', default: false },
+  sign: { describe: 'Sign the report with your SSH key (--key)', type: 'boolean', default: false },
   verify: {
     describe: 'Check the signature against this file of allowed signers (see ssh-keygen)',
     type: 'string',
     requiresArg: true,
   },
   count: {
-    describe: 'Modes that count as having been done',
+    describe: 'Drill modes that count as a completed drill',
     type: 'string',
     default: 'isolated,live',
     requiresArg: true,
   },
   database: {
     describe:
-      'The PostgreSQL database of the team: env:NAME or file:PATH of its URL. Without it the one of this folder',
+      "The team's PostgreSQL database: env:NAME or file:PATH of its URL. By default the database of this folder",
     type: 'string',
     requiresArg: true,
   },
   wait: { describe: 'Wait until it is over, and exit as it did', type: 'boolean', default: false },
   keep: {
-    describe: 'Make the pretend cluster in this folder and leave it there',
+    describe: 'Create the simulated cluster in this folder and keep it',
     type: 'string',
     requiresArg: true,
   },

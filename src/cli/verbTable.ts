@@ -22,7 +22,7 @@ const schemaNames = [
 
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
-const someRun = { run: { describe: 'Its id; by default the newest' } }
+const someRun = { run: { describe: 'The id of the run; by default the newest' } }
 const running: readonly FlagName[] = [
   'output',
   'verbose',
@@ -44,7 +44,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'plan <file>',
-    does: 'Show what would happen; hosts are only read',
+    does: 'Show what apply would change, without changing any host',
     words: playbook,
     flags: [
       'out',
@@ -70,7 +70,7 @@ export const verbTable: readonly VerbEntry[] = [
     more: [
       {
         typed: 'diff <before> <after>',
-        does: 'How two saved plans differ, by step id',
+        does: 'Compare two saved plans step by step',
         words: { before: savedPlan, after: { describe: 'Another' } },
         flags: ['format', 'detailed-exitcode'],
         instead: { format: { choices: ['text', 'md', 'json'] } },
@@ -81,19 +81,19 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'rehearse <file>',
-    does: 'Run a whole plan or drill on simulated hosts, with injected failures. Exit 12: one was not survived; 18: a drill missed an objective',
+    does: 'Run a plan or drill on simulated hosts, with injected failures. Exits with 12 if the plan does not survive a failure, or 18 if a drill misses an objective',
     words: { file: { describe: 'The playbook, or a drill' } },
     flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'out', 'set'],
     instead: {
-      after: { describe: 'Take the hosts to be as this playbook leaves them; bare without' },
-      format: { describe: 'How it is shown; md: for a pull request', choices: ['text', 'md', 'json'] },
+      after: { describe: 'Assume that this playbook was applied to the hosts; by default they are empty' },
+      format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
     },
     needs: 'a playbook or a drill',
     load: async () => (await import('./verbs/rehearse.ts')).rehearseFile,
   },
   {
     typed: 'show <plan>',
-    does: 'Show a saved plan in any form',
+    does: 'Print a saved plan in the chosen format',
     words: { plan: savedPlan },
     flags: ['format', 'commands', 'step'],
     needs: 'a saved plan',
@@ -101,7 +101,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'approve <plan>',
-    does: 'Sign a saved plan with your SSH key',
+    does: 'Approve a saved plan by signing it with your SSH key',
     words: { plan: savedPlan },
     flags: ['key', 'as'],
     needs: 'a saved plan',
@@ -109,9 +109,12 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'ci <what> <plan>',
-    does: 'Write a saved plan where the reviewers of a pull request are',
+    does: 'Post a saved plan to a pull request as a comment, job summary or check',
     words: {
-      what: { describe: 'comment: one that is kept up to date', choices: ['comment', 'summary', 'check'] },
+      what: {
+        describe: 'What to post; a comment is updated on each push',
+        choices: ['comment', 'summary', 'check'],
+      },
       plan: savedPlan,
     },
     flags: ['previous', 'base', 'fail-on', 'link'],
@@ -120,7 +123,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'init',
-    does: 'Write the playbook of a cluster that runs; its hosts are only read',
+    does: 'Generate a playbook from a running cluster, without changing any host',
     flags: [
       'from',
       'out',
@@ -137,19 +140,19 @@ export const verbTable: readonly VerbEntry[] = [
       from: {
         describe: 'A manager of the cluster, or a member of an open registry: ssh://[user@]host[:port]',
       },
-      out: { describe: 'The playbook to write; runbook.yml without' },
+      out: { describe: 'The playbook to write; by default runbook.yml' },
     },
     load: async () => (await import('./verbs/init.ts')).init,
   },
   {
     typed: 'import <file>',
-    does: 'Translate a launchpad.yaml (v1.1 to v1.6), a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit into a drill, and report what became of each line',
+    does: 'Convert a launchpad.yaml (v1.1 to v1.6) or an Ansible playbook or inventory into a playbook, or a Chaos Toolkit experiment into a drill, and report how each line was converted',
     words: {
       file: { describe: 'The file of Mirantis Launchpad, the playbook or inventory, or the experiment' },
     },
     flags: ['out', 'force', 'inventory', 'playbook'],
     instead: {
-      out: { describe: 'The playbook to write, runbook.yml without; or the drill, drill.yml without' },
+      out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
       playbook: { describe: 'The playbook that the drill is for' },
     },
     needs: 'a launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit',
@@ -157,10 +160,10 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'inspect <file>',
-    does: 'Save what is there now, to plan from later',
+    does: "Save a snapshot of the hosts' current state, for planning offline later",
     words: playbook,
     flags: ['out', 'set'],
-    instead: { out: { describe: 'Where to; stdout without' } },
+    instead: { out: { describe: 'The file to write; by default stdout' } },
     needs: 'a playbook',
     load: async () => (await import('./verbs/inspect.ts')).inspect,
   },
@@ -174,20 +177,20 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'bundle <file>',
-    does: 'Make the folder that hosts without internet are installed and upgraded from; run it where there is internet',
+    does: 'Download everything needed to install or upgrade hosts that have no internet access. Run it on a machine with internet access',
     words: playbook,
     flags: ['out', 'after', 'from', 'set'],
     instead: {
       out: { describe: 'The folder; by default the one under `bundle`, else `bundle` beside the playbook' },
-      after: { describe: 'The playbook as the hosts have it now: adds every version on the way from there' },
-      from: { describe: 'The same from a snapshot that inspect wrote' },
+      after: { describe: 'The playbook that is applied now: adds every version needed to upgrade from it' },
+      from: { describe: 'Like --after, but reads the current versions from a snapshot that inspect wrote' },
     },
     needs: 'a playbook',
     load: async () => (await import('./verbs/bundle.ts')).bundle,
   },
   {
     typed: 'apply <file>',
-    does: 'Carry out the playbook, or exactly a saved plan',
+    does: 'Apply a playbook to the hosts, or run a saved plan exactly as it was saved',
     words: { file: { describe: 'The playbook, or a saved plan' } },
     flags: [
       'dry-run',
@@ -213,19 +216,19 @@ export const verbTable: readonly VerbEntry[] = [
     does: 'Continue a run that was stopped, failed or killed',
     words: { ...someRun, step: { describe: 'With --assume: which step' } },
     flags: [...running, 'commands', 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
-    instead: { replan: { describe: 'Continue with a new plan from what is there now' } },
+    instead: { replan: { describe: 'Continue with a new plan, made from the current state of the hosts' } },
     load: async () => (await import('./verbs/resume.ts')).resume,
   },
   {
     typed: 'rollback [run]',
-    does: 'Undo what a run changed, back to the point of no return',
+    does: 'Undo the changes of a run, back to its last irreversible step',
     words: someRun,
     flags: ['yes', 'commands', ...running],
     load: async () => (await import('./verbs/rollback.ts')).rollback,
   },
   {
     typed: 'abort [run] [step]',
-    does: 'Kill the commands that a run has going on its hosts; their steps are in doubt then, nothing is undone',
+    does: 'Kill the commands that a run is executing on its hosts. Nothing is undone, and the outcome of their steps is then unknown (in doubt)',
     words: {
       ...someRun,
       step: { describe: 'Only the command of this step; by default all' },
@@ -235,16 +238,16 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'abandon [run]',
-    does: 'Give up a stopped run: its hosts are unlocked, nothing is undone',
+    does: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
     words: someRun,
     flags: ['runs-dir', 'yes'],
     load: async () => (await import('./verbs/abandon.ts')).abandon,
   },
   {
     typed: 'recover <scenario> [file]',
-    does: 'Recover from a loss by a recipe; with only a playbook: list the recipes, and which one fits',
+    does: 'Recover from a failure with a recovery recipe. Without a recipe name, lists the recipes and shows which one applies',
     words: {
-      scenario: { describe: 'The recipe, as dtr-majority-loss; or the playbook, to see them' },
+      scenario: { describe: 'The recipe, such as dtr-majority-loss; or the playbook, to list the recipes' },
       file: { describe: 'The playbook' },
     },
     flags: [
@@ -260,9 +263,10 @@ export const verbTable: readonly VerbEntry[] = [
       'set',
     ],
     instead: {
-      'yes-name': { describe: 'The name of the cluster: a yes also to steps that nothing undoes' },
+      'yes-name': { describe: 'The name of the cluster, which also confirms irreversible steps' },
       without: {
-        describe: 'These hosts or sites are gone (d3,w1): neither asked nor changed, and let go of',
+        describe:
+          'Declare these hosts or sites lost (d3,w1): they are not contacted, and are removed from the cluster',
       },
       plan: { describe: 'Only if the plan is still this saved one' },
     },
@@ -271,7 +275,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'reset <file>',
-    does: 'Remove registry, UCP and swarm; asks for the name of the cluster',
+    does: "Uninstall the registry, UCP and the swarm. You must type the cluster's name to confirm",
     words: playbook,
     flags: ['dry-run', 'commands', 'yes-name', ...running, 'set'],
     needs: 'a playbook',
@@ -279,7 +283,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'backup <what> <file>',
-    does: 'Create a backup set, verify that one can be restored, or list them',
+    does: 'Create a backup, verify that a backup can be restored, or list the backups',
     words: { what: { describe: 'What to do', choices: ['create', 'verify', 'list'] }, ...playbook },
     flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...running],
     instead: {
@@ -293,7 +297,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'collect <file>',
-    does: 'Delete the layers that no image of the open registry names, without losing a push',
+    does: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
     words: playbook,
     flags: ['dry-run', 'commands', 'yes', ...running, 'set'],
     needs: 'a playbook',
@@ -302,7 +306,7 @@ export const verbTable: readonly VerbEntry[] = [
   migrateVerb,
   {
     typed: 'restore <file>',
-    does: 'Rebuild the cluster from a backup set; asks for the name of the cluster',
+    does: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
     words: playbook,
     flags: ['set', 'dry-run', 'commands', 'yes-name', ...running],
     instead: {
@@ -318,15 +322,15 @@ export const verbTable: readonly VerbEntry[] = [
   drillVerb,
   {
     typed: 'exec <where>',
-    does: 'Run a command on the hosts of a role: exec ROLE|HOST|all -- CMD. With --write if it changes anything',
-    words: { where: { describe: 'Roles and hosts, separated by commas; all' } },
+    does: 'Run a command on a host, a role or all hosts: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
+    words: { where: { describe: 'Roles and hosts, separated by commas, or all' } },
     flags: ['playbook', 'write', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     needs: 'a role or a host, and a command behind --',
     load: async () => (await import('./verbs/exec.ts')).exec,
   },
   {
     typed: 'lock <what> <file>',
-    does: 'Who may change the hosts: show it, freeze them, release or break a lock',
+    does: 'Show, release or break the lock on the hosts, or freeze them against changes',
     words: {
       what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
       ...playbook,
@@ -337,14 +341,14 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'history [file]',
-    does: 'List the runs of this folder, or those that the hosts of a playbook remember',
+    does: "List past runs, from this folder or from the audit logs on a playbook's hosts",
     words: { file: { describe: 'The playbook, to ask its hosts' } },
     flags: ['runs-dir', 'json', 'set'],
     load: async () => (await import('./verbs/history.ts')).history,
   },
   {
     typed: 'status <file>',
-    does: 'Health, versions, quorums, drift. Exit 0 healthy, 18 degraded, 20 majority lost, 11 a host could not be asked',
+    does: 'Show health, versions, quorums and drift. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
     words: playbook,
     flags: ['watch', 'every', 'json', 'drills-dir', 'set'],
     needs: 'a playbook',
@@ -353,7 +357,7 @@ export const verbTable: readonly VerbEntry[] = [
   teamVerb,
   {
     typed: 'explain <what>',
-    does: 'Explain a code (RB0312), a kind of step or a fact',
+    does: 'Explain a finding code (such as RB0312), a kind of step or a host fact',
     words: { what: { describe: 'Code, kind or fact' } },
     flags: [],
     needs: 'a code (RB0312), a kind of step or a fact',
@@ -378,7 +382,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'mcp <file> [more..]',
-    does: 'Let an assistant look at playbooks, plans, status, runs and drills (Model Context Protocol, on stdin and stdout); it can change nothing',
+    does: 'Start a read-only Model Context Protocol server on stdin and stdout, so that an AI assistant can read playbooks, plans, status, runs and drills',
     words: { ...playbook, more: { describe: 'More playbooks' } },
     flags: ['set'],
     needs: 'a playbook',
@@ -386,7 +390,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'completion <shell>',
-    does: 'Print what makes your shell complete commands, options, playbooks and runs',
+    does: 'Print a shell completion script for commands, options, playbooks and runs',
     words: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
     flags: [],
     needs: 'bash, zsh or fish',
@@ -394,7 +398,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'demo',
-    does: 'The whole story on a simulated cluster; needs no root and no network',
+    does: 'Run a demonstration on a simulated cluster; needs neither root nor a network',
     flags: ['output', 'keep'],
     load: async () => (await import('./verbs/demo.ts')).demo,
   },

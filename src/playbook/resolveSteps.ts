@@ -142,7 +142,7 @@ function resolveStep(
   const { written, whole } = splitLiteralAndExpressionActions(step)
   for (const { kind, keys } of whole)
     if (!/^\$\{\{[^]*\}\}$/.test(keys)) {
-      const message = `'${formatKeyPath([...path, kind])}' should be a map, and is a text`
+      const message = `'${formatKeyPath([...path, kind])}' should be a map, but is a text`
       context.findings.push(
         context.find('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map'),
       )
@@ -203,7 +203,7 @@ function isMisspeltForEach(key: string): boolean {
 function reportMissingStepName(step: OwnStep, path: Path, { find, findings }: StepContext): void {
   if (step.name !== undefined || step.uses !== undefined) return
   if (Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)) return
-  const help = "add 'name': What it is for, as shown in plans"
+  const help = "add a 'name' that describes the step; it is shown in plans"
   findings.push(find('RB0123', path, `'${formatKeyPath(path)}' has no 'name'`, help))
 }
 
@@ -217,7 +217,7 @@ function rejectOrderingInsideGroup(
   if (group === undefined) return
   for (const key of ['before', 'after'] as const)
     if (step[key] !== undefined) {
-      const message = `'${key}' stands on the group, not inside it`
+      const message = `'${key}' must be set on the group, not on a step inside it`
       findings.push(find('RB0224', [...path, key], message, `write it on '${group}'`))
     }
 }

@@ -84,7 +84,7 @@ function detectOtherFileType(root: LocatedNode): Problem | undefined {
   if (other === undefined) return undefined
   return {
     code: 'RB0122',
-    message: `'${other.key}' makes this ${other.is}, and no playbook`,
+    message: `this file is not a playbook: the key '${other.key}' shows that it is ${other.is}`,
     help: other.help,
     range: findKeyRange(root, [], other.key),
   }
@@ -208,7 +208,7 @@ function describeSchemaError(
       const wanted = String(error.params['type'])
       return {
         code: 'RB0121',
-        message: `${subject} should be ${describeSchemaType(wanted)}, and is ${describeValueType(value)}`,
+        message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
         help: helpForAnsibleBlock(path, value) ?? suggestFixForWrongType(wanted, value, written, exampleHint),
         range: shortenCollectionRange(range, value),
       }
@@ -231,8 +231,8 @@ function describeSchemaError(
     case 'const':
       return {
         code: 'RB0130',
-        message: `this is a ${fileKind.name} of format ${String(value)}; this runbook reads format 1`,
-        help: `write '${fileKind.name === 'playbook' ? 'runbook' : fileKind.name}: 1', or take the release of runbook that reads this format`,
+        message: `this ${fileKind.name} has format version ${String(value)}, but this release of runbook reads only format 1`,
+        help: `write '${fileKind.name === 'playbook' ? 'runbook' : fileKind.name}: 1', or use a release of runbook that supports the file's format version`,
         range,
       }
     default:
@@ -291,7 +291,7 @@ function describeConstraintError(
     case 'minLength':
       return {
         code: 'RB0125',
-        message: `${subject} is too short: ${String(error.params['limit'])} characters at least`,
+        message: `${subject} is too short: it needs at least ${String(error.params['limit'])} characters`,
         help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
         range,
       }
@@ -308,14 +308,14 @@ function describeConstraintError(
       return {
         code: 'RB0127',
         message: `${subject} says the same twice`,
-        help: 'delete one of the two',
+        help: 'delete one of the two duplicate entries',
         range: findSourceRange(root, [...path, again]),
       }
     }
     case 'maxProperties':
       return {
         code: 'RB0127',
-        message: `${subject} says ${Object.keys(value ?? {}).join(' and ')} at once`,
+        message: `${subject} may have only one of these keys, but has ${Object.keys(value ?? {}).join(' and ')}`,
         help: 'keep one of these keys here, and move the other into a separate list item',
         range,
       }
@@ -332,8 +332,8 @@ function describeConstraintError(
 function createPlaintextSecretProblem(subject: string, exampleHint: string, range: Range): Problem {
   return {
     code: PLAINTEXT_SECRET_CODE,
-    message: `${subject} must be a reference, not the secret itself`,
-    help: `write env:NAME or file:PATH${exampleHint}; when this was the real secret, change it`,
+    message: `${subject} must be a reference to a secret, not the secret itself`,
+    help: `write env:NAME or file:PATH${exampleHint}; if the playbook contained a real secret, replace that secret with a new one`,
     range,
   }
 }

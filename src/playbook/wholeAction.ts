@@ -47,8 +47,13 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
   }
   let failure: ActionError | undefined
   const refuse = <Result>(result: Result): Result => {
-    const message = `a file beside the playbook is named in the step itself, not in a value`
-    failure = { code: 'RB0903', path: ['source'], message, help: `write: ${kind}: { source: … }` }
+    const message = `the path of a local file must be written in the step itself, not in a variable`
+    failure = {
+      code: 'RB0903',
+      path: ['source'],
+      message,
+      help: `write the file's path directly in the step: ${kind}: { source: … }`,
+    }
     return result
   }
   const noFile = { file: '', sha256: '' }

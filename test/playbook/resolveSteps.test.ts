@@ -119,13 +119,13 @@ steps:
     [
       'steps: [{ name: t, waitFor: { port: [1] } }]',
       'RB0121',
-      'should be a whole number or a text, and is a list',
+      'should be a whole number or a text, but is a list',
       '22',
     ],
     [
       'steps: [{ name: t, service: x }]',
       'RB0121',
-      "'steps[0].service' should be a map, and is a text",
+      "'steps[0].service' should be a map, but is a text",
       '${{ }}',
     ],
     ['steps: [{ command: { argv: [x] } }]', 'RB0123', "has no 'name'", ''],

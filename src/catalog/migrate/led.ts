@@ -56,7 +56,7 @@ export const activeBackendPages: readonly RulePage[] = [
     code: 'RB1062',
     severity: 'error',
     title: 'Clients do not use the registry that the migration copies from',
-    why: "Images are copied from the registry that clients push to. In the other direction, older images would replace newer ones. The load balancers in DTR's playbook show which registry clients use.",
+    why: "A migration must copy images from the registry that clients push to; the other direction would replace newer images with older ones. runbook reads the load balancers in DTR's playbook to see which registry clients use.",
     fix: 'Where clients are led to the open registry already, there is nothing left to copy; `--back` takes them to DTR again. Where a change of the balancers broke off, `runbook resume` finishes it.',
   },
 ]

@@ -59,7 +59,7 @@ export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   throw new Quit(
     'stale',
     `the saved plan is stale\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
-    'nothing was changed; make a new plan and have it looked at, or look at it with --replan',
+    'nothing was changed; make a new plan and have it reviewed, or review the changes with --replan',
   )
 }
 

@@ -70,7 +70,7 @@ describe('the file of a drill', () => {
   it('two kinds of phase in one item are told', () => {
     const { diagnostics } = readDrill(whole.replace('- recover: {', '- verify: {}\n    recover: {'), 'd.yml')
     expect(diagnostics[0]).toMatchObject({ code: 'RB0127', line: 6 })
-    expect(diagnostics[0]?.message).toContain('verify and recover at once')
+    expect(diagnostics[0]?.message).toContain('only one of these keys, but has verify and recover')
   })
 
   it.each(readdirSync(join(folder, 'drills')).filter(name => name.endsWith('.yml')))(
