@@ -2,7 +2,8 @@ import { digest } from '../plan/canonical.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
 import { MAJORITY_LOSS_CODE } from '../plan/majority.ts'
-import { keepOnlyUserDefinedSteps } from '../plan/only.ts'
+import { filterStepsKeepingDependencies } from '../plan/dependencies.ts'
+import { comesFromPlaybook } from '../plan/only.ts'
 import { sortByDependencies } from '../plan/order.ts'
 import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
@@ -34,7 +35,7 @@ export function compilePlan(
     from: { playbook, facts: digest(Object.fromEntries(stableFacts(products, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
     quorums,
-    steps: only?.steps === undefined ? ordered : keepOnlyUserDefinedSteps(ordered),
+    steps: only?.steps === undefined ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook),
     ...(only && {
       only: {
         chosen: only.chosen,
@@ -81,12 +82,9 @@ export function listRequiredFacts(
   products: readonly Product[],
   plan: Pick<Plan, 'steps' | 'quorums'>,
 ): readonly FactRef[] {
-  const planningQueries = products
-    .filter(product => product.wanted(topology))
-    .flatMap(product => product.asks(topology))
-  const healthChecks = products
-    .filter(product => product.wanted(topology))
-    .flatMap(product => product.healthy(topology))
+  const wantedProducts = products.filter(product => product.wanted(topology))
+  const planningQueries = wantedProducts.flatMap(product => product.asks(topology))
+  const healthChecks = wantedProducts.flatMap(product => product.healthy(topology))
   return uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
 }
 

@@ -4,7 +4,7 @@ import { getClusterSpec } from './swarm/clusterSpec.ts'
 
 /** Returns the hosts to query and lock: no pure jump hosts and, without a swarm, only hosts that are used. */
 export function usedHosts(topology: Topology): HostName[] {
-  const { ways: jumpHosts, named, all } = groupHostsByUse(topology)
+  const { jumpHosts, named, all } = groupHostsByUse(topology)
   if (named.size === 0) return all
   return all.filter(
     host => named.has(host) || (getClusterSpec(topology) !== undefined && !jumpHosts.has(host)),
@@ -13,7 +13,7 @@ export function usedHosts(topology: Topology): HostName[] {
 
 /** Returns all hosts that an earlier run may have locked: every host except pure jump hosts. */
 export function lockableHosts(topology: Topology): HostName[] {
-  const { ways: jumpHosts, named, all } = groupHostsByUse(topology)
+  const { jumpHosts, named, all } = groupHostsByUse(topology)
   return all.filter(host => named.has(host) || !jumpHosts.has(host))
 }
 
@@ -30,5 +30,5 @@ function groupHostsByUse(topology: Topology) {
     ...steps.flatMap(step => step.hosts),
   ])
   const jumpHosts = new Set(Object.values(hosts).flatMap(({ jump }) => jump ?? []))
-  return { named, ways: jumpHosts, all: Object.keys(hosts) }
+  return { named, jumpHosts, all: Object.keys(hosts) }
 }

@@ -1,21 +1,9 @@
 import type { StepForecast } from './preview.ts'
-import type { Follower, HostName, Plan, Step, StepId } from './step.ts'
+import type { Follower, HostName, Plan, Step } from './step.ts'
 
 /** True for a step from the playbook's `steps:` and its helper steps, such as drains and barriers. */
 export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
-}
-
-/** Removes the products' steps, and keeps the order of the remaining steps by passing dependencies through. */
-export function keepOnlyUserDefinedSteps(steps: readonly Step[]): readonly Step[] {
-  const bypassed = new Map<StepId, readonly StepId[]>()
-  const kept: Step[] = []
-  for (const step of steps) {
-    const needs = [...new Set(step.needs.flatMap(need => bypassed.get(need) ?? [need]))]
-    if (comesFromPlaybook(step)) kept.push({ ...step, needs })
-    else bypassed.set(step.id, needs)
-  }
-  return kept
 }
 
 /** Returns the hosts that the plan skips although they were wanted. Hosts that `--only` did not select are not included. */

@@ -91,11 +91,7 @@ export function stripNoteHandling(command: Command): Command | undefined {
 /** Returns the verb that plans show for a pending step: 'restart', 'reload', 'reboot' or 'run'. */
 export function describePendingAction({ run }: Pick<Step, 'run'>): string {
   const words = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
-  return words.includes('restart')
-    ? 'restart'
-    : words.includes('reload-or-restart')
-      ? 'reload'
-      : words.some(word => typeof word === 'string' && word.endsWith('+boot'))
-        ? 'reboot'
-        : 'run'
+  if (words.includes('restart')) return 'restart'
+  if (words.includes('reload-or-restart')) return 'reload'
+  return words.some(word => typeof word === 'string' && word.endsWith('+boot')) ? 'reboot' : 'run'
 }

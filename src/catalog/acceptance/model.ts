@@ -47,8 +47,8 @@ function findServingReplica(estate: Estate, dtr: TwinDtr): string | undefined {
   const balancers = Object.keys(estate.hosts).filter(host => getSimulatedBalancer(estate, host) !== undefined)
   if (balancers.length === 0) {
     return Object.keys(dtr.members).find(id => {
-      const one = dtr.members[id]
-      return one !== undefined && simulatePing(estate, one.host, one.httpsPort)?.code === 200
+      const replica = dtr.members[id]
+      return replica !== undefined && simulatePing(estate, replica.host, replica.httpsPort)?.code === 200
     })
   }
   for (const balancer of balancers) {
@@ -154,6 +154,7 @@ function simulateTagLookup(estate: Estate, host: string, args: readonly string[]
   const result = simulatePull(estate, host, args, curlConfig)
   const digest = /sha256:[0-9a-f]+/.exec(result.stdout)?.[0]
   if (digest === undefined) return result
-  const comparison = args[4] === undefined ? '' : args[4] === digest ? 'same\n' : 'other\n'
-  return exit(0, `digest ${digest}\n${comparison}`)
+  const expectedDigest = args[4]
+  if (expectedDigest === undefined) return exit(0, `digest ${digest}\n`)
+  return exit(0, `digest ${digest}\n${expectedDigest === digest ? 'same' : 'other'}\n`)
 }

@@ -79,10 +79,7 @@ function splitOffOldManagers(estate: Estate, host: string, id: string, swarm: Tw
 
 /** Simulates leaving a stale swarm. Prints a message only if the host stays because its swarm has a leader. */
 export function simulateLeaveStaleSwarm(host: string, estate: Estate): Exit {
-  const membership = findSwarmOfHost(estate, host)
-  const hasLeader =
-    membership && findNodeOfHost(estate, host)?.node.role === 'manager' && hasQuorum(estate, membership.swarm)
-  if (hasLeader === true)
+  if (findSwarmManagedBy(estate, host))
     return exit(0, 'this host is a manager of a swarm that has a leader: nothing is cleared\n')
   if (findNodeOfHost(estate, host))
     simulateSwarmCommand(['swarm', 'leave', '--force'], undefined, host, estate)
@@ -92,14 +89,16 @@ export function simulateLeaveStaleSwarm(host: string, estate: Estate): Exit {
   return exit(0)
 }
 
-function simulateSetAutolock(enabled: boolean, host: string, estate: Estate): Exit {
+/** Returns the host's swarm if the host is a manager and the swarm has a quorum. */
+function findSwarmManagedBy(estate: Estate, host: string): ReturnType<typeof findSwarmOfHost> {
   const membership = findSwarmOfHost(estate, host)
-  if (
-    findNodeOfHost(estate, host)?.node.role !== 'manager' ||
-    !membership ||
-    !hasQuorum(estate, membership.swarm)
-  )
-    return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
+  const isManager = findNodeOfHost(estate, host)?.node.role === 'manager'
+  return membership && isManager && hasQuorum(estate, membership.swarm) ? membership : undefined
+}
+
+function simulateSetAutolock(enabled: boolean, host: string, estate: Estate): Exit {
+  const membership = findSwarmManagedBy(estate, host)
+  if (!membership) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   if (enabled)
     membership.swarm.unlockKey ??= `SWMKEY-1-${createHash('sha256').update(membership.id).digest('base64').slice(0, 43)}`
   else delete membership.swarm.unlockKey
@@ -107,13 +106,8 @@ function simulateSetAutolock(enabled: boolean, host: string, estate: Estate): Ex
 }
 
 function simulateRemoveDeadNodes(hostname: string, host: string, estate: Estate): Exit {
-  const membership = findSwarmOfHost(estate, host)
-  if (
-    findNodeOfHost(estate, host)?.node.role !== 'manager' ||
-    !membership ||
-    !hasQuorum(estate, membership.swarm)
-  )
-    return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
+  const membership = findSwarmManagedBy(estate, host)
+  if (!membership) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   for (const [id, node] of Object.entries(membership.swarm.nodes)) {
     if (
       node.hostname !== hostname ||

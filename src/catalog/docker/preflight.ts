@@ -168,12 +168,9 @@ export function findManagersWithQuorum(managers: readonly HostName[], facts: Fac
     const id = getSwarmField(facts, other, 'nodeId')
     return nodes && id ? nodes.some(node => node.id === id && node.role === 'manager') : undefined
   }
-  return withQuorum.filter(
-    host =>
-      !withQuorum.some(
-        other => listsAsManager(other, host) === false && listsAsManager(host, other) === true,
-      ),
-  )
+  const wasRemovedBy = (other: HostName, host: HostName): boolean =>
+    listsAsManager(other, host) === false && listsAsManager(host, other) === true
+  return withQuorum.filter(host => !withQuorum.some(other => wasRemovedBy(other, host)))
 }
 
 function reportMissingEngine(host: HostName): Finding {

@@ -28,9 +28,7 @@ export function findOutdatedEngineHosts(topology: Topology, facts: Facts): reado
       const version = lookUpAnswer(askEngine(topology, host), facts)?.version
       return version !== undefined && classifyVersionChange(version, docker.version) === 'upgrade'
     })
-    .map((host, i) => ({ host, i }))
-    .sort((a, b) => upgradeOrder(a.host) - upgradeOrder(b.host) || a.i - b.i)
-    .map(({ host }) => host)
+    .sort((a, b) => upgradeOrder(a) - upgradeOrder(b))
 }
 
 /**

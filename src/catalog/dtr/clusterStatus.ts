@@ -37,13 +37,12 @@ export type ClusterStatus = {
 
 /** Parses the output of `clusterStatusScript`. Returns `{code}` for an HTTP error and undefined for malformed output. */
 export function parseClusterStatus(stdout: string): OrRefused<ClusterStatus> | undefined {
-  const match = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/.exec(stdout)
-  if (match?.[1] === undefined || match[2] === undefined || match[3] === undefined) return undefined
-  if (match[3] !== '200') return { code: Number(match[3]) }
-  const document = parseJson(match[2])
+  const [, nowSeconds, body = '', httpStatus] = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/.exec(stdout) ?? []
+  if (httpStatus === undefined) return undefined
+  if (httpStatus !== '200') return { code: Number(httpStatus) }
+  const document = parseJson(body)
   const health = getProperty(document, 'replica_health')
-  if (!isObject(health)) return undefined
-  return summarizeCluster(document, health, Number(match[1]))
+  return isObject(health) ? summarizeCluster(document, health, Number(nowSeconds)) : undefined
 }
 
 /** Each member's last health report and its age, which is null if the timestamp is unreadable. */
@@ -53,8 +52,8 @@ export type HealthReports = {
 
 /** Parses health reports from the output of `clusterStatusScript`. Returns undefined unless the HTTP status is 200. */
 export function parseHealthReports(stdout: string): HealthReports | undefined {
-  const match = /^(\d{9,})\n([\s\S]*)\n200\n?$/.exec(stdout)
-  const document = match?.[2] === undefined ? undefined : parseJson(match[2])
+  const [, nowSeconds, body = ''] = /^(\d{9,})\n([\s\S]*)\n200\n?$/.exec(stdout) ?? []
+  const document = parseJson(body)
   const health = getProperty(document, 'replica_health')
   if (!isObject(health)) return undefined
   const timestamps = getProperty(document, 'replica_timestamp')
@@ -64,7 +63,7 @@ export function parseHealthReports(stdout: string): HealthReports | undefined {
       .map(id => {
         const timestamp = getProperty(timestamps, id)
         const atMs = typeof timestamp === 'string' ? Date.parse(timestamp) : Number.NaN
-        const ageSeconds = Number.isNaN(atMs) ? null : Math.round(Number(match?.[1]) - atMs / 1000)
+        const ageSeconds = Number.isNaN(atMs) ? null : Math.round(Number(nowSeconds) - atMs / 1000)
         return [id, { ageSeconds, says: health[id] ?? '' }]
       }),
   )

@@ -149,11 +149,10 @@ export function lastReportMs(estate: Estate, dtr: TwinDtr, id: string): number |
   const member = dtr.members[id]
   if (!member) return undefined
   const readyMs = readyAtMs(estate, id, member.host)
-  const lastTickMs =
-    Math.floor((readyMs === undefined ? (member.downFromMs ?? 0) : estate.clockMs) / REPORT_EVERY_MS) *
-    REPORT_EVERY_MS
-  if (readyMs === undefined) return member.downFromMs === undefined ? undefined : lastTickMs
-  return lastTickMs >= readyMs ? lastTickMs : readyMs <= estate.clockMs ? readyMs : undefined
+  const roundToInterval = (ms: number): number => Math.floor(ms / REPORT_EVERY_MS) * REPORT_EVERY_MS
+  if (readyMs === undefined)
+    return member.downFromMs === undefined ? undefined : roundToInterval(member.downFromMs)
+  return readyMs > estate.clockMs ? undefined : Math.max(readyMs, roundToInterval(estate.clockMs))
 }
 
 /** Formats a simulated time as an ISO timestamp. */

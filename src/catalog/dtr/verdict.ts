@@ -84,7 +84,8 @@ function classifyRegistryHealth(membership: DtrMembership, healthyCount: number)
   if (database === 'refused') return 'unknown'
   if (database === 'silent') {
     if (installed.some(replica => replica.containers > 0)) return 'unknown'
-    return withVolumesOnly.length === 0 ? 'none' : unreadableHosts.length > 0 ? 'unknown' : 'lost'
+    if (withVolumesOnly.length === 0) return 'none'
+    return unreadableHosts.length > 0 ? 'unknown' : 'lost'
   }
   const ghostCount = members.filter(member => member.state === 'ghost').length
   return classifyHealthByCounts(members.length, healthyCount, ghostCount, membership.acceptsWrites)

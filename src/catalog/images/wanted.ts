@@ -80,23 +80,15 @@ function listNeededDtrReleases(
 }
 
 function describeUcpRelease({ ucp }: Topology, version: string): Release {
-  const specAtVersion = ucp && ucpSpecAtVersion(ucp, version)
-  return describeRelease(
-    'ucp',
-    version,
-    specAtVersion?.repository ?? getUcpImageOrganization(version),
-    getUcpImageOrganization(version),
-  )
+  const vendorRepository = getUcpImageOrganization(version)
+  const repository = ucp ? ucpSpecAtVersion(ucp, version).repository : vendorRepository
+  return describeRelease('ucp', version, repository, vendorRepository)
 }
 
 function describeDtrRelease({ dtr }: Topology, version: string): Release {
-  const specAtVersion = dtr && withDtrVersion(dtr, version)
-  return describeRelease(
-    'dtr',
-    version,
-    specAtVersion?.repository ?? dtrImageRepository(version),
-    dtrImageRepository(version),
-  )
+  const vendorRepository = dtrImageRepository(version)
+  const repository = dtr ? withDtrVersion(dtr, version).repository : vendorRepository
+  return describeRelease('dtr', version, repository, vendorRepository)
 }
 
 function describeRelease(

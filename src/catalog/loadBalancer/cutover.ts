@@ -1,3 +1,4 @@
+import { chainSteps } from '../../plan/dependencies.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { stepDefaults } from '../os/steps.ts'
@@ -209,11 +210,4 @@ function buildChangeExternalMembersSteps(
         }
       }),
   )
-}
-
-function chainSteps(after: readonly StepId[], steps: readonly Step[]): readonly Step[] {
-  return steps.map((step, i) => {
-    const previous = steps[i - 1]
-    return { ...step, needs: previous === undefined ? after : [previous.id] }
-  })
 }

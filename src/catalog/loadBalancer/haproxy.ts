@@ -54,11 +54,8 @@ export function parseHaproxyState(text: string): RuntimeState | undefined {
 /** Maps a status such as 'UP 1/3', 'MAINT (via x/y)' or 'no check' to a server state. */
 function parseServerStatus(status: string): ServerState {
   const word = status.split(' ')[0]?.toLowerCase() ?? ''
-  return word === 'up' || word === 'down' || word === 'drain' || word === 'maint'
-    ? word
-    : word === 'nolb'
-      ? 'drain'
-      : 'none'
+  if (word === 'up' || word === 'down' || word === 'drain' || word === 'maint') return word
+  return word === 'nolb' ? 'drain' : 'none'
 }
 
 export const haproxyProgram: BalancerProgram = {

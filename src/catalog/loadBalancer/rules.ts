@@ -94,20 +94,17 @@ const createFinding = createFindingFactory(ownPages)
 /** Checks the balancer's settings in the playbook, without contacting hosts. */
 export function checkBalancerSpec(topology: Topology): readonly Finding[] {
   const { loadBalancer: balancer } = topology
-  return applyAcceptances(topology, balancerRulePages, [
+  const findings = [
     ...checkBalancerMissing(topology),
     ...checkExternalUrl(topology),
     ...listAddressRuleFindings(topology),
-    ...(balancer === undefined
-      ? []
-      : [
-          ...checkSharedPorts(balancer),
-          ...checkUnusedFrontends(topology, balancer),
-          ...(balancer.kind === 'external'
-            ? checkCommandPlaceholders(balancer)
-            : checkBalancerHosts(topology, balancer)),
-        ]),
-  ])
+  ]
+  if (balancer !== undefined) {
+    findings.push(...checkSharedPorts(balancer), ...checkUnusedFrontends(topology, balancer))
+    if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
+    else findings.push(...checkBalancerHosts(topology, balancer))
+  }
+  return applyAcceptances(topology, balancerRulePages, findings)
 }
 
 function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {

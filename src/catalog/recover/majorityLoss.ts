@@ -104,9 +104,8 @@ function findStartableHostsRestoringQuorum(context: RecoveryContext): readonly H
     replica =>
       getReplicaRunState(replica, facts) === 'stopped' || isEngineDown(context, replica.host) === true,
   )
-  return startable.length > 0 && running.length + startable.length >= Math.floor(replicaCount / 2) + 1
-    ? startable.map(({ host }) => host)
-    : []
+  const wouldHaveQuorum = running.length + startable.length > replicaCount / 2
+  return wouldHaveQuorum ? startable.map(({ host }) => host) : []
 }
 
 /** Returns the errors that forbid an emergency repair, and the warnings about its risks. */

@@ -1,5 +1,6 @@
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { type Facts } from '../../plan/fact.ts'
-import type { HostName, Step, StepId } from '../../plan/step.ts'
+import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
@@ -63,20 +64,6 @@ export function withRunningUcpVersion(topology: Topology, facts: Facts): Topolog
 
 export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
   return filterStepsKeepingDependencies(steps, ({ kind }) => kinds.includes(kind))
-}
-
-/** Filters steps. A step that depended on a dropped step inherits that step's dependencies. */
-export function filterStepsKeepingDependencies(
-  steps: readonly Step[],
-  shouldKeep: (step: Step) => boolean,
-): readonly Step[] {
-  const needsOfDroppedSteps = new Map<StepId, readonly StepId[]>()
-  return steps.flatMap(step => {
-    const needs = unique(step.needs.flatMap(need => needsOfDroppedSteps.get(need) ?? [need]))
-    if (shouldKeep(step)) return [{ ...step, needs }]
-    needsOfDroppedSteps.set(step.id, needs)
-    return []
-  })
 }
 
 function unique(names: readonly string[]): readonly string[] {

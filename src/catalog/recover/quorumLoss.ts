@@ -42,18 +42,14 @@ import {
 export function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
   const spec = getClusterSpec(topology)
   if (!spec) return undefined
-  const nodes = listSwarmNodes(spec, facts).map(node => ({
-    name: node.hostname,
-    isAtWork: node.role === 'manager' && node.reachability === 'reachable',
-    isReady: node.state === 'ready',
-  }))
-  const [soleManager, ...others] = nodes.filter(node => node.isAtWork)
+  const nodes = listSwarmNodes(spec, facts)
+  const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
+  if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
   const hasDownManager = nodes.some(
-    node => node.name !== soleManager?.name && !node.isReady && spec.managers.includes(node.name),
+    ({ hostname, state }) =>
+      hostname !== sole.hostname && state !== 'ready' && spec.managers.includes(hostname),
   )
-  return soleManager && others.length === 0 && hasDownManager && !lost.includes(soleManager.name)
-    ? soleManager.name
-    : undefined
+  return hasDownManager ? sole.hostname : undefined
 }
 
 /**
@@ -135,12 +131,13 @@ export function buildQuorumRecoveryParts(
   lostHosts: readonly HostName[],
   section: Section = 'ucp',
 ): readonly RecipePart[] {
-  return reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts).map(part =>
-    part.of === section
-      ? { ...part, play: planNewManagerCluster(lostHosts), findings: () => [] }
-      : // Drop findings about the missing leader, which is what this recipe repairs.
-        { ...part, findings: part.of === 'os' ? (part.findings ?? (() => [])) : () => [] },
-  )
+  const parts = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
+  const noFindings = () => []
+  return parts.map(part => {
+    if (part.of === section) return { ...part, play: planNewManagerCluster(lostHosts), findings: noFindings }
+    // Drop findings about the missing leader, which is what this recipe repairs.
+    return part.of === 'os' && part.findings ? part : { ...part, findings: noFindings }
+  })
 }
 
 /** True if the managers have no leader, or an earlier quorum recovery was interrupted. */

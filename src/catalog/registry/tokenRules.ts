@@ -30,15 +30,18 @@ export function checkTokenServerSpec({ tokenServer, users, version }: RegistrySp
   if (tokenServer === undefined) return []
   const path = ['registry', 'tokenServer']
   const { rootCertBundle, jwks } = tokenServer
-  const supportsJwks = isVersionAtLeast(version, '3')
-  return [
-    ...(users === undefined
-      ? []
-      : [createFinding('RB1012', path, "the registry has 'users' and a token server", 'delete one of them')]),
-    ...(rootCertBundle !== undefined || (supportsJwks && jwks !== undefined)
-      ? []
-      : jwks === undefined
-        ? [createFinding('RB1013', path, 'nothing says which tokens are genuine', ADD)]
-        : [createFinding('RB1013', [...path, 'jwks'], `registry ${version} does not read 'jwks'`, ADD)]),
-  ]
+  const canVerifyTokens =
+    rootCertBundle !== undefined || (jwks !== undefined && isVersionAtLeast(version, '3'))
+  const findings: Finding[] = []
+  if (users !== undefined)
+    findings.push(
+      createFinding('RB1012', path, "the registry has 'users' and a token server", 'delete one of them'),
+    )
+  if (!canVerifyTokens)
+    findings.push(
+      jwks === undefined
+        ? createFinding('RB1013', path, 'nothing says which tokens are genuine', ADD)
+        : createFinding('RB1013', [...path, 'jwks'], `registry ${version} does not read 'jwks'`, ADD),
+    )
+  return findings
 }

@@ -26,15 +26,9 @@ export const resetProducts: readonly Product[] = [
 ]
 
 function adaptProductForReset(product: Product, converge: Play): Product {
-  const isSwarm = product.name === 'docker'
-  const isBalancer = product.name === 'loadBalancer'
-  return {
-    ...disableProduct(product),
-    wanted: canReset,
-    asks: isSwarm ? listResetQueries : isBalancer ? listAddressQueries : () => [],
-    plays: { converge },
-    findings: isSwarm ? checkReset : () => [],
-  }
+  const adapted = { ...disableProduct(product), wanted: canReset, plays: { converge } }
+  if (product.name === 'docker') return { ...adapted, asks: listResetQueries, findings: checkReset }
+  return product.name === 'loadBalancer' ? { ...adapted, asks: listAddressQueries } : adapted
 }
 
 export function canReset(topology: Topology): boolean {

@@ -24,10 +24,8 @@ export function buildAwsS3Endpoint({
   readonly region: string
   readonly secure: boolean
 }): string {
-  const domain = region.startsWith('cn-')
-    ? 'amazonaws.com.cn'
-    : region.startsWith('eusc-')
-      ? 'amazonaws.eu'
-      : 'amazonaws.com'
+  let domain = 'amazonaws.com'
+  if (region.startsWith('cn-')) domain = 'amazonaws.com.cn'
+  if (region.startsWith('eusc-')) domain = 'amazonaws.eu'
   return `${secure ? 'https' : 'http'}://s3.${region}.${domain}`
 }

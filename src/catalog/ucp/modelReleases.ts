@@ -1,16 +1,15 @@
 import { compareVersions } from '../../plan/version.ts'
+import { minorVersionOf } from '../hops.ts'
 
 /** Minimum engine per UCP version [docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations, mke4/3.9/release-notes]. */
 const MIN_ENGINE_VERSIONS: { readonly [line: string]: string } = { '3.8': '23.0.1', '3.9': '25.0.12' }
 
-const toMinorVersion = (version: string): string => version.split('.').slice(0, 2).join('.')
-
 /** Returns the reason why UCP would refuse the upgrade, if any. The wording is not the vendor's. */
 export function findUpgradeBlocker(from: string, to: string, engine = ''): string | undefined {
-  const minEngineVersion = MIN_ENGINE_VERSIONS[toMinorVersion(to)]
+  const minEngineVersion = MIN_ENGINE_VERSIONS[minorVersionOf(to)]
   if (minEngineVersion !== undefined && compareVersions(engine, minEngineVersion) < 0)
     return `engine ${engine} is incompatible with UCP ${to}: ${minEngineVersion} or later is needed`
-  if (toMinorVersion(to) === '3.9' && compareVersions(from, '3.8.11') < 0)
+  if (minorVersionOf(to) === '3.9' && compareVersions(from, '3.8.11') < 0)
     return `unable to upgrade from ${from} to ${to}: upgrade to 3.8.11 or later first`
   return undefined
 }

@@ -4,11 +4,8 @@ import type { DrillReport, ReportPhase } from './report.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 export function formatSeconds(seconds: number | null | undefined): string {
-  return seconds === null || seconds === undefined
-    ? 'not known'
-    : seconds < 1
-      ? `${seconds} s`
-      : formatDuration(seconds)
+  if (seconds === null || seconds === undefined) return 'not known'
+  return seconds < 1 ? `${seconds} s` : formatDuration(seconds)
 }
 
 export const formatObjectiveStatus = (met: boolean | null): string =>
@@ -27,13 +24,11 @@ export function describeDrillResult(report: DrillReport): string {
   if (report.outcome !== 'done')
     return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
   if (report.objectives.length === 0) return 'carried out, without objectives'
-  return report.passed === null
-    ? report.faults.some(fault => fault.early)
-      ? 'carried out; the recovery was not what ended the fault'
-      : 'carried out; an objective could not be told'
-    : report.passed
-      ? 'carried out, every objective met'
-      : 'carried out, objectives missed'
+  if (report.passed === true) return 'carried out, every objective met'
+  if (report.passed === false) return 'carried out, objectives missed'
+  return report.faults.some(fault => fault.early)
+    ? 'carried out; the recovery was not what ended the fault'
+    : 'carried out; an objective could not be told'
 }
 
 /** Lists the drill's milestones, labelled T0 to T7, and skips any that did not happen. */

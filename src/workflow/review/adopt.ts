@@ -16,9 +16,10 @@ import {
 } from '../../catalog/adopt/registry.ts'
 import { describeSwarmRecovery } from '../../catalog/docker/preflight.ts'
 import { products } from '../../catalog/index.ts'
+import { getProperty } from '../../catalog/os/text.ts'
 import { loadSettingsReader } from '../../catalog/registry/settings.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
-import type { FactRef, HostName, Json } from '../../plan/step.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Draft } from '../../playbook/draft.ts'
 import { getPublicRepository } from '../../playbook/images.ts'
 import { resolvePlaybook, EMPTY_RESOLVE_CONTEXT } from '../../playbook/resolve.ts'
@@ -264,10 +265,4 @@ function createNotManagerError(address: string, facts: Facts): Quit {
     `${address} is no manager of a swarm${typeof state === 'string' ? ` (its engine says: ${state === 'active' ? 'a worker' : state})` : ''}`,
     'name a manager: --from ssh://USER@MANAGER',
   )
-}
-
-function getProperty(value: Json | undefined, name: string): Json | undefined {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as { readonly [key: string]: Json })[name]
-    : undefined
 }

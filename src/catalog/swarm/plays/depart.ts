@@ -1,3 +1,4 @@
+import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -26,33 +27,27 @@ export function buildRemoveDeadNodeSteps(
 ): readonly Step[] {
   const context = createRemovalContext(topology, facts)
   if (!context) return []
-  return chainSteps(
-    findNodesToRemove(topology, facts)
-      .filter(({ alive }) => !alive)
-      .map(node => needs => [
-        ...(node.manager ? [buildDemoteNodeStep(context, node, needs, LOST)] : []),
-        buildForceRemoveNodeStep(context, node, needs, LOST),
-      ]),
-    after,
-  )
+  const deadNodes = findNodesToRemove(topology, facts).filter(({ alive }) => !alive)
+  const steps = deadNodes.flatMap(node => [
+    ...(node.manager ? [buildDemoteNodeStep(context, node, [], LOST)] : []),
+    buildForceRemoveNodeStep(context, node, [], LOST),
+  ])
+  return chainSteps(after, steps)
 }
 
 /** Removes live nodes one at a time, managers first: demote, drain, leave, delete from the node list. */
 export const removeLiveNodes: Play = ({ topology, facts, after }) => {
   const context = createRemovalContext(topology, facts)
   if (!context) return []
-  return chainSteps(
-    findNodesToRemove(topology, facts)
-      .filter(({ alive }) => alive)
-      .map(node => needs => [
-        ...(node.manager ? [buildDemoteNodeStep(context, node, needs, SECTION)] : []),
-        buildDrainNodeStep(context, node, needs),
-        ...(node.host === undefined
-          ? [buildForceRemoveNodeStep(context, node, needs, SECTION)]
-          : buildLeaveSwarmSteps(context, node, node.host, needs)),
-      ]),
-    after,
-  )
+  const liveNodes = findNodesToRemove(topology, facts).filter(({ alive }) => alive)
+  const steps = liveNodes.flatMap(node => [
+    ...(node.manager ? [buildDemoteNodeStep(context, node, [], SECTION)] : []),
+    buildDrainNodeStep(context, node, []),
+    ...(node.host === undefined
+      ? [buildForceRemoveNodeStep(context, node, [], SECTION)]
+      : buildLeaveSwarmSteps(context, node, node.host, [])),
+  ])
+  return chainSteps(after, steps)
 }
 
 function createRemovalContext(topology: Topology, facts: Facts): RemovalContext | undefined {
@@ -64,19 +59,6 @@ function createRemovalContext(topology: Topology, facts: Facts): RemovalContext 
       others: spec.managers,
     }
   )
-}
-
-/** Builds the steps and makes each step depend on the previous step. */
-function chainSteps(
-  builders: readonly ((needs: readonly StepId[]) => readonly Step[])[],
-  after: readonly StepId[],
-): readonly Step[] {
-  const steps: Step[] = []
-  for (const step of builders.flatMap(build => build([]))) {
-    const last = steps.at(-1)
-    steps.push({ ...step, needs: last ? [last.id] : after })
-  }
-  return steps
 }
 
 export function buildNodeByIdCheck(primaryManager: HostName, id: string, is: Check['is']): Check {

@@ -84,20 +84,19 @@ function errorCodeOf(error: unknown): string | undefined {
   return (error as NodeJS.ErrnoException).code
 }
 
+const REASON_BY_ERROR_CODE: { readonly [code: string]: string } = {
+  ENOSPC: 'the disk is full',
+  ENOENT: 'it is not there',
+  EACCES: 'not allowed',
+  EPERM: 'not allowed',
+}
+
 /** Converts a file system error to a StoreError. Returns other errors unchanged. */
 function toStoreError(error: unknown, action: string): unknown {
   const code = errorCodeOf(error)
   if (error instanceof StoreError || code === undefined || !/^E[A-Z]+$/.test(code)) return error
-  const reason =
-    code === 'ENOSPC'
-      ? 'the disk is full'
-      : code === 'ENOENT'
-        ? 'it is not there'
-        : code === 'EACCES' || code === 'EPERM'
-          ? 'not allowed'
-          : code
   return new StoreError(
-    `${action}: ${reason}`,
+    `${action}: ${REASON_BY_ERROR_CODE[code] ?? code}`,
     'check that the folder exists, has free space and is writable for you; then resume',
   )
 }

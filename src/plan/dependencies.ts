@@ -1,0 +1,23 @@
+import type { Step, StepId } from './step.ts'
+
+/** Makes each step depend on the previous step, and the first step on `after`. */
+export function chainSteps(after: readonly StepId[], steps: readonly Step[]): readonly Step[] {
+  return steps.map((step, i) => {
+    const previous = steps[i - 1]
+    return { ...step, needs: previous === undefined ? after : [previous.id] }
+  })
+}
+
+/** Filters steps. A step that depended on a dropped step inherits that step's dependencies. */
+export function filterStepsKeepingDependencies(
+  steps: readonly Step[],
+  shouldKeep: (step: Step) => boolean,
+): readonly Step[] {
+  const needsOfDroppedSteps = new Map<StepId, readonly StepId[]>()
+  return steps.flatMap(step => {
+    const needs = [...new Set(step.needs.flatMap(need => needsOfDroppedSteps.get(need) ?? [need]))]
+    if (shouldKeep(step)) return [{ ...step, needs }]
+    needsOfDroppedSteps.set(step.id, needs)
+    return []
+  })
+}
