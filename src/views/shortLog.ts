@@ -4,17 +4,18 @@ import type { Event, StepResult } from '../run/event.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import { describeGroup, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatDuration } from './layout.ts'
+import { isCheck } from './outline.ts'
 import type { View } from './view.ts'
 import { describeWait, type FactDescriptions } from './waiting.ts'
 
-/** CI systems kill silent jobs. The pause between two heartbeats doubles, from the first value up to the second. */
-const FIRST_HEARTBEAT_MS = 60_000
-const MAX_HEARTBEAT_MS = 240_000
+/** CI systems kill silent jobs. The first heartbeat comes after this silence, and further ones less often. */
+const FIRST_HEARTBEAT_MS = 120_000
+const NEXT_HEARTBEAT_MS = 240_000
 
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
-  /** Steps that were expected to hold get a line only if they did not. */
+  /** Checks, and steps that were expected to hold, get no line if they held at once. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>
@@ -99,7 +100,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
       log(
         new Date(nowMs).toISOString(),
         `still running: ${oldest.step.title} (${formatDuration((nowMs - oldest.sinceMs) / 1000)}${waiting})${others}`,
-        Math.min(2 * quiet.limitMs, MAX_HEARTBEAT_MS),
+        NEXT_HEARTBEAT_MS,
       )
     },
     say: text => write(`${text}\n`),
@@ -119,7 +120,7 @@ function trackGroups(
     groupSteps(plan, steps, ({ id }) => String(holding.has(id))).flatMap(group => {
       const progress = {
         group,
-        isExpectedToHold: holding.has(group.steps[0].id),
+        isExpectedToHold: holding.has(group.steps[0].id) || isCheck(group.steps[0]),
         ended: [],
         open: group.steps.length,
       }

@@ -44,10 +44,10 @@ export function tallySteps(run: Run): {
 export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan } = report
-  const outcome = [
-    ...renderHeadline(report, paint),
-    ...(report.fidelity === undefined ? [] : [formatPlanFidelity(report.fidelity)]),
-  ]
+  // A run that ended early has always left planned steps out, so only unplanned steps are worth a line then.
+  const { fidelity } = report
+  const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
+  const outcome = [...renderHeadline(report, paint), ...(showsFidelity ? [formatPlanFidelity(fidelity)] : [])]
   const remarks = [
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>

@@ -92,7 +92,7 @@ export function renderPlanText(
     [
       ...wrap([describeOtherSteps(report), commands ? '' : countInheritedFindings(report)].join(' ').trim()),
       ...wrap(commands ? describeCriticalPath(report) : ''),
-      ...wrap(identifyPlan(report)),
+      ...wrap(`${identifyPlan(report)}${report.level === 'live' ? ', nothing was changed' : ''}`),
       ...wrap(commands || changes.length === 0 ? '' : (hint ?? '')),
     ].map(paint.dim),
   ])
@@ -147,7 +147,7 @@ function identifyPlan(report: PlanReport): string {
       ? `no host was asked (taken as ${report.after === undefined ? 'bare' : `${report.after} leaves them`})`
       : report.level === 'snapshot'
         ? `no host was asked (as seen ${report.seenAt ?? 'earlier'})`
-        : `${pluralize(countQueriedHosts(report), 'host')} asked, nothing was changed`
+        : `${pluralize(countQueriedHosts(report), 'host')} asked`
   return `plan ${report.digest.slice(0, 12)}, ${formatOnlyFlag(report)}${source}`
 }
 

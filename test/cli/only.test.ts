@@ -198,10 +198,10 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
   up('w2', true)
   expect(await applying('Release', 'roll.yml')).toBe(0)
   expect(out).toContain('owed afterwards: Application on w1, w2')
-  expect(out).toMatch(/Take w1 out of app on db2/)
+  expect(err).toMatch(/Take each host out of app on db2 \[w1, w2\]/)
   up('db1', true)
   expect(await applying(undefined, 'roll.yml')).toBe(0)
-  expect(out).toMatch(/Application on w1: restart, owed since run/)
+  expect(out).toMatch(/Application \[owed since run/)
   expect(JSON.stringify(hosts)).not.toContain('owed/roll')
 })
 
@@ -228,7 +228,7 @@ it('what follows a change on another host is told from both sides', async () => 
   expect(out.replaceAll(/\s+/g, ' ')).toMatch(/left undone, as other hosts were not chosen: \S+reload \(\S+ /)
   up('db1', true)
   expect(await applying('Reload', 'far.yml')).toBe(0)
-  expect(out).toMatch(/Reload on w1: reload, owed since run/)
+  expect(out).toMatch(/Reload \[owed since run/)
   expect(JSON.stringify(cluster.estate.hosts)).not.toContain('owed/far')
 })
 

@@ -84,7 +84,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
     )
     const plan = await said('plan', 'lab.yml')
     expect(plan.code).toBe(12)
-    expect(plan.out).not.toMatch(/Demote|Remove m2|Join m2|Install UCP/)
+    expect(plan.out).not.toMatch(/Demote|Remove m2|Join |Install UCP/)
     expect((await said('recover', 'lab.yml')).out).toMatch(/^-> +ucp-locked/m)
     expect(await done('recover', 'ucp-locked', 'lab.yml', '--yes')).toMatch(/\b1 change\b/)
     await allUnlocked()

@@ -93,7 +93,7 @@ describe.skipIf(reason !== undefined)('an upgrade by turns on real engines', () 
         },
       })
       const plan = await runbook(directory, ['plan', 'lab.yml'])
-      const hops = [...plan.out.matchAll(/(Upgrade (?:UCP|the registry) from \S+ to \S+)/g)].map(
+      const hops = [...plan.out.matchAll(/\d ~ (Upgrade (?:UCP|the registry) from \S+ to \S+)/g)].map(
         ([, hop]) => hop,
       )
       expect(hops, plan.out.slice(0, 3000)).toEqual([

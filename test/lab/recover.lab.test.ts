@@ -78,7 +78,7 @@ describe.skipIf(reason !== undefined)('a registry without its majority, on real 
       (await clusterStatus(lab, 'd1')) === undefined ? true : undefined,
     )
     expect(await done('recover', 'lab.yml')).toMatch(/^-> dtr-majority-loss/m)
-    const out = await done('recover', 'dtr-majority-loss', 'lab.yml', '--yes-name', 'lab')
+    const out = await done('recover', 'dtr-majority-loss', 'lab.yml', '--yes-name', 'lab', '--verbose')
     expect(out).toContain('emergency-repair')
     await membersAreOn(['d1', 'd2', 'd3'])
     // The check's image comes whole by digest through every replica, or there would be a change.

@@ -39,7 +39,7 @@ describe.skipIf(reason !== undefined)('one cluster on three releases of Debian',
     expect(versions.map(version => version.split('.')[0])).toEqual(['12', '11', '13'])
     const first = await runbook(directory, ['apply', 'lab.yml', '--yes'])
     expect(first.code, `${first.out.slice(-4000)}\n${first.err.slice(-2000)}`).toBe(0)
-    expect(first.out).toContain('Push a test image')
+    expect(first.err).toContain('Push a test image')
     const second = await runbook(directory, ['apply', 'lab.yml', '--yes'])
     expect(second.out).toMatch(/\b0 changes\b/)
   })

@@ -41,7 +41,7 @@ export function runbook(
 export function runIn(directory: string, words: readonly string[], options: RunOptions): Promise<RunbookEnd> {
   const { env, killAt, limitMs = process.env['RUNBOOK_LAB_LONG'] === '1' ? 1_100_000 : 560_000 } = options
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [shipped, ...words], {
+    const child = spawn(process.execPath, [shipped, ...words, ...(killAt ? ['--verbose'] : [])], {
       cwd: directory,
       env: { ...process.env, ...env, NO_COLOR: '1' },
       stdio: ['ignore', 'pipe', 'pipe'],

@@ -186,7 +186,9 @@ const rows: readonly (() => Promise<Row>)[] = [
     ])
     const saved = await planOf(change)
     const all = await Promise.all(
-      (['text', 'md', 'json', 'html', 'bash'] as const).map(form => renderPlan(saved, form, noPaint)),
+      (['text', 'md', 'json', 'html', 'bash'] as const).map(form =>
+        renderPlan(saved, form, noPaint, { commands: true }),
+      ),
     )
     const shown = (await renderPlan(saved, 'md', noPaint)).match(/^\+(user|password)=.*$/gm) ?? []
     const { wrong } = await rehearsed(change, 1)

@@ -63,13 +63,10 @@ describe('the short log', () => {
     const { view, lines } = openLog()
     for (const event of events.slice(0, 8)) view.show(event)
     for (let seconds = 0; seconds <= 700; seconds += 10) view.tick(startMs + seconds * 1000)
-    expect(lines.slice(2).map(line => line.slice(0, 8))).toEqual([
-      '15:05:00',
-      '15:07:00',
-      '15:11:00',
-      '15:15:00',
-    ])
-    expect(lines[2]).toMatch(/still running: Start the group on node-1 \(59s, waits for group.node on node-1/)
+    expect(lines.slice(2).map(line => line.slice(0, 8))).toEqual(['15:06:00', '15:10:00', '15:14:00'])
+    expect(lines[2]).toMatch(
+      /still running: Start the group on node-1 \(1m 59s, waits for group.node on node-1/,
+    )
   })
 })
 

@@ -36,7 +36,7 @@ export async function pages(): Promise<readonly Page[]> {
   return [
     page('bare', await bare('dtr-ha')),
     page('sites', await bare('multi-site')),
-    page('leaves', await change('shrink-5-to-3'), ['irreversible', 'Risks']),
+    page('leaves', await change('shrink-5-to-3'), ['cannot be undone', 'Quorum timeline']),
     page(
       'ill',
       await found(estate => {
@@ -74,7 +74,7 @@ async function edited(): Promise<SavedPlan> {
     if (config === undefined) throw new Error('the example has lost its balancer')
     now = config.content = `${config.content}# by hand, password = hunter2\n`
   })
-  return { ...saved, present: { [`lb1:${haproxyPaths.candidate}`]: now } }
+  return { ...saved, present: { [`lb1:${haproxyPaths.config}`]: now } }
 }
 
 function page(name: string, saved: SavedPlan, more: readonly string[] = []): Page {
@@ -82,7 +82,7 @@ function page(name: string, saved: SavedPlan, more: readonly string[] = []): Pag
   return {
     name,
     html: renderPlanHtml(getPlanReport(saved), saved.playbook),
-    expected: [saved.digest, 'Hosts', 'Quorum timeline', 'In order', ...hosts, ...more],
+    expected: [saved.digest, 'Hosts', 'Changes', ...hosts, ...more],
     hidden: ['hunter2'],
   }
 }
