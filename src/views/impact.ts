@@ -1,3 +1,4 @@
+import { isPlaybookAction } from '../plan/effects.ts'
 import { computeMargins, type Margin } from '../plan/quorum.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
 import type { Step } from '../plan/step.ts'
@@ -116,7 +117,9 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
 }
 
 function nameEntry(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
-  return `${title} (${nameSteps(report, steps)}${hosts.startsWith('via ') ? '' : ` on ${hosts}`})`
+  // A step for the whole cluster runs on one host too, but naming that host would mislead.
+  const isAboutHosts = isPlaybookAction(steps[0]) || (title !== steps[0].title && !hosts.startsWith('via '))
+  return `${title} (${nameSteps(report, steps)}${isAboutHosts ? ` on ${hosts}` : ''})`
 }
 
 function nameSteps({ plan }: PlanReport, steps: readonly Step[]): string {

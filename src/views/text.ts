@@ -75,7 +75,6 @@ export function renderPlanText(
     renderFindings(
       findings.filter(({ severity }) => severity !== 'note'),
       paint,
-      true,
     ),
     ...(commands ? [renderQuorumTimeline(report, paint), renderRuntimeValues(report, paint)] : []),
     renderEntries(changes, layout),
@@ -98,13 +97,12 @@ export function renderPlanText(
   ])
 }
 
-/** Renders the plan without its steps: the impact, the errors and warnings, and the digest. */
+/** Renders the plan without its steps: the impact, the findings and the digest. */
 export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint): string {
   const report = escapeReportForDisplay(rawReport)
-  const findings = listFindings(report, false).filter(({ severity }) => severity !== 'note')
   return [
     ...renderImpact(report, paint),
-    ...renderFindings(findings, paint, true),
+    ...renderFindings(listFindings(report, false), paint),
     ...describeDeferredWork(report).flatMap(line => wrapText(line, paint.columns, '  ').map(paint.yellow)),
     ...wrapText(identifyPlan(report), paint.columns, '  ').map(paint.dim),
   ].join('\n')
@@ -154,7 +152,7 @@ function identifyPlan(report: PlanReport): string {
 function renderFindings(
   findings: readonly FindingEntry[],
   paint: Paint,
-  withHelp: boolean,
+  withHelpForNotes = false,
 ): readonly string[] {
   const colours = { error: paint.red, warning: paint.yellow, note: paint.cyan }
   return findings.flatMap(({ severity, code, message, where, help }) => {
@@ -167,7 +165,9 @@ function renderFindings(
     return [
       first.replace(head, colours[severity](head)),
       ...rest,
-      ...(help === undefined || !withHelp ? [] : wrapText(`  = help: ${help}`, paint.columns, '          ')),
+      ...(help === undefined || (severity === 'note' && !withHelpForNotes)
+        ? []
+        : wrapText(`  = help: ${help}`, paint.columns, '          ')),
     ]
   })
 }

@@ -70,5 +70,5 @@ it('logs 46 steps, one of them failing, in 40 lines that end with the reason', a
 
   log = ''
   expect(await apply(args, cluster.io)).toBe(0)
-  expect(log.trimEnd().split('\n').length).toBeLessThanOrEqual(10)
+  expect(log.trimEnd().split('\n').length).toBeLessThanOrEqual(12)
 })

@@ -1,6 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { abandon } from '../../src/cli/verbs/abandon.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
@@ -72,6 +72,9 @@ const applying = (only?: string, named = file, mayFail?: number) => {
   }
   return apply({ ...args, ...(only !== undefined && { only }) }, cluster.io)
 }
+/** Returns the plan and the verbose log of the last run. */
+const fullLog = (): string =>
+  readFileSync(resolve(cluster.io.cwd, /full log: (\S+)/.exec(err)?.[1] ?? ''), 'utf8')
 const has = (path: string): readonly string[] =>
   Object.keys(cluster.estate.hosts).filter(host => cluster.estate.hosts[host]?.files[path] !== undefined)
 const up = (name: string, is: boolean): void => {
@@ -201,7 +204,7 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
   expect(err).toMatch(/Take each host out of app on db2 \[w1, w2\]/)
   up('db1', true)
   expect(await applying(undefined, 'roll.yml')).toBe(0)
-  expect(out).toMatch(/Application \[owed since run/)
+  expect(fullLog()).toMatch(/Application \[owed since run/)
   expect(JSON.stringify(hosts)).not.toContain('owed/roll')
 })
 
@@ -228,7 +231,7 @@ it('what follows a change on another host is told from both sides', async () => 
   expect(out.replaceAll(/\s+/g, ' ')).toMatch(/left undone, as other hosts were not chosen: \S+reload \(\S+ /)
   up('db1', true)
   expect(await applying('Reload', 'far.yml')).toBe(0)
-  expect(out).toMatch(/Reload \[owed since run/)
+  expect(fullLog()).toMatch(/Reload \[owed since run/)
   expect(JSON.stringify(cluster.estate.hosts)).not.toContain('owed/far')
 })
 

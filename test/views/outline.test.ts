@@ -186,6 +186,17 @@ it('says that an upgrade of the engines interrupts containers and cannot be undo
   expect(words).toContain('can lose 1, before and after; meanwhile 2 of 3 members up, can lose 0')
 })
 
+it('names a new deletion as irreversible, although simulated hosts have nothing to delete', async () => {
+  const deletion = (path: string): string =>
+    `  - { name: Tidy ${path}, hosts: [w1], file: { path: /srv/${path}, state: absent } }\n`
+  const { words } = await showPlan(
+    playbookOf(deletion('old') + deletion('uploads')),
+    playbookOf(deletion('old')),
+  )
+  expect(words).toContain('cannot be undone: Tidy uploads (step 2 on w1)')
+  expect(words).not.toContain('Tidy old')
+})
+
 describe('--step', () => {
   it('shows the commands, the shell programs and the goal of one step', async () => {
     const { text } = await showPlan(example, undefined, { step: 9 })

@@ -1,9 +1,13 @@
 import { compilePlan } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { assumeChecksInPlace } from '../../plan/project.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
+import type { Check, Plan } from '../../plan/step.ts'
 import { openSessions } from '../../run/world.ts'
 import { excludeHosts } from '../reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
@@ -33,8 +37,22 @@ export async function planAfter(
   const corrections = assumed.filter(check => asked.has(factKey(check)))
   const facts = new Map(observed.facts)
   assumeChecksInPlace(facts, corrections)
-  const plan = corrections.length === 0 ? observed.plan : compilePlan(topology, digest, products, facts)
+  const before = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
+  const unknown = listNewDeletions(observed.plan, before.plan).filter(check => checkHolds(check, facts))
+  for (const check of unknown) facts.delete(factKey(check))
+  const isCorrected = corrections.length + unknown.length > 0
+  const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
   const seen = excludeHosts({ ...observed, facts, plan }, without)
-  const { findings } = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
-  return { seen, present: await readCurrentFiles(seen, world, sessions), earlierFindings: findings }
+  return { seen, present: await readCurrentFiles(seen, world, sessions), earlierFindings: before.findings }
+}
+
+/**
+ * Returns the goals of the playbook's irreversible steps that the earlier plan does not have. Simulated hosts hold only
+ * what a playbook made, so they cannot tell whether real hosts have something for such a step to delete.
+ */
+function listNewDeletions(plan: Plan, earlier: Plan): readonly Check[] {
+  const listGoals = ({ steps }: Plan): readonly Check[] =>
+    steps.flatMap(step => (isPlaybookAction(step) && step.risk === 'irreversible' ? step.goal : []))
+  const known = new Set(listGoals(earlier).map(check => canonicalJson(check)))
+  return listGoals(plan).filter(check => !known.has(canonicalJson(check)))
 }
