@@ -212,7 +212,7 @@ function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Findin
       'RB0896',
       ['dtr'],
       'the registry is read-only: every push is refused',
-      'to allow pushes again, send POST /api/v0/meta/settings {"readOnlyRegistry": false}',
+      'after `runbook migrate --cutover`, leave it so; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}',
       host,
     ),
   ]

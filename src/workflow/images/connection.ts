@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
 import { isIP } from 'node:net'
-import { checkServerIdentity, rootCertificates } from 'node:tls'
+import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls'
 import type { buildConnector, Dispatcher } from 'undici'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/world.ts'
@@ -107,7 +107,9 @@ async function createSender(
     registryUrl,
     undici.buildConnector(buildTlsOptions(registryUrl, ca)),
   )
-  const trust = ca === undefined ? undefined : { ca: [...rootCertificates, ca] }
+  // Parsing the public authorities takes far longer than a handshake, so all connections share one context.
+  const trust =
+    ca === undefined ? undefined : { secureContext: createSecureContext({ ca: [...rootCertificates, ca] }) }
   const direct = new undici.Agent({ ...common, connections, connect })
   const byName = new undici.EnvHttpProxyAgent({
     ...common,
@@ -119,6 +121,8 @@ async function createSender(
       const answer = await undici.request(target, {
         method,
         headers: { ...headers, ...(json && { 'content-type': 'application/json' }) },
+        // undici would close the connection after each HEAD, which is half of all requests.
+        ...(method === 'HEAD' && { reset: false }),
         dispatcher: members.length > 0 && target.host === registryUrl.host ? direct : byName,
         ...(body !== undefined && { body }),
         ...(withinMs !== undefined && { headersTimeout: withinMs }),

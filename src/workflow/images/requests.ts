@@ -99,7 +99,7 @@ export async function* listEntries(
       throw new RegistryError(
         `the answer to GET ${first} is no list of ${member ?? 'entries'}`,
         'check that the URL names the registry',
-        { isGeneral: true },
+        { isGeneral: true, status: 200 },
       )
     yield* list as readonly Json[]
   }

@@ -60,6 +60,14 @@ describe.skipIf(missing !== undefined)('a registry outside of any playbook', () 
     expect(await copyImages(what)).toMatchObject({ same: 3, copied: 0 })
   })
 
+  it('is not connected to anew after each HEAD request', async () => {
+    const ports = new Set<number | undefined>()
+    sourceFront.instead = ({ socket }) => ports.add(socket.remotePort).size === 0
+    await copyImages(plan({ copy: remote(sourceFront) }), { look: true, parallel: 1 })
+    expect(sourceFront.seen.filter(line => line.startsWith('HEAD'))).toHaveLength(4)
+    expect(ports.size).toBeLessThanOrEqual(2)
+  })
+
   it('is refused before any copy if two repositories would become one', async () => {
     await expect(copyImages(plan({ map: ['a/one=x/y', 'a/two=x/y'] }))).rejects.toThrow(
       'a/one and a/two would both be named x/y',
