@@ -23,11 +23,11 @@ export function matchesSubset(wanted: Json, actual: Json | undefined): boolean {
 }
 
 /** True if `actual` has a value that conflicts with `wanted`. Unlike in `matchesSubset`, a missing member is not a conflict. */
-export function contradicts(wanted: Json, actual: Json | undefined): boolean {
+export function contradictsExpectedJson(wanted: Json, actual: Json | undefined): boolean {
   if (actual === undefined) return false
   if (!isObject(wanted) || !isObject(actual)) return !matchesSubset(wanted, actual)
   return Object.entries(wanted).some(
-    ([key, value]) => Object.hasOwn(actual, key) && contradicts(value, actual[key]),
+    ([key, value]) => Object.hasOwn(actual, key) && contradictsExpectedJson(value, actual[key]),
   )
 }
 

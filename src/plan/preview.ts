@@ -1,6 +1,6 @@
 import { getOrCompute } from './cached.ts'
 import { canonicalJson } from './canonical.ts'
-import { contradicts, checkHolds } from './check.ts'
+import { contradictsExpectedJson, checkHolds } from './check.ts'
 import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
 import { predictEffectOnCheck } from './influence.ts'
@@ -205,7 +205,9 @@ function forecastStepFromGoal(
   const unmetChecks = step.goal.filter(check => !checkHolds(check, expectedFacts))
   const decided = unmetChecks.filter(check => {
     const key = factKey(check)
-    return guessedFactKeys.has(key) ? contradicts(check.is, expectedFacts.get(key)) : expectedFacts.has(key)
+    return guessedFactKeys.has(key)
+      ? contradictsExpectedJson(check.is, expectedFacts.get(key))
+      : expectedFacts.has(key)
   })
   if (step.goal.length === 0) return { will: step.barrier ? 'hold' : 'run', decided }
   return { will: unmetChecks.length === 0 ? 'hold' : decided.length > 0 ? 'run' : 'depend', decided }

@@ -1,4 +1,4 @@
-import { contradicts, checkHolds, matchesSubset } from './check.ts'
+import { contradictsExpectedJson, checkHolds, matchesSubset } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { Check, Quorum } from './step.ts'
 
@@ -28,7 +28,7 @@ export function countQuorum(quorum: Quorum, facts: Facts, guessed = NONE): Margi
     const isKnown = membership !== undefined
     if (
       guessed.has(key)
-        ? contradicts(voter.member.is, membership)
+        ? contradictsExpectedJson(voter.member.is, membership)
         : isKnown && !matchesSubset(voter.member.is, membership)
     )
       continue
@@ -42,7 +42,7 @@ export function countQuorum(quorum: Quorum, facts: Facts, guessed = NONE): Margi
 
 function isPossiblyTrue(check: Check, facts: Facts, guessed: ReadonlySet<string>): boolean {
   const key = factKey(check)
-  return !facts.has(key) || (guessed.has(key) && !contradicts(check.is, facts.get(key)))
+  return !facts.has(key) || (guessed.has(key) && !contradictsExpectedJson(check.is, facts.get(key)))
 }
 
 /** True if the majority is lost even if all members of unknown state are up. */

@@ -36,11 +36,11 @@ export function showOp(op: Op): string {
     return escapeToOneLine(
       `send ${op.send} (${op.bytes} bytes, sha256 ${op.sha256.slice(0, 12)}) to ${op.to} (mode ${op.mode})`,
     )
-  if ('copy' in op) return escapeToOneLine(showCopy(op))
-  return escapeToOneLine(showTransfer(op))
+  if ('copy' in op) return escapeToOneLine(describeImageCopy(op))
+  return escapeToOneLine(describeTransferOp(op))
 }
 
-function showCopy({ copy, into, also, except, last, ...op }: ImageCopy): string {
+function describeImageCopy({ copy, into, also, except, last, ...op }: ImageCopy): string {
   const untagged = also.length === 0 ? '' : `, and ${also.length} without a tag`
   const exclusions = except.length === 0 ? '' : `, but ${except.join(', ')}`
   const precondition = last ? `when ${copy.url} refuses pushes, ` : ''
@@ -54,7 +54,7 @@ function showCopy({ copy, into, also, except, last, ...op }: ImageCopy): string 
   return `${precondition}copy every image that ${into.url} misses from ${copy.url}${untagged}${exclusions}; ${details.join('; ')}`
 }
 
-function showTransfer(op: Transfer): string {
+function describeTransferOp(op: Transfer): string {
   const location = showStore(op.store)
   if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op)

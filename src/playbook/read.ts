@@ -29,7 +29,7 @@ import type { ReadLocal, TreeEntry } from './localFile.ts'
 import { getSeverity } from './pages.ts'
 import { type LocatedNode, findSourceRange } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { find, resolvePlaybook } from './resolve.ts'
+import { createFinding, resolvePlaybook } from './resolve.ts'
 import { checkShape } from './shape.ts'
 import { type Source, Sources } from './sources.ts'
 import type { GitSource } from './stepLock.ts'
@@ -119,7 +119,7 @@ export function readPlaybook(
     }
     return loaded
   }
-  const sources = new Sources(file, read, find, shape.playbook.bundle)
+  const sources = new Sources(file, read, createFinding, shape.playbook.bundle)
   const { topology, findings, placeOf: elsewhere } = resolvePlaybook(shape.playbook, { read, sources, given })
   const place = (laterFindings: readonly Finding[]) =>
     sortDiagnostics(

@@ -35,28 +35,28 @@ function listHostReferences(playbook: Playbook): readonly { readonly path: Path;
 }
 
 /** Checks host references for unknown names, duplicates, conflicts, jump host cycles and unused hosts. */
-export function checkReferences(playbook: Playbook, find: Find): readonly Finding[] {
+export function checkReferences(playbook: Playbook, createFinding: Find): readonly Finding[] {
   const references = listHostReferences(playbook)
   const names = Object.keys(playbook.hosts)
   const known = new Set(names)
   const unknown = references
     .filter(({ host }) => !known.has(host))
     .map(({ host, path }) =>
-      find('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, names, 'hosts')),
+      createFinding('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, names, 'hosts')),
     )
   return [
     ...unknown,
-    ...findDuplicateHosts(playbook, find),
-    ...findWorkerRoleConflicts(playbook, find),
-    ...checkSwarmSection(playbook, find),
-    ...findAbsentMembers(playbook, references, find),
-    ...checkJumpHosts(playbook, find),
-    ...reportReservedRoles(playbook, find),
-    ...findUnusedHosts(playbook, references, find),
+    ...findDuplicateHosts(playbook, createFinding),
+    ...findWorkerRoleConflicts(playbook, createFinding),
+    ...checkSwarmSection(playbook, createFinding),
+    ...findAbsentMembers(playbook, references, createFinding),
+    ...checkJumpHosts(playbook, createFinding),
+    ...reportReservedRoles(playbook, createFinding),
+    ...findUnusedHosts(playbook, references, createFinding),
   ]
 }
 
-function findDuplicateHosts(playbook: Playbook, find: Find): readonly Finding[] {
+function findDuplicateHosts(playbook: Playbook, createFinding: Find): readonly Finding[] {
   const { ucp, swarm, registry, loadBalancer: balancer } = playbook
   const lists: [Path, readonly string[]][] = [
     [['ucp', 'managers'], ucp?.managers ?? []],
@@ -69,20 +69,27 @@ function findDuplicateHosts(playbook: Playbook, find: Find): readonly Finding[] 
   return lists.flatMap(([path, hosts]) =>
     hosts.flatMap((host, i) =>
       hosts.indexOf(host) < i
-        ? [find('RB0206', [...path, i], `host '${host}' stands in this list twice`, 'delete one of the two')]
+        ? [
+            createFinding(
+              'RB0206',
+              [...path, i],
+              `host '${host}' stands in this list twice`,
+              'delete one of the two',
+            ),
+          ]
         : [],
     ),
   )
 }
 
-function findWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, find: Find): readonly Finding[] {
+function findWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, createFinding: Find): readonly Finding[] {
   const replicas = (dtr?.replicas ?? []).map(({ host }) => host)
   const { managers = [], workers = [] } = ucp ?? swarm ?? {}
   return workers.flatMap((host, i) => {
     const path = [ucp ? 'ucp' : 'swarm', 'workers', i]
     if (managers.includes(host)) {
       return [
-        find(
+        createFinding(
           'RB0212',
           path,
           `'${host}' is a manager and cannot join as a worker too`,
@@ -92,7 +99,7 @@ function findWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, find: Find): rea
     }
     if (replicas.length < 3 || !replicas.includes(host)) return []
     return [
-      find(
+      createFinding(
         'RB0317',
         path,
         `'${host}' carries a replica and applications`,
@@ -103,14 +110,14 @@ function findWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, find: Find): rea
 }
 
 /** Reports a `swarm` section that conflicts with `ucp`, and `swarm.nodes` entries that are not swarm members. */
-function checkSwarmSection({ ucp, swarm }: Playbook, find: Find): readonly Finding[] {
+function checkSwarmSection({ ucp, swarm }: Playbook, createFinding: Find): readonly Finding[] {
   if (swarm === undefined) return []
   const members = [...swarm.managers, ...(swarm.workers ?? [])]
   return [
     ...(ucp === undefined
       ? []
       : [
-          find(
+          createFinding(
             'RB0218',
             ['swarm'],
             "'ucp' creates its own swarm, and a host can be in only one swarm",
@@ -120,7 +127,7 @@ function checkSwarmSection({ ucp, swarm }: Playbook, find: Find): readonly Findi
     ...Object.keys(swarm.nodes ?? {})
       .filter(host => !members.includes(host))
       .map(host =>
-        find(
+        createFinding(
           'RB0217',
           ['swarm', 'nodes', host],
           `'${host}' is neither a manager nor a worker of this swarm`,
@@ -134,7 +141,7 @@ function checkSwarmSection({ ucp, swarm }: Playbook, find: Find): readonly Findi
 function findAbsentMembers(
   playbook: Playbook,
   named: ReturnType<typeof listHostReferences>,
-  find: Find,
+  createFinding: Find,
 ): readonly Finding[] {
   return (playbook.absent?.nodes ?? []).flatMap((node, i) => {
     const wanted = named.find(
@@ -148,7 +155,7 @@ function findAbsentMembers(
             .map(section => `${section}.keepNodes`)[0]
     if (place === undefined) return []
     return [
-      find(
+      createFinding(
         'RB0214',
         ['absent', 'nodes', i],
         `'${node}' is listed as absent, but also in ${place}`,
@@ -158,14 +165,14 @@ function findAbsentMembers(
   })
 }
 
-function checkJumpHosts(playbook: Playbook, find: Find): readonly Finding[] {
+function checkJumpHosts(playbook: Playbook, createFinding: Find): readonly Finding[] {
   const { hosts } = playbook
   return Object.entries(hosts).flatMap(([name, { jump }]) => {
     if (jump === undefined) return []
     const path = ['hosts', name, 'jump']
     if (!Object.hasOwn(hosts, jump)) {
       return [
-        find(
+        createFinding(
           'RB0202',
           path,
           `no host '${jump}' to connect through`,
@@ -185,7 +192,7 @@ function checkJumpHosts(playbook: Playbook, find: Find): readonly Finding[] {
     ) {
       if (next === name) {
         return [
-          find(
+          createFinding(
             'RB0203',
             path,
             `to reach '${name}' one would have to go through itself: ${[...chain, name].join(' → ')}`,
@@ -200,14 +207,14 @@ function checkJumpHosts(playbook: Playbook, find: Find): readonly Finding[] {
   })
 }
 
-function reportReservedRoles(playbook: Playbook, find: Find): readonly Finding[] {
+function reportReservedRoles(playbook: Playbook, createFinding: Find): readonly Finding[] {
   // `registry` is reserved only if that section exists, because older playbooks may use it as a custom role.
   const builtIn: readonly string[] = [...builtInRoles, ...(playbook.registry ? ['registry'] : [])]
   return Object.entries(playbook.hosts).flatMap(([name, { roles }]) =>
     (roles ?? []).flatMap((role, i) =>
       builtIn.includes(role)
         ? [
-            find(
+            createFinding(
               'RB0213',
               ['hosts', name, 'roles', i],
               `'${role}' is a built-in role and cannot be assigned directly`,
@@ -234,7 +241,7 @@ function suggestSectionForRole(role: string, host: string, { swarm }: Playbook):
 function findUnusedHosts(
   playbook: Playbook,
   named: readonly { readonly host: HostName }[],
-  find: Find,
+  createFinding: Find,
 ): readonly Finding[] {
   const { ucp, swarm, dtr } = playbook
   if (ucp === undefined && swarm === undefined && dtr === undefined) return [] // without a cluster, all hosts count as used
@@ -246,7 +253,7 @@ function findUnusedHosts(
   return Object.entries(playbook.hosts)
     .filter(([name, { roles }]) => !used.has(name) && (roles ?? []).length === 0)
     .map(([name]) =>
-      find(
+      createFinding(
         'RB0211',
         ['hosts', name],
         `nothing uses host '${name}'`,

@@ -19,7 +19,7 @@ import type { FactSpec } from './steps.ts'
 import type { LocalFile, SshSpec, Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
 
-export const find = createFindingFactory(playbookPages)
+export const createFinding = createFindingFactory(playbookPages)
 
 /** Inputs other than the playbook itself that are needed to resolve it. */
 export interface ResolveContext {
@@ -32,7 +32,7 @@ export interface ResolveContext {
 /** Empty context for an in-memory playbook that refers to no files. */
 export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {
   read: () => 'missing',
-  sources: new Sources('', () => 'missing', find),
+  sources: new Sources('', () => 'missing', createFinding),
   given: [],
 }
 
@@ -48,9 +48,9 @@ export function resolvePlaybook(
   readonly findings: readonly Finding[]
   readonly placeOf: Values['placeOf']
 } {
-  const findings: Finding[] = [...checkReferences(playbook, find)]
+  const findings: Finding[] = [...checkReferences(playbook, createFinding)]
   const pin = (file: string, kind: LocalFileKind, path: Path): LocalFile => {
-    const { pinned, findings: found } = pinFile(file, kind, path, read, find)
+    const { pinned, findings: found } = pinFile(file, kind, path, read, createFinding)
     findings.push(...found)
     return pinned
   }
@@ -62,9 +62,15 @@ export function resolvePlaybook(
   const swarm = resolveSwarm(playbook, roles)
   const dtr = resolveDtr(playbook, loadBalancer, pin, findings)
   const registry = resolveRegistry(playbook, loadBalancer, pin)
-  const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, find, findings)
+  const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, createFinding, findings)
   const { steps, absent, facts, bundleStore } = playbook
-  const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, find, findings })
+  const { vars, hostVars, placeOf } = resolveValues(playbook, {
+    roles,
+    sources,
+    given,
+    find: createFinding,
+    findings,
+  })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
   const topology: Topology = {
     name: playbook.name,
@@ -91,14 +97,16 @@ export function resolvePlaybook(
       absent: { replicas: absent.replicas ?? [], nodes: absent.nodes ?? [] },
     }),
     ...(playbook.accept !== undefined && { accepts: playbook.accept }),
-    ...(playbook.support !== undefined && { support: resolveSupport(playbook.support, find, findings) }),
+    ...(playbook.support !== undefined && {
+      support: resolveSupport(playbook.support, createFinding, findings),
+    }),
     ...(vars !== undefined && { vars }),
     ...(hostVars !== undefined && { hostVars }),
     ...(facts !== undefined && {
       facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, resolveFact(fact)])),
     }),
     ...(steps !== undefined && {
-      steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, find, findings),
+      steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, createFinding, findings),
     }),
   }
   return { topology, findings, placeOf }
@@ -171,7 +179,7 @@ function resolveHost(
   if (mode === 'password' && sudoPassword === undefined) {
     const path = host.sudo === undefined ? ['ssh', 'sudo'] : ['hosts', name, 'sudo']
     findings.push(
-      find(
+      createFinding(
         'RB0208',
         path,
         `sudo asks for a password on '${name}', and the playbook names none`,

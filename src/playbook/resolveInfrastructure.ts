@@ -7,7 +7,7 @@ import { resolveVirtualAddress } from './virtualAddress.ts'
 /** Applies defaults to the storage section. Reports S3 credentials of which only one key is given. */
 export function resolveStorage(
   section: StorageSection,
-  find: ReturnType<typeof createFindingFactory>,
+  createFinding: ReturnType<typeof createFindingFactory>,
   findings: Finding[],
 ): StorageSpec {
   switch (section.kind) {
@@ -20,7 +20,7 @@ export function resolveStorage(
       if ((accessKey === undefined) !== (secretKey === undefined)) {
         const [has, lacks] = accessKey === undefined ? ['secretKey', 'accessKey'] : ['accessKey', 'secretKey']
         findings.push(
-          find(
+          createFinding(
             'RB0505',
             ['storage', has],
             `'${has}' without '${lacks}'`,

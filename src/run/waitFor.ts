@@ -148,13 +148,17 @@ export async function waitForBlockingOperations(
   step: Step,
   context: StepContext,
 ): Promise<Extract<Failure, { why: 'goal-not-met' }> | undefined> {
-  const needs = step.requires.filter(need => need.withinSeconds !== undefined)
-  if (needs.length === 0) return undefined
-  const { facts } = await context.unlessBroken(context.cache.ask(needs))
-  const busy = needs.filter(need => facts.has(factKey(need)) && !checkHolds(need, facts))
-  if (busy.length === 0) return undefined
-  const longestSeconds = Math.max(...busy.map(need => need.withinSeconds ?? 0))
-  const checks = busy.map(({ withinSeconds: _, ...check }) => check)
+  const awaitablePreconditions = step.requires.filter(
+    precondition => precondition.withinSeconds !== undefined,
+  )
+  if (awaitablePreconditions.length === 0) return undefined
+  const { facts } = await context.unlessBroken(context.cache.ask(awaitablePreconditions))
+  const unmet = awaitablePreconditions.filter(
+    precondition => facts.has(factKey(precondition)) && !checkHolds(precondition, facts),
+  )
+  if (unmet.length === 0) return undefined
+  const longestSeconds = Math.max(...unmet.map(precondition => precondition.withinSeconds ?? 0))
+  const checks = unmet.map(({ withinSeconds: _, ...check }) => check)
   const failure = await waitUntil(step, checks, longestSeconds, context, step.goal)
   if (failure === undefined || failure.why === 'goal-not-met') return failure
   throw new StepFailed(failure)
@@ -183,8 +187,8 @@ async function sleepAndDetectClockJump(
   const untilMs = clock.now() + ms
   await unlessBroken(mayStop ? waitUnlessStopped(sleep(ms), stop) : sleep(ms))
   if (stop.aborted && mayStop) return 0
-  const leapMs = clock.now() - untilMs
-  return leapMs < CLOCK_JUMP_MS ? 0 : leapMs
+  const oversleptMs = clock.now() - untilMs
+  return oversleptMs < CLOCK_JUMP_MS ? 0 : oversleptMs
 }
 
 async function waitUnlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {

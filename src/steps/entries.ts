@@ -30,10 +30,10 @@ const indexCache = new WeakMap<readonly StepSpec[], EntryIndex>()
 
 function indexEntries(specs: readonly StepSpec[]): EntryIndex {
   return getOrCompute(indexCache, specs, () => {
-    const found = flattenEntries(specs)
+    const allEntries = flattenEntries(specs)
     return {
-      entries: found.filter(({ spec }) => spec.steps === undefined),
-      groups: found.filter(({ spec }) => spec.steps !== undefined),
+      entries: allEntries.filter(({ spec }) => spec.steps === undefined),
+      groups: allEntries.filter(({ spec }) => spec.steps !== undefined),
     }
   })
 }
@@ -55,10 +55,14 @@ export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec
 }
 
 /** True if `name`, written in the step `from`, refers to `other` or to a group around it. Names are visible only within one file. */
-export function isReferredToAs(other: StepEntry, name: string, from: Pick<StepEntry, 'groups'>): boolean {
-  const depth = from.groups.length - groupsInSameFile(from.groups).length
-  if (from.groups.slice(0, depth).some((group, i) => other.groups[i] !== group)) return false
-  const chain = [...other.groups, other.spec].slice(depth)
+export function isReferredToAs(
+  candidate: StepEntry,
+  name: string,
+  referrer: Pick<StepEntry, 'groups'>,
+): boolean {
+  const depth = referrer.groups.length - groupsInSameFile(referrer.groups).length
+  if (referrer.groups.slice(0, depth).some((group, i) => candidate.groups[i] !== group)) return false
+  const chain = [...candidate.groups, candidate.spec].slice(depth)
   const fileBoundary = chain.findIndex(({ uses }) => uses !== undefined)
   return chain.slice(0, fileBoundary < 0 ? undefined : fileBoundary + 1).some(spec => spec.name === name)
 }

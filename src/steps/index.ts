@@ -98,9 +98,9 @@ function placePlaybookSteps(
   products: readonly Product[],
 ): Placement {
   const { made: expanded } = expandSteps(topology, knownFacts)
-  const kinds = (): ReadonlySet<string> => listProductStepKinds(topology, products)
-  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, kinds)
-  const linked = linkLateFacts(steps, expanded, stepsByProduct, topology, kinds)
+  const listStepKinds = (): ReadonlySet<string> => listProductStepKinds(topology, products)
+  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
+  const linked = linkLateFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
   return { steps: linked.steps, findings: [...findings, ...linked.findings] }
 }
 

@@ -47,7 +47,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const steps = topology.steps ?? []
   if (steps.length === 0 || !hasStepTools()) return []
   const entries = listStepEntries(steps)
-  const nameErrors = [...findInvalidNames(topology), ...findBareReferences(entries, topology)]
+  const nameErrors = [...findInvalidNames(topology), ...reportExpressionsMissingDollar(entries, topology)]
   if (nameErrors.length > 0) return nameErrors
   const factErrors = findFactErrors(topology)
   if (factErrors.length > 0)
@@ -61,7 +61,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(pathKey(path)))
   return [
     ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path)),
-    ...groups.flatMap(({ spec, path }) => validateGroupKeys(spec, path)),
+    ...groups.flatMap(({ spec, path }) => rejectStepOnlyKeysOnGroup(spec, path)),
     ...groups.flatMap(group => validateDrain(group, topology)),
     ...findIdCollisions(expansion.made),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
@@ -71,12 +71,12 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...findInvalidVariables(topology).filter(
       finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
     ),
-    ...findConflicts(expansion),
+    ...findConflictingSteps(expansion),
   ]
 }
 
 /** Reports steps that undo each other on every apply. Conditional steps are skipped, because they may apply to different hosts. */
-function findConflicts({ made: expanded, undecided }: Expansion): readonly Finding[] {
+function findConflictingSteps({ made: expanded, undecided }: Expansion): readonly Finding[] {
   const undecidedPaths = new Set(undecided.map(({ path }) => pathKey(path)))
   const unconditional = expanded.filter(
     entry =>
@@ -118,20 +118,23 @@ function pathKey(path: Path): string {
 }
 
 /** Reports `{{ name }}` without the `$`, which would reach the host unevaluated. */
-function findBareReferences(entries: readonly StepEntry[], topology: Topology): readonly Finding[] {
+function reportExpressionsMissingDollar(
+  entries: readonly StepEntry[],
+  topology: Topology,
+): readonly Finding[] {
   return entries.flatMap(entry => {
-    const meaning = createNameResolver(entry, topology)
+    const resolveName = createNameResolver(entry, topology)
     return entry.spec.actions
       .flatMap(action => collectStrings(action, [action.kind]))
-      .flatMap(([text, here]) => {
-        const bare = findBareReference(text, meaning)
+      .flatMap(([text, valuePath]) => {
+        const bare = findBareReference(text, resolveName)
         if (bare === undefined) return []
         const { words, meant } = bare
         const message = `'${words}' is no expression and would stay as it is`
         const help = `write \${{ ${meant} }}, or \${{ "${words}" }} where another program reads it`
-        const found = stepFinding('RB0907', [...entry.path, ...here], message, help)
+        const finding = stepFinding('RB0907', [...entry.path, ...valuePath], message, help)
         // Only a warning unless it is `vars.NAME`, because other programs use the same syntax.
-        return [/^\{\{ *vars\.\w+ *\}\}$/.test(words) ? found : { ...found, severity: 'warning' }]
+        return [/^\{\{ *vars\.\w+ *\}\}$/.test(words) ? finding : { ...finding, severity: 'warning' }]
       })
   })
 }
@@ -160,13 +163,16 @@ function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): r
 function findInvalidVariables(topology: Topology): readonly Finding[] {
   if (!listVarSets(topology).some(hasExpression)) return []
   const scopes = new HostScopes(topology, new Map(), host => readFactValues(topology, host, new Map()))
-  const found = new Map<string, Finding>()
+  const findingsByPath = new Map<string, Finding>()
   for (const host of Object.keys(topology.hosts))
     for (const error of scopes.of(host).failed?.values() ?? []) {
       if (!(error instanceof StepError) || error.where === undefined || error.code === 'RB0905') continue
-      found.set(pathKey(error.where), stepFinding(error.code, error.where, error.message, error.help))
+      findingsByPath.set(
+        pathKey(error.where),
+        stepFinding(error.code, error.where, error.message, error.help),
+      )
     }
-  return [...found.values()]
+  return [...findingsByPath.values()]
 }
 
 /** Returns the findings that depend on the hosts' answers, including steps that are undecided because a host did not answer. */
@@ -198,15 +204,15 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
     ...unanswered,
     ...hostFindings,
     ...findInactiveFirewalls(expanded, facts),
-    ...findLateConflicts(staticExpansion, expansion),
+    ...findConflictsRevealedByFacts(staticExpansion, expansion),
   ]
 }
 
 /** Warns of conflicts between steps that could not be decided before the hosts answered. */
-function findLateConflicts(before: Expansion, after: Expansion): readonly Finding[] {
+function findConflictsRevealedByFacts(before: Expansion, after: Expansion): readonly Finding[] {
   if (before.undecided.length === 0) return []
-  const reported = new Set(findConflicts(before).map(findingKey))
-  return findConflicts(after)
+  const reported = new Set(findConflictingSteps(before).map(findingKey))
+  return findConflictingSteps(after)
     .filter(finding => !reported.has(findingKey(finding)))
     .map(finding => ({ ...finding, severity: 'warning' }))
 }
@@ -260,7 +266,7 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
 }
 
 /** Reports keys on a group that are only valid on a single step. */
-function validateGroupKeys(spec: StepSpec, path: Path): readonly Finding[] {
+function rejectStepOnlyKeysOnGroup(spec: StepSpec, path: Path): readonly Finding[] {
   const { name, actions, whole = [] } = spec
   const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(name => spec[name] !== undefined)
   const key = [...actions, ...whole][0]?.kind ?? stepOnlyKey

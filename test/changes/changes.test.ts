@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { renderPlan } from '../../src/workflow/review/planFile.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
-import { contradicts, matchesSubset } from '../../src/plan/check.ts'
+import { contradictsExpectedJson, matchesSubset } from '../../src/plan/check.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { noPaint } from '../../src/views/layout.ts'
@@ -47,7 +47,7 @@ describe.each(changes)('$name', change => {
     const vague = steps.flatMap(step =>
       step.during.filter(check => {
         const up = ups.get(factKey(check))
-        return up !== undefined && !matchesSubset(up, check.is) && !contradicts(up, check.is)
+        return up !== undefined && !matchesSubset(up, check.is) && !contradictsExpectedJson(up, check.is)
       }),
     )
     expect(vague).toEqual([])

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { contradicts, checkHolds, matchesSubset } from '../../src/plan/check.ts'
+import { contradictsExpectedJson, checkHolds, matchesSubset } from '../../src/plan/check.ts'
 import { json } from '../json.ts'
 import type { Json } from '../../src/plan/step.ts'
 
@@ -50,11 +50,11 @@ describe('contradicts', () => {
     [{ a: { b: 1 } }, { a: 1 }, true],
     [[1], [1, 2], true],
   ])('%j against %j: %j', (wanted, seen, expected) => {
-    expect(contradicts(wanted, seen)).toBe(expected)
+    expect(contradictsExpectedJson(wanted, seen)).toBe(expected)
   })
 
   it('is never so of what matches', () => {
-    fc.assert(fc.property(json, json, (a, b) => !(matchesSubset(a, b) && contradicts(a, b))))
+    fc.assert(fc.property(json, json, (a, b) => !(matchesSubset(a, b) && contradictsExpectedJson(a, b))))
   })
 })
 

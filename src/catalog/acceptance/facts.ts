@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Value } from '../../plan/step.ts'
 import { getProperty, textArg } from '../os/text.ts'
-import { curlLoginFromArgs } from '../dtr/facts.ts'
+import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
 import { pullScript, tagScript } from './scripts.ts'
 
 /** Pulls the test image by digest through the replica on a host. The result is unknown if the replica is down. */
@@ -16,7 +16,7 @@ export const testImageFact: Fact = {
       ...['sh', '-c', pullScript, 'runbook-acceptance-pull', textArg(args, 'registry')],
       ...[textArg(args, 'port'), textArg(args, 'repository'), textArg(args, 'ref')],
     ],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit) {
     if (exit.code === 70) return null
@@ -46,7 +46,7 @@ export const testTagFact: Fact<{ readonly digest: string; readonly same?: boolea
         ...[textArg(args, 'port'), textArg(args, 'repository'), textArg(args, 'ref')],
         ...(digest === undefined ? [] : [digest]),
       ],
-      stdin: curlLoginFromArgs(args),
+      stdin: buildCurlLoginFromArgs(args),
     }
   },
   parse(exit) {

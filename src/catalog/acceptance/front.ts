@@ -1,7 +1,7 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
-import { curlLoginFromArgs } from '../dtr/facts.ts'
+import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
 import { askSettings, chooseDonorReplica, asDtrTopology } from '../dtr/questions.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { noMasking, isProgramMissing, textArg } from '../os/text.ts'
@@ -34,7 +34,7 @@ export const clientPullFact: Fact<PullResult> = {
       ...['sh', '-c', clientPullScript, 'runbook-acceptance-front'],
       ...['registry', 'port', 'repository', 'ref'].map(name => textArg(args, name)),
     ],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit, _, masked = noMasking) {
     if (isProgramMissing(exit, 'curl')) return null

@@ -5,7 +5,7 @@ import { isEngineUp, peekEngine, findSwarmOfHost } from '../docker/estate.ts'
 import { isAdminLogin, connectionRefusedExit } from '../dtr/modelApi.ts'
 import { reachesUcp } from '../dtr/modelTrust.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
-import { simulatePing, findReplicaOnPort, blobStoreId, type TwinDtr, twinDtr } from '../dtr/state.ts'
+import { simulatePing, findReplicaOnPort, getBlobStoreId, type TwinDtr, twinDtr } from '../dtr/state.ts'
 import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
@@ -110,7 +110,7 @@ function simulatePush(
   }
   if (dtr.readOnly === true) return exit(1, output, 'denied: the registry is read-only\n')
   const digest = `sha256:${createHash('sha256').update(image).digest('hex')}`
-  dtr.tags[`${name}:${tag}`] = { digest, stores: [blobStoreId(estate, dtr, front)] }
+  dtr.tags[`${name}:${tag}`] = { digest, stores: [getBlobStoreId(estate, dtr, front)] }
   return exit(0, `${output}${tag}: digest: ${digest} size: 525\n`)
 }
 
@@ -134,7 +134,7 @@ function simulatePull(
     : dtr.tags[`${name}:${ref}`]
   if (!found) return exit(0, 'absent\n')
   // Metadata is replicated but blobs are not, so a replica on different storage has the tag without its data.
-  if (!found.stores.includes(blobStoreId(estate, dtr, id))) return exit(0, `broken ${found.digest}\n`)
+  if (!found.stores.includes(getBlobStoreId(estate, dtr, id))) return exit(0, `broken ${found.digest}\n`)
   return exit(0, `digest ${found.digest} blobs 2\n`)
 }
 

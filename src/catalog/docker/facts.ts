@@ -4,7 +4,7 @@ import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import { isProgramMissing, getProperty, objectOrEmpty, parseJson, textArg } from '../os/text.ts'
 import { wakeOnContainerEvent } from './engineApi.ts'
 import { containerShortcut, containersShortcut, versionShortcut, volumeShortcut } from './shortcuts.ts'
-import { facts as swarmFacts } from './swarmFacts.ts'
+import { swarmFacts } from './swarmFacts.ts'
 
 /** True if the docker client could not connect to the daemon. */
 function isDaemonUnreachable(exit: Exit): boolean {

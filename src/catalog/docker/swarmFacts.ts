@@ -367,7 +367,7 @@ export const swarmServicesFact: Fact<readonly string[]> = {
   },
 }
 
-export const facts: readonly Fact[] = [
+export const swarmFacts: readonly Fact[] = [
   swarmServicesFact,
   swarmStateFact,
   swarmMembersFact,
@@ -394,12 +394,12 @@ export function askOwnLabels(host: HostName) {
 }
 
 /** Returns a reference to the join token, which is read from `manager` at run time and never stored. */
-export function joinTokenRef(manager: HostName, role: 'manager' | 'worker'): Value {
+export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker'): Value {
   return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
 /** Returns a reference to the host's node id. Hostnames can be ambiguous [moby: daemon/cluster/helpers.go]. */
-export function nodeIdRef(host: HostName): Value {
+export function buildNodeIdRef(host: HostName): Value {
   return { fact: askSwarm(host), pick: 'nodeId' }
 }
 

@@ -2,7 +2,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { getProperty, parseJson, textArg } from '../os/text.ts'
-import { curlLoginFromArgs } from './facts.ts'
+import { buildCurlLoginFromArgs } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './questions.ts'
 
 const MIGRATION_JOBS_PATH = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
@@ -18,7 +18,7 @@ export const blobLinksFact: Fact<{ readonly done: boolean }> = {
       ...['curl', '-sS', '-k', '--fail', '--max-time', '10', '--config', '-'],
       `https://127.0.0.1:${textArg(args, 'port')}${MIGRATION_JOBS_PATH}`,
     ],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit) {
     if (exit.code === 7) return null

@@ -1,5 +1,5 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { contradicts, matchesSubset } from '../../plan/check.ts'
+import { contradictsExpectedJson, matchesSubset } from '../../plan/check.ts'
 import { type DtrMembership, observeMembership, type ObservedMember, type StrayReplica } from './members.ts'
 import { diagnoseRegistry, type Diagnosis } from './verdict.ts'
 import type { UpgradePath } from '../hops.ts'
@@ -11,7 +11,7 @@ import {
   type CaRotationOrder,
   planCaRotation,
 } from './caRotation.ts'
-import { mountOptionsCheck } from './mount.ts'
+import { buildMountOptionsCheck } from './mount.ts'
 import { buildStorageLocationSettings } from './plays/objectStorage.ts'
 import { normalizeHostName, type DtrSettings, type StorageSettings } from './settings.ts'
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
@@ -126,9 +126,9 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
       settings?.storage !== undefined &&
       !isElsewhere &&
       dtr.replicas.some(replica => {
-        const mounted = mountOptionsCheck(topology.storage, replica)
+        const mounted = buildMountOptionsCheck(topology.storage, replica)
         const observed = mounted && lookUpAnswer(mounted, facts)
-        return mounted !== undefined && observed !== null && contradicts(mounted.is, observed)
+        return mounted !== undefined && observed !== null && contradictsExpectedJson(mounted.is, observed)
       }),
     caRotation: planCaRotation(dtrTopology, viaReplica, facts),
     losesItsManager: isLoginManagerBeingRemoved(dtrTopology, viaReplica, facts),

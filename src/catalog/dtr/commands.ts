@@ -2,7 +2,7 @@ import type { Command, HostName, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { DtrSpec, ReplicaSpec, StorageSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
 import { pickExtraFlags } from '../ucp/commands.ts'
-import { ucpCaRef } from '../ucp/facts.ts'
+import { buildUcpCaRef } from '../ucp/facts.ts'
 import { guardedRunScript } from './scripts.ts'
 
 /** The DTR commands and API calls used here, with sources and versions. A test checks the builders against the list. */
@@ -282,7 +282,7 @@ export function buildBootstrapperCommand(
       '--ucp-url',
       buildManagerUrl(topology, ucp, manager),
       '--ucp-ca',
-      ucpCaRef(ucp, manager),
+      buildUcpCaRef(ucp, manager),
       ...flags,
     ],
     env,

@@ -159,7 +159,7 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', clusterStatusScript, 'runbook-dtr-cluster', textArg(args, 'port')],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
     shortcut: clusterStatusShortcut(textArg(args, 'port')),
   }),
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
@@ -252,7 +252,7 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', settingsScript, 'runbook-dtr-settings', textArg(args, 'port')],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
     shortcut: settingsShortcut(textArg(args, 'port')),
   }),
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
@@ -273,7 +273,7 @@ export const loginManagerFact: Fact<{
       ...['curl', '-sS', '-k', '--max-time', '10', '--config', '-', '-w', '\\n%{http_code}\\n'],
       `https://127.0.0.1:${textArg(args, 'port')}/api/v0/meta/features`,
     ],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
     shortcut: featuresShortcut(textArg(args, 'port')),
   }),
   parse(exit, args) {
@@ -380,7 +380,7 @@ export const dtrFacts: readonly Fact[] = [
 ]
 
 /** Builds a curl config, passed on stdin, from the username and password in `args`. */
-export function curlLoginFromArgs(args: Json | undefined): Value {
+export function buildCurlLoginFromArgs(args: Json | undefined): Value {
   return curlLoginConfig(textArg(args, 'username'), secretArg(args))
 }
 

@@ -12,7 +12,7 @@ import { observeMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, STORAGE_DIFFERS } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
-import { mountOptionsCheck } from './mount.ts'
+import { buildMountOptionsCheck } from './mount.ts'
 import { adviseOnHelperContainer } from './facts.ts'
 import { createDtrFinding } from './find.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
@@ -65,7 +65,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
   const copies = replicas.flatMap(replica =>
     isCopyConfirmed ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
   )
-  const mounts = replicas.flatMap(replica => mountOptionsCheck(topology.storage, replica) ?? [])
+  const mounts = replicas.flatMap(replica => buildMountOptionsCheck(topology.storage, replica) ?? [])
   const keys = replicas.flatMap(replica => askStoreKey(dtrTopology, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [

@@ -2,7 +2,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { LOG_IN_TO_LOCAL_REPLICA } from '../acceptance/scripts.ts'
 import { isObject, parseJson, textArg } from '../os/text.ts'
-import { curlLoginFromArgs } from './facts.ts'
+import { buildCurlLoginFromArgs } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './questions.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
@@ -57,7 +57,7 @@ export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string
       ...['sh', '-c', checkImagesScript, 'runbook-dtr-images'],
       ...[textArg(args, 'registry'), textArg(args, 'port'), String(SAMPLED_REPOSITORIES)],
     ],
-    stdin: curlLoginFromArgs(args),
+    stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit) {
     if (exit.code === 7) return null

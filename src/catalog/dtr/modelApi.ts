@@ -11,12 +11,12 @@ import {
   isReplicaRunning,
   simulatePing,
   findReplicaOnPort,
-  lastReportMs,
+  getLastHealthReportMs,
   formatSimulatedTime,
   stringOrEmpty,
   type TwinDtr,
   twinDtr,
-  replicaHealthError,
+  getReplicaHealthError,
 } from './state.ts'
 
 /** Returns curl's error for a refused connection. */
@@ -100,12 +100,12 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
   const up = ids.filter(id => isReplicaRunning(estate, id, dtr.members[id]?.host ?? ''))
   const down = ids.filter(id => !up.includes(id))
   const health = (id: string): string => {
-    const last = lastReportMs(estate, dtr, id)
+    const last = getLastHealthReportMs(estate, dtr, id)
     if (last === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`
     if (estate.clockMs - last > 240_000)
       return `Replica reported health too long ago: ${formatSimulatedTime(last)}`
     // DTR caches health reports, so a dead replica stays "OK" until its report expires.
-    return up.includes(id) ? (replicaHealthError(estate, dtr, id) ?? 'OK') : 'OK'
+    return up.includes(id) ? (getReplicaHealthError(estate, dtr, id) ?? 'OK') : 'OK'
   }
   const servers = up.map(id => ({
     id: `00000000-0000-0000-0000-${id}`,
@@ -169,7 +169,8 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
       Object.entries(dtr.members).map(([id, { host }]) => [
         id,
         formatSimulatedTime(
-          (lastReportMs(estate, dtr, id) ?? 0) + (estate.hosts[host] ? getOsState(estate, host).skewMs : 0),
+          (getLastHealthReportMs(estate, dtr, id) ?? 0) +
+            (estate.hosts[host] ? getOsState(estate, host).skewMs : 0),
         ),
       ]),
     ),

@@ -3,7 +3,7 @@ import type { Estate } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
 import { getStorageHost } from '../storage/state.ts'
 import { connectionRefusedExit, simulateApiRequest } from './modelApi.ts'
-import { canReachStorage, findReplicaOnPort, blobStoreId, twinDtr } from './state.ts'
+import { canReachStorage, findReplicaOnPort, getBlobStoreId, twinDtr } from './state.ts'
 
 /** Simulates the scripts of a storage migration. Each image counts as one file. */
 
@@ -20,8 +20,8 @@ export function simulateStorageComparison(
   const targetStorage =
     kind === 'nfs' ? { kind, url: `nfs://${serverOrPath}${folder}` } : { kind, path: serverOrPath }
   const [sourceStore, targetStore] = [
-    blobStoreId(estate, dtr, id),
-    blobStoreId(estate, dtr, id, targetStorage),
+    getBlobStoreId(estate, dtr, id),
+    getBlobStoreId(estate, dtr, id, targetStorage),
   ]
   const sourceTags = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(sourceStore))
   const missing = sourceTags.filter(([, { stores }]) => !stores.includes(targetStore)).map(([tag]) => tag)
@@ -45,7 +45,7 @@ export function simulateImageCheck(
   const dtr = twinDtr(estate)
   if (!response || !dtr) return connectionRefusedExit(Number(port))
   if (response.code !== 200) return exit(22, '', `${response.body}\n`)
-  const store = blobStoreId(estate, dtr, findReplicaOnPort(estate, host, Number(port)) ?? '')
+  const store = getBlobStoreId(estate, dtr, findReplicaOnPort(estate, host, Number(port)) ?? '')
   const lines = dtr.repositories.slice(0, Number(limit)).flatMap(name => {
     const firstTag = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`))
     return firstTag ? [`"${firstTag[0]}":${String(firstTag[1].stores.includes(store))}`] : []

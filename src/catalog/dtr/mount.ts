@@ -30,7 +30,7 @@ export const mountFact: Fact<{ readonly options: readonly string[] }> = {
 }
 
 /** Returns a check that the replica uses the playbook's NFS mount options; undefined if the playbook sets none. */
-export function mountOptionsCheck(storage: StorageSpec, { host, id }: ReplicaSpec): Check | undefined {
+export function buildMountOptionsCheck(storage: StorageSpec, { host, id }: ReplicaSpec): Check | undefined {
   if (storage.kind !== 'nfs' || storage.options === undefined) return undefined
   return { fact: mountFact.name, host, args: { id }, is: { options: parseMountOptions(storage.options) } }
 }

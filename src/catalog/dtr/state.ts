@@ -93,12 +93,12 @@ export function simulatePing(
   const readyMs = readyAtMs(estate, replicaId, host)
   if (readyMs === undefined || readyMs > estate.clockMs)
     return { code: 503, error: 'metadata: rethinkdb is not ready' }
-  const error = replicaHealthError(estate, dtr, replicaId)
+  const error = getReplicaHealthError(estate, dtr, replicaId)
   return error === undefined ? { code: 200, error: '' } : { code: 503, error }
 }
 
 /** Returns the health error of a running member; undefined if the member is healthy. */
-export function replicaHealthError(estate: Estate, dtr: TwinDtr, id: string): string | undefined {
+export function getReplicaHealthError(estate: Estate, dtr: TwinDtr, id: string): string | undefined {
   const member = dtr.members[id]
   const isStorageUnreachable =
     member?.staleMount === true || !canReachStorage(estate, dtr, member?.host ?? '')
@@ -115,7 +115,7 @@ export function findReplicaOnPort(estate: Estate, host: string, port: number): s
 }
 
 /** Returns an identifier of a replica's blob store. Replicas with equal identifiers share their blobs. */
-export function blobStoreId(estate: Estate, dtr: TwinDtr, id: string, storage = dtr.storage): string {
+export function getBlobStoreId(estate: Estate, dtr: TwinDtr, id: string, storage = dtr.storage): string {
   const host = dtr.members[id]?.host ?? ''
   const { kind } = storage
   const hostSuffix = getStorageHost(estate, host).ownDisk ? `@${host}` : ''
@@ -141,11 +141,11 @@ export function copyImages(estate: Estate, target: TwinDtr['storage']): void {
   const [id] = Object.keys(dtr?.members ?? {})
   if (!dtr || id === undefined) throw new Error('there is no registry')
   dtr.readOnly = true
-  for (const tag of Object.values(dtr.tags)) tag.stores.push(blobStoreId(estate, dtr, id, target))
+  for (const tag of Object.values(dtr.tags)) tag.stores.push(getBlobStoreId(estate, dtr, id, target))
 }
 
 /** Returns the simulated time of a member's last health report; undefined if there is none. */
-export function lastReportMs(estate: Estate, dtr: TwinDtr, id: string): number | undefined {
+export function getLastHealthReportMs(estate: Estate, dtr: TwinDtr, id: string): number | undefined {
   const member = dtr.members[id]
   if (!member) return undefined
   const readyMs = readyAtMs(estate, id, member.host)

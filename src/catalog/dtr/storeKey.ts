@@ -1,7 +1,7 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
-import { curlLoginFromArgs } from './facts.ts'
+import { buildCurlLoginFromArgs } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './questions.ts'
 
 /**
@@ -26,7 +26,9 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', storeKeyScript, 'runbook-dtr-storekey', textArg(args, 'port')],
-    stdin: { join: [{ secret: textArg(getProperty(args, 'key'), 'secret') }, '\n', curlLoginFromArgs(args)] },
+    stdin: {
+      join: [{ secret: textArg(getProperty(args, 'key'), 'secret') }, '\n', buildCurlLoginFromArgs(args)],
+    },
   }),
   parse(exit) {
     if (exit.code === 7) return null

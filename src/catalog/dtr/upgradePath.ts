@@ -20,11 +20,11 @@ export function dtrUpgradePath(from: string, to: string, newest?: string): Upgra
 
 /** Returns the DTR settings with the version and image changed to `version`. */
 export function withDtrVersion(dtr: DtrSpec, version: string): DtrSpec {
-  return specAtVersion(dtr, 'dtr', version, dtrImageRepository)
+  return specAtVersion(dtr, 'dtr', version, getDtrImageRepository)
 }
 
 /** Returns the image repository that publishes a DTR version. */
-export function dtrImageRepository(version: string): string {
+export function getDtrImageRepository(version: string): string {
   if (isVersionAtLeast(version, '2.10.0')) return 'registry.mirantis.com/msr'
   const firstRelease = INTERMEDIATE_RELEASES[minorVersionOf(version)]
   return isVersionAtLeast(version, '2.9.0') ||

@@ -3,7 +3,7 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Estate, PendingCommand } from '../../twin/estate.ts'
 import { isAdminLogin } from '../dtr/modelApi.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
-import { simulatePing, blobStoreId, type TwinDtr, twinDtr } from '../dtr/state.ts'
+import { simulatePing, getBlobStoreId, type TwinDtr, twinDtr } from '../dtr/state.ts'
 import { exit } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
@@ -69,7 +69,7 @@ function answerCanaryRequest(
       const pushedDigest = `sha256:${createHash('sha256').update(`${repository}:${what}`).digest('hex')}`
       dtr.tags[`${repository}:${what}`] = {
         digest: pushedDigest,
-        stores: [blobStoreId(estate, dtr, replicaId)],
+        stores: [getBlobStoreId(estate, dtr, replicaId)],
       }
       return exit(0, `digest ${pushedDigest}\n`)
     }
@@ -98,7 +98,7 @@ function canReplicaReadImage(
   replicaId: string,
   image: { readonly stores: readonly string[] } | undefined,
 ): boolean {
-  return image?.stores.includes(blobStoreId(estate, dtr, replicaId)) === true
+  return image?.stores.includes(getBlobStoreId(estate, dtr, replicaId)) === true
 }
 
 function findServingReplica(estate: Estate): string | undefined {

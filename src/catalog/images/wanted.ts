@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { withDtrVersion, dtrImageRepository, dtrUpgradePath } from '../dtr/upgradePath.ts'
+import { withDtrVersion, getDtrImageRepository, dtrUpgradePath } from '../dtr/upgradePath.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import type { UpgradePath } from '../hops.ts'
@@ -86,7 +86,7 @@ function describeUcpRelease({ ucp }: Topology, version: string): Release {
 }
 
 function describeDtrRelease({ dtr }: Topology, version: string): Release {
-  const vendorRepository = dtrImageRepository(version)
+  const vendorRepository = getDtrImageRepository(version)
   const repository = dtr ? withDtrVersion(dtr, version).repository : vendorRepository
   return describeRelease('dtr', version, repository, vendorRepository)
 }

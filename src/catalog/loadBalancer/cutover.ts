@@ -3,7 +3,7 @@ import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
-import { fillPlaceholders, memberListedCheck, labelExternalCommand } from './facts.ts'
+import { fillPlaceholders, buildMemberListedCheck, labelExternalCommand } from './facts.ts'
 import { planManagedBalancer } from './plays/managed.ts'
 import { formatEndpoint, type ExternalSpec, isMainPool, type Pool, listPools, type Server } from './pools.ts'
 import { type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'
@@ -194,7 +194,7 @@ function buildChangeExternalMembersSteps(
           },
           timeoutSeconds: 120,
         })
-        const addedGoal = { goal: [memberListedCheck(spec, product, server.host)], withinSeconds: 60 }
+        const addedGoal = { goal: [buildMemberListedCheck(spec, product, server.host)], withinSeconds: 60 }
         const removedGoal = { goal: [], withinSeconds: 0 }
         return {
           ...stepDefaults,

@@ -5,7 +5,7 @@ import {
   askBalancer,
   askExternalMembers,
   fillPlaceholders,
-  memberListedCheck,
+  buildMemberListedCheck,
   labelExternalCommand,
   serversInStateCheck,
 } from './facts.ts'
@@ -90,7 +90,7 @@ function buildSwitchExternalMemberOps(
     host,
   )
   return direction === 'in'
-    ? [op, { await: [memberListedCheck(spec, pool.product, host)], withinSeconds: 60 }]
+    ? [op, { await: [buildMemberListedCheck(spec, pool.product, host)], withinSeconds: 60 }]
     : [op]
 }
 
@@ -139,7 +139,7 @@ export function putBackIntoBalancers(
   if (spec.kind === 'external')
     return listExternalMemberships(topology, spec, facts, host, products).flatMap((member): readonly Op[] => [
       buildExternalBalancerOp(spec, 'add', member, host),
-      { await: [memberListedCheck(spec, member.product, host)], withinSeconds: 60 },
+      { await: [buildMemberListedCheck(spec, member.product, host)], withinSeconds: 60 },
     ])
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
@@ -178,7 +178,7 @@ export function buildInServiceChecks(
   if (spec.kind === 'external')
     return products
       .filter(product => Object.keys(lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}).length > 0)
-      .map(product => memberListedCheck(spec, product, host))
+      .map(product => buildMemberListedCheck(spec, product, host))
   const { runtime } = programs[spec.kind]
   if (!runtime) return []
   return spec.hosts.flatMap((balancerHost): readonly Check[] => {

@@ -115,6 +115,6 @@ export function askExternalMembers({ host, list }: ExternalSpec, product: string
 }
 
 /** Builds a check that the external balancer lists `member` for the product. */
-export function memberListedCheck(spec: ExternalSpec, product: string, member: HostName): Check {
+export function buildMemberListedCheck(spec: ExternalSpec, product: string, member: HostName): Check {
   return { ...askExternalMembers(spec, product), is: { [member]: true } }
 }

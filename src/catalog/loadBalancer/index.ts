@@ -4,7 +4,7 @@ import type { Product } from '../product.ts'
 import { deliveryFact } from './address/delivery.ts'
 import { askKeepalived, sharedAddressFacts } from './address/facts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from './address/plan.ts'
-import { askOtherPrograms, balancerFacts, memberListedCheck, serversInStateCheck } from './facts.ts'
+import { askOtherPrograms, balancerFacts, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
 import { checkBalancerState, balancerFindingPages } from './findings.ts'
 import { balancerStepKinds } from './kinds.ts'
 import { balancerModel } from './model.ts'
@@ -49,7 +49,7 @@ function buildBalancerHealthChecks(topology: Topology): readonly Check[] {
   if (spec.kind === 'external') {
     return allPools
       .filter(isMainPool)
-      .flatMap(pool => pool.servers.map(server => memberListedCheck(spec, pool.product, server.host)))
+      .flatMap(pool => pool.servers.map(server => buildMemberListedCheck(spec, pool.product, server.host)))
   }
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap(host => [

@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildExternalBalancerOp, isBalancerCutOffFromPool, takeOutOfBalancers } from './drain.ts'
-import { askBalancer, askExternalMembers, memberListedCheck, serversInStateCheck } from './facts.ts'
+import { askBalancer, askExternalMembers, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
 import { activateConfigOps } from './plays/managed.ts'
 import { type ExternalSpec, type ManagedSpec, type Pool, listPools } from './pools.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
@@ -114,7 +114,7 @@ function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Resta
           server.host,
         ),
       )
-  const isListed = memberListedCheck(spec, product, host)
+  const isListed = buildMemberListedCheck(spec, product, host)
   return {
     takeOut: command('remove', before.pool, [host]),
     putBack: [

@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { s3Pages, s3Rules } from './s3Rules.ts'
+import { s3Pages, checkS3Endpoint } from './s3Rules.ts'
 
 export const storageRulePages: readonly RulePage[] = [
   {
@@ -167,7 +167,7 @@ function checkS3Storage(
   const scheme = storage.endpoint?.split(':')[0]
   const isSchemeMismatch = scheme !== undefined && (scheme === 'https') !== storage.secure
   return applyAcceptances(topology, storageRulePages, [
-    ...s3Rules(topology, storage),
+    ...checkS3Endpoint(topology, storage),
     ...(isSchemeMismatch
       ? [
           createFinding(

@@ -42,7 +42,7 @@ export const s3Pages: readonly RulePage[] = [
 const createFinding = createFindingFactory(s3Pages)
 
 /** Reports S3 settings that the registry's driver or its clients cannot use. */
-export function s3Rules({ dtr }: Topology, storage: S3): readonly Finding[] {
+export function checkS3Endpoint({ dtr }: Topology, storage: S3): readonly Finding[] {
   const { endpoint } = storage
   if (endpoint === undefined) return checkAwsRegion(storage, dtr !== undefined)
   const path = ['storage', 'endpoint']

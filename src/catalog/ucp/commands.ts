@@ -4,7 +4,7 @@ import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { FATAL_LINE } from '../docker/api.ts'
 import { containerFact } from '../docker/facts.ts'
-import { nodeIdRef } from '../docker/swarmFacts.ts'
+import { buildNodeIdRef } from '../docker/swarmFacts.ts'
 import { CERTIFICATE_PUT, CONFIG_GET, CONFIG_SET, LICENSE_PUT, RELEASE_WORKER_SCRIPT } from './scripts.ts'
 
 /** Vendor commands used for UCP, with sources and versions. A test compares the command builders with this list. */
@@ -170,7 +170,7 @@ export function buildInstallerRunArgs(extraArgs: readonly string[]): readonly st
 
 /** Builds the command that lets a held-back worker upgrade. Runs on a manager. */
 export function buildReleaseWorkerCommand(worker: HostName): Command {
-  return { argv: ['sh', '-c', RELEASE_WORKER_SCRIPT, 'runbook-ucp-release', nodeIdRef(worker)] }
+  return { argv: ['sh', '-c', RELEASE_WORKER_SCRIPT, 'runbook-ucp-release', buildNodeIdRef(worker)] }
 }
 
 /** Returns a reference to the swarm's cluster id, which is also UCP's instance id. */

@@ -350,7 +350,7 @@ export function askUcpConfig(ucp: UcpSpec, host: HostName, section: string) {
 }
 
 /** Returns a reference to UCP's CA certificate for `--ucp-ca`, which is read from `manager` at run time. */
-export function ucpCaRef(ucp: UcpSpec, manager: HostName): Value {
+export function buildUcpCaRef(ucp: UcpSpec, manager: HostName): Value {
   return { fact: factQuery(ucpCaFact, manager, { port: ucp.controllerPort }), pick: 'pem' }
 }
 

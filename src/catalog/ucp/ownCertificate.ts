@@ -68,7 +68,11 @@ export function askOwnCertificate({ controllerPort }: UcpSpec, host: HostName) {
 }
 
 /** Checks that the manager stores and serves the playbook's certificate. */
-export function certificateServedCheck(ucp: UcpSpec, { ca, cert }: CertificateSpec, host: HostName): Check {
+export function buildCertificateServedCheck(
+  ucp: UcpSpec,
+  { ca, cert }: CertificateSpec,
+  host: HostName,
+): Check {
   return {
     ...askOwnCertificate(ucp, host),
     is: { ca: ca.sha256, cert: cert.sha256, key: true, served: true },
@@ -76,11 +80,11 @@ export function certificateServedCheck(ucp: UcpSpec, { ca, cert }: CertificateSp
 }
 
 /** Backs up the current certificate files. `tag` identifies the replacement certificate. */
-export const backupCertificateCommand = (tag: string): Command => ({
+export const buildBackupCertificateCommand = (tag: string): Command => ({
   argv: ['sh', '-c', BACKUP_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-keep', tag],
 })
 
-export const restoreCertificateCommand = (tag: string): Command => ({
+export const buildRestoreCertificateCommand = (tag: string): Command => ({
   argv: ['sh', '-c', RESTORE_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-back', tag],
 })
 

@@ -155,16 +155,16 @@ async function agentPreferringKeys(
 
 /** Reads the public key from FILE.pub, or else from the unencrypted header of an OpenSSH private key. */
 async function readPublicKey(path: string, lib: Ssh2): Promise<Buffer | undefined> {
-  const read = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
-  const key = lib.utils.parseKey((await read(path.endsWith('.pub') ? path : `${path}.pub`)).trim())
+  const readOrEmpty = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
+  const key = lib.utils.parseKey((await readOrEmpty(path.endsWith('.pub') ? path : `${path}.pub`)).trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
-  const [, base64 = ''] = /BEGIN OPENSSH PRIVATE KEY-----([^-]+)/.exec(await read(path)) ?? []
+  const [, base64 = ''] = /BEGIN OPENSSH PRIVATE KEY-----([^-]+)/.exec(await readOrEmpty(path)) ?? []
   const bytes = Buffer.from(base64, 'base64')
-  const fieldEnd = (at: number): number =>
+  const findFieldEnd = (at: number): number =>
     at + 4 <= bytes.length ? at + 4 + bytes.readUInt32BE(at) : Infinity
   // Skip the magic 'openssh-key-v1\0', three encryption fields and the key count to reach the first public key.
-  const at = fieldEnd(fieldEnd(fieldEnd(15))) + 4
-  return fieldEnd(at) <= bytes.length ? bytes.subarray(at + 4, fieldEnd(at)) : undefined
+  const at = findFieldEnd(findFieldEnd(findFieldEnd(15))) + 4
+  return findFieldEnd(at) <= bytes.length ? bytes.subarray(at + 4, findFieldEnd(at)) : undefined
 }
 
 /** Returns an agent that offers only the key in this file, or undefined if the agent does not hold that key. */

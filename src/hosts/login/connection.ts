@@ -113,7 +113,7 @@ async function logIn(
       client.destroy()
       socket.destroy()
       if (proxy === undefined || phase !== 'banner' || error.reason === 'hostkey') reject(error)
-      else void proxyCommandError(target, where, proxy, error).then(reject)
+      else void createProxyCommandError(target, where, proxy, error).then(reject)
     }
     const enterPhase = (next: ConnectPhase): void => {
       phase = next
@@ -162,7 +162,7 @@ async function logIn(
   })
 }
 
-async function proxyCommandError(
+async function createProxyCommandError(
   { host, route }: LoginTarget,
   where: string,
   proxy: ProxyProcess,

@@ -3,7 +3,7 @@ import { userInfo } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
 /** Returns the user's home folder from /etc/passwd, or undefined if the user has no entry (common in containers). */
-function accountHome(): string | undefined {
+function getAccountHomeFolder(): string | undefined {
   try {
     return keepIfAbsolute(userInfo().homedir)
   } catch {
@@ -12,7 +12,7 @@ function accountHome(): string | undefined {
 }
 
 /** Returns HOME, or else the home folder of the user's account, or undefined if neither is set. */
-export function homeFolder(env: NodeJS.ProcessEnv, account = accountHome): string | undefined {
+export function homeFolder(env: NodeJS.ProcessEnv, account = getAccountHomeFolder): string | undefined {
   return keepIfAbsolute(env['HOME']) ?? account()
 }
 
@@ -23,7 +23,7 @@ export function homeFolder(env: NodeJS.ProcessEnv, account = accountHome): strin
 export function userFolder(
   kind: 'cache' | 'config',
   env: NodeJS.ProcessEnv,
-  account = accountHome,
+  account = getAccountHomeFolder,
 ): string | undefined {
   const configured = keepIfAbsolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
   const home = homeFolder(env, account)
@@ -34,7 +34,7 @@ export function userFolder(
  * Returns the home folder that contains `.ssh`. Like OpenSSH, prefers the account's home folder over HOME. The two
  * differ in GitHub's container jobs.
  */
-export function sshHome(env: NodeJS.ProcessEnv, account = accountHome): string {
+export function sshHome(env: NodeJS.ProcessEnv, account = getAccountHomeFolder): string {
   const homes = [account(), keepIfAbsolute(env['HOME'])].filter(home => home !== undefined)
   return homes.find(home => existsSync(join(home, '.ssh'))) ?? homes[0] ?? '/'
 }

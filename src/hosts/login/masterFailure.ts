@@ -39,7 +39,7 @@ export function explainMasterFailure({
       host,
       'hostkey',
       `${where}: ${describeHostKeyProblem(text, log)}`,
-      hostKeyHelp(text),
+      suggestFixForHostKey(text),
     )
   if (/marked as revoked|REVOKED HOST KEY/i.test(text))
     return new Unreachable(
@@ -77,27 +77,27 @@ const INSTALL_SSH_HELP = 'Install an OpenSSH client, or take "transport: openssh
 
 function describeHostKeyProblem(text: string, log: string): string {
   const [, type = '', fingerprint = ''] = /Server host key: (\S+) (\S+)/.exec(log) ?? []
-  const shows = fingerprint === '' ? '' : `: it shows ${type} ${fingerprint}`
+  const presentedKeyNote = fingerprint === '' ? '' : `: it shows ${type} ${fingerprint}`
   if (!/HAS CHANGED/i.test(text))
-    return `the host key is missing from known_hosts or does not match it${shows}`
+    return `the host key is missing from known_hosts or does not match it${presentedKeyNote}`
   const [, file = '', line = ''] = /Offending \S+ (?:key|certificate) in (.+?):(\d+)/.exec(text) ?? []
-  const recorded = readRecordedFingerprint(file, Number(line))
-  return `the host key has changed${shows}, known_hosts has ${recorded === '' ? 'another key' : recorded}${file === '' ? '' : ` (${file}:${line})`}`
+  const recorded = readFingerprintFromKnownHosts(file, Number(line))
+  return `the host key has changed${presentedKeyNote}, known_hosts has ${recorded === '' ? 'another key' : recorded}${file === '' ? '' : ` (${file}:${line})`}`
 }
 
-function readRecordedFingerprint(file: string, line: number): string {
+function readFingerprintFromKnownHosts(file: string, line: number): string {
   try {
-    const text = readFileSync(file, 'utf8').split('\n')[line - 1]?.trim().split(/\s+/) ?? []
-    const at = text.findIndex(word => /^(ssh-|ecdsa-|sk-)/.test(word))
-    const key = Buffer.from(text[at + 1] ?? '', 'base64')
-    if (at === -1 || key.length === 0) return ''
-    return `${text[at] ?? ''} ${fingerprintOfKey(key)}`
+    const fields = readFileSync(file, 'utf8').split('\n')[line - 1]?.trim().split(/\s+/) ?? []
+    const typeIndex = fields.findIndex(word => /^(ssh-|ecdsa-|sk-)/.test(word))
+    const key = Buffer.from(fields[typeIndex + 1] ?? '', 'base64')
+    if (typeIndex === -1 || key.length === 0) return ''
+    return `${fields[typeIndex] ?? ''} ${fingerprintOfKey(key)}`
   } catch {
     return ''
   }
 }
 
-function hostKeyHelp(text: string): string {
+function suggestFixForHostKey(text: string): string {
   return /HAS CHANGED/i.test(text)
     ? 'This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then take the old key out with ssh-keygen -R.'
     : "Compare the fingerprint on the host's console, then add the key to known_hosts with ssh-keyscan. Or set ssh.hostKeys: accept-new."

@@ -126,7 +126,7 @@ function createTargetLink(target: SshTarget, via: readonly string[], shared: Sha
   }
   const link = createHostLink(host.name, connect, {
     reconnectSeconds: options.reconnectSeconds ?? 60,
-    refused: output => noShellError({ ...host, user: route?.user ?? host.user }, output),
+    refused: output => createShellStartError({ ...host, user: route?.user ?? host.user }, output),
   })
   const close = async (): Promise<void> => {
     await link.close()
@@ -192,7 +192,7 @@ function findPreviousHop(
   }
 }
 
-function resolveJumpHost(host: Host, via: readonly string[], options: SshOptions): Host {
+function resolveJumpHost(host: Host, visitedHosts: readonly string[], options: SshOptions): Host {
   const name = host.jump ?? ''
   const jump = options.host(name)
   if (jump === undefined) {
@@ -203,7 +203,8 @@ function resolveJumpHost(host: Host, via: readonly string[], options: SshOptions
       'Name a host of the playbook in "jump".',
     )
   }
-  if (name === host.name || via.includes(name)) throw jumpCycleError(host.name, [...via, host.name, name])
+  if (name === host.name || visitedHosts.includes(name))
+    throw jumpCycleError(host.name, [...visitedHosts, host.name, name])
   return jump
 }
 
@@ -244,7 +245,7 @@ async function openTunnel(
   }
 }
 
-function noShellError(host: Host, output: string): Unreachable {
+function createShellStartError(host: Host, output: string): Unreachable {
   // sudo always prints a message when it refuses. Without that message, the cause is a login script or forced command.
   if (host.sudo !== 'no' && /sudo/i.test(output)) return sudoRefusedError(host, output)
   return new Unreachable(

@@ -68,17 +68,17 @@ export function buildBatchCalls(
     { call: 'batch', names: [...names, ...upcomingJobs] },
     ...steps.flatMap(({ needs, goal, effects }): readonly BatchCall[] => [
       { call: 'step' },
-      ...needs.map(check => toCheckCall('needs', check)),
-      ...goal.map(check => toCheckCall('goal', check)),
+      ...needs.map(check => toAgentCallForCheck('needs', check)),
+      ...goal.map(check => toAgentCallForCheck('goal', check)),
       { call: 'act', ...(goal.length === 0 && { always: true }) },
       ...effects.map(toEffectCall),
-      ...goal.map(check => toCheckCall('after', check)),
+      ...goal.map(check => toAgentCallForCheck('after', check)),
     ]),
     { call: 'over' },
   ]
 }
 
-function toCheckCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
+function toAgentCallForCheck(role: CheckRole, { line, check }: BatchCheck): BatchCall {
   const pathQuery = parsePathProbe(line.argv)
   if (pathQuery?.asks === 'there') return { call: 'there', role, path: pathQuery.path }
   const { holds, known } = check

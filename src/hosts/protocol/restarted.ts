@@ -18,7 +18,7 @@ export function currentTimestamp(): Timestamp {
  */
 export async function hasRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
   const now = currentTimestamp()
-  const passedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
+  const elapsedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
   const line = { argv: ['cat', '/proc/uptime'], env: {} }
   const { out } = await requestResponse(
     shell,
@@ -26,5 +26,5 @@ export async function hasRebootedSince(shell: Shell, sent: Timestamp): Promise<b
     0,
     RESPONSE_GRACE_MS,
   )
-  return Number.parseFloat(out.toString()) * 1000 < passedMs
+  return Number.parseFloat(out.toString()) * 1000 < elapsedMs
 }

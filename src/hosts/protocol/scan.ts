@@ -34,7 +34,7 @@ export function createMarkerScanner(nonce: string): (chunk: Uint8Array) => Scann
       pieces.push({ mark: rest.toString('latin1', at + prefix.length, end).split(' ') })
       rest = rest.subarray(end + 1)
     }
-    const keep = partialMatchLength(rest, prefix)
+    const keep = countTrailingBytesMatchingPrefix(rest, prefix)
     if (rest.length > keep) pieces.push({ bytes: rest.subarray(0, rest.length - keep) })
     held = Buffer.from(rest.subarray(rest.length - keep))
     return pieces
@@ -42,7 +42,7 @@ export function createMarkerScanner(nonce: string): (chunk: Uint8Array) => Scann
 }
 
 /** Returns the length of the longest suffix of `bytes` that is also the start of `prefix`. */
-function partialMatchLength(bytes: Buffer, prefix: Buffer): number {
+function countTrailingBytesMatchingPrefix(bytes: Buffer, prefix: Buffer): number {
   for (let length = Math.min(bytes.length, prefix.length - 1); length > 0; length--) {
     if (bytes.subarray(bytes.length - length).equals(prefix.subarray(0, length))) return length
   }

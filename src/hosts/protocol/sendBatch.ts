@@ -65,7 +65,7 @@ export async function sendBatch(link: HostLink, batch: Batch, host: string): Pro
         parser.hear(bytes)
       },
     }
-    const answer = await shell.tell([...fenceCalls(fence), ...calls], teller, batchTimeoutMs(calls))
+    const answer = await shell.tell([...fenceCalls(fence), ...calls], teller, computeBatchTimeoutMs(calls))
     if (answer === 'late') {
       if (lost && silentAt === from) return { index: from, at: 'look', lost }
       silentAt = from
@@ -77,7 +77,7 @@ export async function sendBatch(link: HostLink, batch: Batch, host: string): Pro
   })
 }
 
-function batchTimeoutMs(calls: readonly BatchCall[]): number {
+function computeBatchTimeoutMs(calls: readonly BatchCall[]): number {
   const seconds = calls.map(call =>
     call.call === 'glance'
       ? call.seconds || CHECK_TIMEOUT_SECONDS / 10

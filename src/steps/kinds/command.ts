@@ -114,15 +114,22 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, at: StepError
 const UPGRADE_COMMAND = /\b(?:upgrade|autoremove)\b|\b(?:yum|dnf)\b.*\bupdate\b/
 
 /** Returns undefined (may change anything) for a script or custom program, whose effects cannot be read from the command line. */
-function listCommandTouches(draft: StepDraft): Touches | undefined {
-  const complex = listStepCommands(draft).filter(({ argv }) => findAccessedPaths(argv) === undefined)
-  if (complex.length === 0) return { commands: true }
-  if (complex.some(({ argv }) => runsUnknownCode(argv))) return undefined
-  const upgrades = complex.some(complexCommand => UPGRADE_COMMAND.test(commandText(complexCommand)))
+function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
+  const unanalyzedCommands = listStepCommands(draft).filter(
+    ({ argv }) => findAccessedPaths(argv) === undefined,
+  )
+  if (unanalyzedCommands.length === 0) return { commands: true }
+  if (unanalyzedCommands.some(({ argv }) => runsUnknownCode(argv))) return undefined
+  const upgradesPackages = unanalyzedCommands.some(complexCommand =>
+    UPGRADE_COMMAND.test(commandText(complexCommand)),
+  )
   return {
     commands: true,
     programs: { spare: [] },
-    facts: [rebootNeededFact.name, ...(upgrades ? ['os.package', upgradesFact.name, versionsFact.name] : [])],
+    facts: [
+      rebootNeededFact.name,
+      ...(upgradesPackages ? ['os.package', upgradesFact.name, versionsFact.name] : []),
+    ],
   }
 }
 
@@ -181,5 +188,5 @@ export const commandKind: StepKind<CommandSpec> = {
   care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
   facts: [commandFact],
   draft: draftCommandStep,
-  touches: listCommandTouches,
+  touches: inferSideEffectsOfCommands,
 }

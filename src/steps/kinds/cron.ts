@@ -28,19 +28,19 @@ const SCHEDULE_FIELDS: readonly ScheduleField[] = [
 ]
 
 /** Parses a number or a name such as `jan`. Returns NaN for anything else. */
-function parseFieldValue(text: string, { from, words = [] }: ScheduleField): number {
+function parseCronFieldValue(text: string, { from, words = [] }: ScheduleField): number {
   const index = words.indexOf(text.toLowerCase())
   if (index >= 0) return from + index
   return /^\d+$/.test(text) ? Number(text) : Number.NaN
 }
 
 /** True if the item is a number, a range or `*`, with an optional step such as `/5`. */
-function isValidListItem(item: string, field: ScheduleField): boolean {
+function isValidCronListItem(item: string, field: ScheduleField): boolean {
   const { from, to } = field
   const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
   if (step !== undefined && Number(step) < 1) return false
   if (range === '*') return true
-  const [first = Number.NaN, last, ...more] = range.split('-').map(end => parseFieldValue(end, field))
+  const [first = Number.NaN, last, ...more] = range.split('-').map(end => parseCronFieldValue(end, field))
   // Some cron versions accept '5/10' as short for '5-59/10'.
   if (last === undefined) return first >= from && first <= to
   return more.length === 0 && from <= first && first <= last && last <= to
@@ -59,7 +59,7 @@ function validateSchedule(schedule: string, at: StepError['path']): void {
   for (const [i, field] of SCHEDULE_FIELDS.entries()) {
     const { name, from, to, words } = field
     const text = texts[i] ?? ''
-    if (text.split(',').every(item => isValidListItem(item, field))) continue
+    if (text.split(',').every(item => isValidCronListItem(item, field))) continue
     const names = words === undefined ? '' : ` or ${words.join(', ')}`
     throw invalidValue(
       at,

@@ -33,7 +33,7 @@ export const lineFact: Fact<'same' | 'other'> = {
   about:
     "Whether an edit would leave a file as it is, args {path, text or with, state?, create?, name?, section?, match?, after?, before?, at?, occurrence?, begin?, end?}: 'same' or 'other'; null if there is no file.",
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', ...selectScript(args), 'look', ...buildEditArguments(args)] }),
+  probe: args => ({ argv: ['sh', '-c', ...selectEditScript(args), 'look', ...buildEditArguments(args)] }),
   parse: parseComparison,
   shellCheck: (_, is) =>
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
@@ -46,7 +46,7 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
     'What a file would be after an edit, args as of step.line: {mode, text}, up to 64 KiB. Used only to show what will change.',
   scope: 'host',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', ...selectScript(args), 'show', ...buildEditArguments(args)] }),
+  probe: args => ({ argv: ['sh', '-c', ...selectEditScript(args), 'show', ...buildEditArguments(args)] }),
   parse({ code, stdout }: Exit) {
     const [, mode, text] = /^([0-7]{1,4})\n([^]*)$/.exec(stdout) ?? []
     return code === 0 && mode !== undefined && text !== undefined
@@ -55,7 +55,7 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
   },
 }
 
-function selectScript(args: Json | undefined): readonly [script: string, name: string] {
+function selectEditScript(args: Json | undefined): readonly [script: string, name: string] {
   return getProperty(args, 'with') === undefined
     ? [EDIT_LINES_SCRIPT, LINES_SCRIPT_NAME]
     : [REPLACE_TEXT_SCRIPT, REPLACE_SCRIPT_NAME]
@@ -89,7 +89,7 @@ export function draftEditStep(
   const args = { path, ...edit }
   const note = nameUndoNote(slug, path, { ...args, ...permissions })
   const words = buildEditArguments({ ...args, ...permissions, note })
-  const [script, name] = selectScript(args)
+  const [script, name] = selectEditScript(args)
   const test =
     spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...at, 'validate'])
   // Removing lines from a missing file is no change, so that file cannot have the permissions.
@@ -113,13 +113,13 @@ export function draftEditStep(
 
 /** Applies the edit of a `step.line` check to a text, as the host would. @throws Error if a block has no end marker */
 export function applyEdit(text: string, args: Json | undefined): string {
-  const [, name] = selectScript(args)
+  const [, name] = selectEditScript(args)
   return applyEditArguments(text, name, buildEditArguments(args))
 }
 
-function applyEditArguments(content: string, scriptName: string, words: readonly string[]): string {
-  const [, , state, , name = '', section = '', match = '', after = '', text = ''] = words
-  const { before = '', at, occurrence, begin, end } = parseEditOptions(words)
+function applyEditArguments(content: string, scriptName: string, scriptArgs: readonly string[]): string {
+  const [, , state, , name = '', section = '', match = '', after = '', text = ''] = scriptArgs
+  const { before = '', at, occurrence, begin, end } = parseEditOptions(scriptArgs)
   if (scriptName === REPLACE_SCRIPT_NAME) return replaceText(content, { match, with: text, after, before })
   return editLines(content, {
     state: state === 'absent' ? 'absent' : 'present',

@@ -21,7 +21,7 @@ export function editLines(before: string, edit: LineEdit): string {
   const { state, markers, text, section, occurrence, match = () => false, anchor = () => false } = edit
   const lines = before === '' ? [] : before.replace(/\n$/, '').split('\n')
   const isNewSection = section !== undefined && !lines.some(line => parseSectionHeader(line) === section)
-  const [first, last] = section === undefined ? [0, lines.length] : findSectionRange(lines, section)
+  const [first, last] = section === undefined ? [0, lines.length] : findIniSectionRange(lines, section)
   const inside = lines.slice(first, last)
   const wanted = markers === undefined ? [text] : [markers[0], ...text.split('\n'), markers[1]]
   const dropped = new Set<number>()
@@ -64,7 +64,7 @@ export function editLines(before: string, edit: LineEdit): string {
 }
 
 /** Returns the line range of a section, without trailing blank lines. A missing section is an empty range at the end of the file. */
-function findSectionRange(lines: readonly string[], section: string): readonly [number, number] {
+function findIniSectionRange(lines: readonly string[], section: string): readonly [number, number] {
   const first = lines.findIndex(line => parseSectionHeader(line) === section) + 1
   if (first === 0) return [lines.length, lines.length]
   const next = lines.findIndex((line, i) => i >= first && parseSectionHeader(line) !== '')

@@ -141,7 +141,7 @@ function draftGitStep(
   const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...at, 'owner'])
   const [version, branch] = (['version', 'branch'] as const).map(key => {
     const words = spec[key]
-    return words === undefined ? undefined : validateRefName(read.text(words, [...at, key]), [...at, key])
+    return words === undefined ? undefined : validateGitRefName(read.text(words, [...at, key]), [...at, key])
   })
   if ((version === undefined) === (branch === undefined))
     throw invalidKeys(
@@ -151,7 +151,7 @@ function draftGitStep(
     )
   const revision =
     branch !== undefined
-      ? resolveBranch(
+      ? resolveBranchToCommit(
           branch,
           { fact: branchFact.name, host, args: { url, branch, path, owner } },
           facts,
@@ -180,7 +180,7 @@ function draftGitStep(
   }
 }
 
-function validateRefName(name: string, at: StepError['path']): string {
+function validateGitRefName(name: string, at: StepError['path']): string {
   if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
     return name
   const isBranch = at.at(-1) === 'branch'
@@ -192,16 +192,20 @@ function validateRefName(name: string, at: StepError['path']): string {
  * @param isDisplayOnly return the branch as well if the repository was not queried
  * @throws StepError, UndecidedError
  */
-function resolveBranch(
+function resolveBranchToCommit(
   branch: string,
-  ref: FactRef,
+  branchQuery: FactRef,
   facts: Facts,
   isDisplayOnly: boolean,
   at: StepError['path'],
 ): string {
-  const answer = lookUpAnswer<Branch>(ref, facts)
+  const answer = lookUpAnswer<Branch>(branchQuery, facts)
   if (answer ? answer.lacksGit : isDisplayOnly) return REMOTE_BRANCH + branch
-  if (!answer) throw new UndecidedError(`${ref.host} has to ask the repository where '${branch}' is`, ref)
+  if (!answer)
+    throw new UndecidedError(
+      `${branchQuery.host} has to ask the repository where '${branch}' is`,
+      branchQuery,
+    )
   if (answer.commit !== '') return answer.commit
   throw invalidValue([...at, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
 }

@@ -185,9 +185,12 @@ const simulateMounts: CommandSimulator = (line, host, estate) => {
 }
 
 function changesNfsSettings(type: string, before: string, after: string): boolean {
-  const inForce = (options: string): string =>
+  const serializeEffectiveSettings = (options: string): string =>
     canonicalJson({ ...NFS_DEFAULTS, ...parseNfsSettings(options) })
-  return normalizeFsType(type) === 'nfs' && inForce(before) !== inForce(after)
+  return (
+    normalizeFsType(type) === 'nfs' &&
+    serializeEffectiveSettings(before) !== serializeEffectiveSettings(after)
+  )
 }
 
 export const mountKind: StepKind<MountSpec> = {

@@ -14,7 +14,7 @@ const OPPOSITE_FLAGS: ReadonlyMap<string, string> = new Map([
 
 /** Returns the flags that the options name. The last mention of a flag counts. */
 export function parseFlags(options: string): MountSettings {
-  return mergeOptions(options, name => {
+  return mergeMountOptions(options, name => {
     if (name === 'defaults') return DEFAULT_FLAGS
     const opposite = OPPOSITE_FLAGS.get(name)
     if (opposite !== undefined) return { [opposite]: false }
@@ -40,7 +40,7 @@ const CACHE_TIMES = ['acregmin', 'acregmax', 'acdirmin', 'acdirmax']
 export function parseNfsSettings(options: string): MountSettings {
   const cacheTimes = (seconds: number): MountSettings =>
     Object.fromEntries(CACHE_TIMES.map(name => [name, seconds]))
-  const settings = mergeOptions(options, (name, value) => {
+  const settings = mergeMountOptions(options, (name, value) => {
     if (name === 'lookupcache') return { lookupcache: value === 'positive' ? 'pos' : value }
     if (name === 'actimeo') return cacheTimes(Number(value))
     if (CACHE_TIMES.includes(name)) return { [name]: Number(value) }
@@ -51,7 +51,10 @@ export function parseNfsSettings(options: string): MountSettings {
   return settings['ac'] === false ? { ...settings, ...cacheTimes(0) } : settings
 }
 
-function mergeOptions(options: string, parse: (name: string, value: string) => MountSettings): MountSettings {
+function mergeMountOptions(
+  options: string,
+  parse: (name: string, value: string) => MountSettings,
+): MountSettings {
   return Object.fromEntries(
     options.split(',').flatMap(option => {
       const [name = '', value = ''] = option.split('=')

@@ -63,7 +63,7 @@ export const permissionsFact: Fact = {
       return stdout === '' && /No such file or directory/.test(stderr)
         ? (getProperty(args, 'ifMissing') ?? null)
         : undefined
-    const [top, ...entries] = stdout.trim().split('\n').map(parseStatusLine)
+    const [top, ...entries] = stdout.trim().split('\n').map(parseStatLine)
     if (top === undefined || entries.includes(undefined)) return undefined
     const { mode, owner, group } = top
     const tree = getProperty(args, 'tree')
@@ -79,7 +79,7 @@ export const permissionsFact: Fact = {
   },
 }
 
-function parseStatusLine(line: string): (Required<Permissions> & { readonly type: string }) | undefined {
+function parseStatLine(line: string): (Required<Permissions> & { readonly type: string }) | undefined {
   const [, type = '', mode, owner = '', group = ''] =
     /^([^|]+)\|([0-7]{1,4})\|([^|]+)\|([^|]+)$/.exec(line) ?? []
   return mode === undefined ? undefined : { type, mode: mode.padStart(4, '0'), owner, group }

@@ -78,7 +78,7 @@ export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | unde
   if (checkout !== undefined)
     return {
       ref: { fact: commitFact.name, host, args: { path: textArg(checkout, 'path') } },
-      describe: answer => describeCheckout(answer, textArg(checkout, 'version')),
+      describe: answer => describeGitCheckoutChange(answer, textArg(checkout, 'version')),
     }
   const packages = goal.filter(({ fact }) => kind === 'step.package' && fact === 'os.package')
   if (packages.every(({ is }) => is === null)) return undefined
@@ -91,11 +91,11 @@ export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | unde
   return {
     ref: { fact: dependenciesFact.name, host, args: { words: [...options, ...words] } },
     describe: answer =>
-      describeDependencies(getProperty(answer, 'packages') as readonly Installation[] | undefined, names),
+      describeExtraPackages(getProperty(answer, 'packages') as readonly Installation[] | undefined, names),
   }
 }
 
-function describeCheckout(answer: Json, version: string): string {
+function describeGitCheckoutChange(answer: Json, version: string): string {
   const shorten = (revision: string): string =>
     revision.replace(/^refs\/\w+\/|(?<=^[0-9a-f]{12})[0-9a-f]{28}$/, '')
   return answer === null
@@ -103,12 +103,12 @@ function describeCheckout(answer: Json, version: string): string {
     : `from commit ${shorten(textArg(answer, 'commit'))} to ${shorten(version)}`
 }
 
-function describeDependencies(
+function describeExtraPackages(
   packages: readonly Installation[] | undefined,
-  named: readonly string[],
+  requestedNames: readonly string[],
 ): string {
   if (packages === undefined) return 'the packages that come along are known only when the step runs'
-  const others = packages.filter(({ name }) => !named.includes(name))
+  const others = packages.filter(({ name }) => !requestedNames.includes(name))
   const added = others.filter(({ from }) => from === undefined).map(({ name }) => name)
   const upgraded = others.flatMap(({ name, from, version }) =>
     from === undefined ? [] : `${name} ${from} to ${version}`,

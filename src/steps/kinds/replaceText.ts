@@ -15,7 +15,7 @@ const ESCAPES: { readonly [letter: string]: string } = { n: '\n', t: '\t', r: '\
 
 /** Makes the same replacement as `REPLACE_TEXT_SCRIPT`, for simulated hosts. */
 export function replaceText(text: string, replacement: Replacement): string {
-  const range = findRange(text, replacement)
+  const range = findRangeBetweenPatterns(text, replacement)
   if (range === undefined) return text
   const part = text.slice(...range)
   const matcher = compilePattern(replacement.match, [], '(?m)').matcher(part)
@@ -33,7 +33,10 @@ export function replaceText(text: string, replacement: Replacement): string {
 }
 
 /** The range ends at the first `before` that follows `after`. Without `after`, it ends at the last `before`. */
-function findRange(text: string, { after, before }: Replacement): readonly [number, number] | undefined {
+function findRangeBetweenPatterns(
+  text: string,
+  { after, before }: Replacement,
+): readonly [number, number] | undefined {
   const start = compilePattern(after, [], '(?s)').matcher(text)
   if (!start.find()) return undefined
   const from = start.end()

@@ -52,10 +52,12 @@ function isDestructiveCommand({ argv, shell }: Pick<CommandSpec, 'argv' | 'shell
     .map(part =>
       part.replace(/^(?:(?:then|else|do|sudo|exec|(?:ba)?sh -c|\w+=\S*)\s+)*(?:\/usr)?(?:\/s?bin\/)?/, ''),
     )
-    .some(command => DESTRUCTIVE_COMMANDS.some(form => form.test(command)) || removesLastingPath(command))
+    .some(
+      command => DESTRUCTIVE_COMMANDS.some(form => form.test(command)) || deletesNonTemporaryPath(command),
+    )
 }
 
-function removesLastingPath(command: string): boolean {
+function deletesNonTemporaryPath(command: string): boolean {
   const [program, ...words] = command.split(/\s+/)
   if (program !== 'rm' && !(program === 'find' && words.includes('-delete'))) return false
   return words

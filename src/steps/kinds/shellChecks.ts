@@ -27,7 +27,7 @@ export function pathShellCheck(expected: Json, quick: boolean): ShellCheck | und
     return undefined
   const kind = wanted['kind'] ?? 'any'
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
-  const contentLine = expectedContentLine(wanted)
+  const contentLine = formatExpectedChecksumLine(wanted)
   if (type === undefined || contentLine === undefined) return undefined
   // A quick check reads no content. A full check needs a regular file and content to compare.
   if (quick ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
@@ -52,7 +52,7 @@ function contentCheckKind(wanted: { readonly [name: string]: Json }): 'sha256' |
   return 'same' in wanted ? 'same' : 'sha256'
 }
 
-function expectedContentLine(wanted: { readonly [name: string]: Json }): string | undefined {
+function formatExpectedChecksumLine(wanted: { readonly [name: string]: Json }): string | undefined {
   const { sha256, same } = wanted
   if (same !== undefined) return same === true ? 'same' : undefined
   if (sha256 === undefined) return ''

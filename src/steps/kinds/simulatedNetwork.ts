@@ -10,13 +10,13 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
   const [program] = argv
   if (program === 'curl' && argv.at(-1) === 'runbook-step') {
     const url = new URL(argv[1] ?? '')
-    const status = simulateHttpStatus(url, resolveHostAddress(url.hostname, host, estate), estate)
+    const status = simulateHttpStatus(url, findSimulatedHostByAddress(url.hostname, host, estate), estate)
     if (status !== undefined) return exit(0, String(status))
     return exit(7, '000', `curl: (7) Failed to connect to ${url.host}: Connection refused\n`)
   }
   if (program === 'timeout' && argv[2] === 'bash' && argv[4]?.includes('/dev/tcp/')) {
     const [address = '', port = ''] = argv.slice(-2)
-    const owner = resolveHostAddress(address, host, estate)
+    const owner = findSimulatedHostByAddress(address, host, estate)
     const isOpen = owner !== undefined && (port === '22' || isListening(owner, Number(port), estate))
     return isOpen
       ? exit(0)
@@ -27,7 +27,7 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
         )
   }
   if (argv[3] === 'runbook-os-listening') {
-    const lines = [22, ...listUnitPorts(host, estate)].map(
+    const lines = [22, ...listPortsOfActiveSystemdUnits(host, estate)].map(
       port => `   0: 00000000:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000 0A 0\n`,
     )
     return exit(0, `  sl  local_address rem_address   st\n${lines.join('')}`)
@@ -36,7 +36,7 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
 }
 
 /** Guesses the ports of running units from the numbers in their ExecStart lines and their ARGS in /etc/default, as in `httpd -p 80`. */
-function listUnitPorts(host: string, estate: Estate): readonly number[] {
+function listPortsOfActiveSystemdUnits(host: string, estate: Estate): readonly number[] {
   const { services } = getOsState(estate, host)
   return Object.entries(estate.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
     const [, ofUnitFile, unit = ofUnitFile] =
@@ -49,7 +49,7 @@ function listUnitPorts(host: string, estate: Estate): readonly number[] {
 }
 
 /** Returns the name of the running host that an address refers to, as seen from the host `from`. */
-function resolveHostAddress(address: string, from: string, estate: Estate): string | undefined {
+function findSimulatedHostByAddress(address: string, from: string, estate: Estate): string | undefined {
   if (['127.0.0.1', 'localhost', '[::1]'].includes(address)) return from
   return Object.keys(estate.hosts).find(name => {
     const { address: hostAddress, hostname } = getOsState(estate, name)
@@ -61,7 +61,7 @@ function isListening(host: string, port: number, estate: Estate): boolean {
   return (
     findControllerOnHost(estate, host)?.ucp.controllerPort === port ||
     simulatePing(estate, host, port) !== undefined ||
-    listUnitPorts(host, estate).includes(port)
+    listPortsOfActiveSystemdUnits(host, estate).includes(port)
   )
 }
 
@@ -69,7 +69,7 @@ function isListening(host: string, port: number, estate: Estate): boolean {
 function simulateHttpStatus(url: URL, host: string | undefined, estate: Estate): number | undefined {
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
   if (host === undefined || !isListening(host, port, estate)) return undefined
-  if (listUnitPorts(host, estate).includes(port)) return 200
+  if (listPortsOfActiveSystemdUnits(host, estate).includes(port)) return 200
   if (url.pathname !== '/_ping') return 404
   const controller = findControllerOnHost(estate, host)
   if (controller?.ucp.controllerPort === port) return controller.healthy ? 200 : 500

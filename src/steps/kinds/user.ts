@@ -96,7 +96,7 @@ function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path
   const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...at, 'comment'])
   if (comment !== undefined && /[:\r\n]/.test(comment))
     throw invalidValue([...at, 'comment'], "a comment has neither ':' nor a line end")
-  const credentials = draftCredentials(spec, name, context, at)
+  const credentials = draftSshKeysAndPassword(spec, name, context, at)
   const commonOptions = [
     ...(uid === undefined ? [] : ['--uid', String(uid)]),
     ...(shell === undefined ? [] : ['--shell', shell]),
@@ -143,7 +143,12 @@ function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path
   }
 }
 
-function draftCredentials(spec: UserSpec, name: string, { host, read }: HostContext, at: StepError['path']) {
+function draftSshKeysAndPassword(
+  spec: UserSpec,
+  name: string,
+  { host, read }: HostContext,
+  at: StepError['path'],
+) {
   const [keysAt, passwordAt] = [
     [...at, 'authorizedKeys'],
     [...at, 'password'],
@@ -159,11 +164,11 @@ function draftCredentials(spec: UserSpec, name: string, { host, read }: HostCont
 
 const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
 
-function listUserTouches(draft: StepDraft): Touches {
+function listSideEffectsOfUserStep(draft: StepDraft): Touches {
   const [name = ''] = listGoalArguments(draft, 'name')
   const home = getProperty(draft.goal[0]?.is, 'home')
-  const usualHome = name === 'root' ? '/root' : `/home/${name}`
-  return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : usualHome] }
+  const defaultHome = name === 'root' ? '/root' : `/home/${name}`
+  return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : defaultHome] }
 }
 
 const simulateUsers: CommandSimulator = (line, host, estate) => {
@@ -224,7 +229,7 @@ export const userKind: StepKind<UserSpec> = {
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
   draft: draftUserStep,
-  touches: listUserTouches,
+  touches: listSideEffectsOfUserStep,
   deletesData: spec => spec.state === 'absent',
   simulate: (line, host, estate) =>
     simulateAuthorizedKeys(line, host, estate) ??

@@ -61,7 +61,7 @@ function expandSpecs(
     const entry: StepEntry = { spec, path: [...parentPath, 'steps', i], groups }
     const frames =
       spec.forEach === undefined
-        ? [restrictToHosts(spec, frame)]
+        ? [restrictFrameToStepHosts(spec, frame)]
         : buildItemFrames(entry, spec.forEach, frame, loopContext)
     return frames.flatMap((itemFrame): readonly StepInstance[] =>
       spec.steps === undefined
@@ -82,7 +82,7 @@ function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopCont
   const { spec, path, groups } = entry
   const { uses } = spec
   if (uses === undefined) return frame
-  const name = buildInstanceName(entry, frame)
+  const name = buildLoopStepName(entry, frame)
   const scopes = new Map<HostName, Scope>()
   for (const [host, scope] of frame.scopes) {
     const read = createValueReader(selectLanguage(scope, loopContext.language), scope)
@@ -103,7 +103,10 @@ function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopCont
       if (!holds) continue
       const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...around } = scope
       const given = Object.fromEntries(
-        Object.entries(uses.with).map(([key, value]) => [key, evaluateDeep(value, read, ['with', key])]),
+        Object.entries(uses.with).map(([key, value]) => [
+          key,
+          evaluateExpressionsDeep(value, read, ['with', key]),
+        ]),
       )
       const pathOf = (key: string): Path => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
       const values = evaluateFileVars(uses.vars, given, around, pathOf)
@@ -118,7 +121,7 @@ function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopCont
   return { labels: [], items: frame.items, prefix: `${frame.prefix}${slug}.`, scopes }
 }
 
-function restrictToHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFrame {
+function restrictFrameToStepHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFrame {
   const scopes = new Map<HostName, Scope>()
   for (const host of hosts) {
     const scope = frame.scopes.get(host)
@@ -136,7 +139,7 @@ function buildItemFrames(
 ): readonly LoopFrame[] {
   const { spec, path } = entry
   const frames = new Map<string, Map<HostName, Scope>>()
-  for (const [host, scope] of restrictToHosts(spec, frame).scopes) {
+  for (const [host, scope] of restrictFrameToStepHosts(spec, frame).scopes) {
     const usedLabels = new Set<string>()
     const fail = (error: unknown, where?: Path): void => {
       if (error instanceof UndecidedError) {
@@ -148,13 +151,13 @@ function buildItemFrames(
       else throw error
     }
     try {
-      if (!holdsBeforeLoop(entry, scope, loopContext)) continue
+      if (!passesWhenConditionBeforeLoop(entry, scope, loopContext)) continue
       for (const { item, at } of evaluateLoopItems(forEach, scope, loopContext)) {
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
-        const where = locateItem(forEach, at, path, pathOf)
+        const where = findSourcePathOfLoopItem(forEach, at, path, pathOf)
         try {
           const inner: Scope = { ...scope, item, itemAt: where }
-          const label = buildItemLabel(entry, inner, loopContext)
+          const label = buildLoopItemLabel(entry, inner, loopContext)
           if (usedLabels.has(label)) {
             const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
             throw new StepError(
@@ -184,7 +187,11 @@ function buildItemFrames(
 }
 
 /** Evaluates a `when` that does not use `item` before the loop, so that excluded hosts do not need the list. */
-function holdsBeforeLoop({ spec: { when } }: StepEntry, scope: Scope, { language }: LoopContext): boolean {
+function passesWhenConditionBeforeLoop(
+  { spec: { when } }: StepEntry,
+  scope: Scope,
+  { language }: LoopContext,
+): boolean {
   if (when === undefined || mentionsItem(when)) return true
   const read = createValueReader(selectLanguage(scope, language), scope)
   return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
@@ -204,12 +211,15 @@ export function mentionsItem(text: string): boolean {
 }
 
 /** Evaluates every `${{ … }}` in a nested value. */
-function evaluateDeep(value: Json, read: ValueReader, path: Path): Data {
+function evaluateExpressionsDeep(value: Json, read: ValueReader, path: Path): Data {
   if (typeof value !== 'object' || value === null) return read.plain(value, path)
   if (Array.isArray(value))
-    return (value as readonly Json[]).map((child, i) => evaluateDeep(child, read, [...path, i]))
+    return (value as readonly Json[]).map((child, i) => evaluateExpressionsDeep(child, read, [...path, i]))
   return Object.fromEntries(
-    Object.entries(value).map(([name, child]) => [name, evaluateDeep(child, read, [...path, name])]),
+    Object.entries(value).map(([name, child]) => [
+      name,
+      evaluateExpressionsDeep(child, read, [...path, name]),
+    ]),
   )
 }
 
@@ -219,7 +229,7 @@ function evaluateLoopItems(
   { language }: LoopContext,
 ): readonly { readonly item: Data; readonly at: string | number }[] {
   const read = createValueReader(selectLanguage(scope, language), scope)
-  const list = evaluateDeep(forEach, read, ['forEach'])
+  const list = evaluateExpressionsDeep(forEach, read, ['forEach'])
   if (isList(list)) return list.map((item, at) => ({ item, at }))
   if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, at: key }))
   if (isDeferred(list) && isKnownOnlyAtRunTime(list.value))
@@ -234,15 +244,20 @@ function evaluateLoopItems(
 }
 
 /** Returns the playbook path of a loop item for error messages. The item is often defined under `vars`. */
-function locateItem(forEach: Json, at: string | number, path: Path, pathOf: (name: string) => Path): Path {
-  const [, name, more = ''] =
+function findSourcePathOfLoopItem(
+  forEach: Json,
+  at: string | number,
+  path: Path,
+  pathOf: (name: string) => Path,
+): Path {
+  const [, name, memberPath = ''] =
     typeof forEach === 'string' ? (/^\$\{\{\s*vars\.(\w+)((?:\.\w+)*)\s*\}\}$/.exec(forEach) ?? []) : []
-  if (name !== undefined) return [...pathOf(name), ...more.split('.').slice(1), at]
+  if (name !== undefined) return [...pathOf(name), ...memberPath.split('.').slice(1), at]
   return typeof forEach === 'string' ? [...path, 'forEach'] : [...path, 'forEach', at]
 }
 
 /** Returns the label that distinguishes an item in step names. If the step's name uses `item`, the label is that evaluated name. */
-function buildItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
+function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
   const { item = null } = scope
   if (mentionsItem(spec.name))
     return createValueReader(selectLanguage(scope, language), scope).text(spec.name, ['name'])
@@ -255,10 +270,10 @@ function buildItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopCon
 
 function createInstance(entry: StepEntry, frame: LoopFrame): readonly StepInstance[] {
   const { prefix, items, scopes } = frame
-  return [{ entry, name: buildInstanceName(entry, frame), items, prefix, scopes }]
+  return [{ entry, name: buildLoopStepName(entry, frame), items, prefix, scopes }]
 }
 
-function buildInstanceName({ spec }: StepEntry, { labels }: LoopFrame): string {
+function buildLoopStepName({ spec }: StepEntry, { labels }: LoopFrame): string {
   const nameIncludesItem = spec.forEach !== undefined && mentionsItem(spec.name) && labels.length > 0
   const [last = '', ...outer] = [...labels].reverse()
   return nameIncludesItem ? [last, ...outer.reverse()].join(' ') : [spec.name, ...labels].join(' ')

@@ -18,7 +18,7 @@ const MAX_ERROR_CHARS = 200
 
 type FactResult = { readonly value: Json } | { readonly exit: number; readonly why: string }
 
-function buildFactProbe(args: Json | undefined): { readonly argv: readonly string[] } {
+function buildFactCommand(args: Json | undefined): { readonly argv: readonly string[] } {
   const argv = getProperty(args, 'argv')
   if (!Array.isArray(argv)) throw new Error('a question of the playbook needs the argument argv')
   return { argv: argv as readonly string[] }
@@ -35,7 +35,7 @@ export const playbookFact: Fact<FactResult> = {
   about:
     "What the playbook's own question prints, args {argv, format}: {value}; {exit, why} if it failed or printed something else than `format` says.",
   scope: 'cluster',
-  probe: buildFactProbe,
+  probe: buildFactCommand,
   parse(result, args, masked = noMasking) {
     const { code, stdout, stderr } = result
     if (code === undefined || didNotFinish(result)) return undefined
@@ -73,7 +73,7 @@ export const secretPlaybookFact: Fact<{ readonly value: string }> = {
   about: "What the playbook's own question with `secret: true` prints, args {argv}: {value}. Never stored.",
   scope: 'cluster',
   picks: { value: 'cat' },
-  probe: buildFactProbe,
+  probe: buildFactCommand,
   parse: result => (result.code === 0 && !didNotFinish(result) ? { value: result.stdout.trim() } : undefined),
 }
 
@@ -185,7 +185,7 @@ function resolveFactValue(
   if (answer === undefined) return new UndecidedError(`'facts.${name}' is told by ${ref.host}`, ref)
   if ('value' in answer) return answer.value
   if (answer.exit !== 0 && defaultValue !== undefined) return defaultValue
-  const message = `'${showCommand(buildFactProbe(ref.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${ref.host}`)}`
+  const message = `'${showCommand(buildFactCommand(ref.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${ref.host}`)}`
   const help =
     answer.exit === 0 ? undefined : "give the fact a 'default', or see to it that the command works"
   return new StepError('RB0920', [], message, help, ['facts', name])

@@ -93,13 +93,13 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
   const value = (words: Interpolated, path: Path): Value => {
     if (!words.includes('${{')) return words
     if (isSingleExpression(words, path)) {
-      const result = toTextPart(evaluateSingle(words, path), words, path, 'one text is wanted')
+      const result = toStringOrDeferredValue(evaluateSingle(words, path), words, path, 'one text is wanted')
       return typeof result === 'string' ? result : result.value
     }
     const parts = splitExpressions(words, path).map(piece => {
       if (typeof piece === 'string') return piece
       const { expression } = piece
-      return toTextPart(evaluate(expression, path), expression, path, 'stands inside a text')
+      return toStringOrDeferredValue(evaluate(expression, path), expression, path, 'stands inside a text')
     })
     if (parts.every(part => typeof part === 'string')) return parts.join('')
     return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
@@ -107,7 +107,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
   const text = (words: Interpolated, path: Path): string => {
     const result = value(words, path)
     if (typeof result === 'string') return result
-    throw deferredValueError(path, result)
+    throw createDeferredValueError(path, result)
   }
   const values = (words: readonly Interpolated[], path: Path): readonly Value[] =>
     words.flatMap((word, i) => {
@@ -116,12 +116,13 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       const all =
         result !== undefined && isList(result)
           ? result.map(item => {
-              const part = toTextPart(item, word, here, 'texts are wanted')
+              const part = toStringOrDeferredValue(item, word, here, 'texts are wanted')
               return typeof part === 'string' ? part : part.value
             })
           : [value(word, here)]
       for (const item of all)
-        if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item)) throw deferredValueError(here, item)
+        if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item))
+          throw createDeferredValueError(here, item)
       return all
     })
   return {
@@ -132,7 +133,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     list: (words, path) =>
       values(words, path).map((item): string => {
         if (typeof item === 'string') return item
-        throw deferredValueError(path, item)
+        throw createDeferredValueError(path, item)
       }),
     number(words, path) {
       const result =
@@ -148,7 +149,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       if (isSingleExpression(given, path)) return evaluateSingle(given, path)
       const result = value(given, path)
       if (typeof result === 'string') return result
-      if (isKnownOnlyAtRunTime(result)) throw deferredValueError(path, result)
+      if (isKnownOnlyAtRunTime(result)) throw createDeferredValueError(path, result)
       throw new StepError(
         'RB0906',
         path,
@@ -170,7 +171,12 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
 }
 
 /** Converts a result for use in a string. `problem` ends the error message if the result is a list or a map. */
-function toTextPart(result: Data, source: string, path: Path, problem: string): string | DeferredValue {
+function toStringOrDeferredValue(
+  result: Data,
+  source: string,
+  path: Path,
+  problem: string,
+): string | DeferredValue {
   if (result instanceof DeferredValue) return result
   if (typeof result !== 'object') return String(result)
   const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
@@ -193,7 +199,7 @@ function toInteger(result: Data, source: Interpolated | number, path: Path): num
   )
 }
 
-function deferredValueError(path: Path, value: Value): StepError {
+function createDeferredValueError(path: Path, value: Value): StepError {
   if (isKnownOnlyAtRunTime(value))
     return new StepError(
       'RB0921',

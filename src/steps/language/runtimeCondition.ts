@@ -15,7 +15,7 @@ function isLateValue(value: unknown): value is LateValue {
 }
 
 /** Serializes JSON into a value whose late references are filled in at run time. */
-function toJsonWithLateValues(args: Json): Value {
+function serializeWithRuntimePlaceholders(args: Json): Value {
   const late: LateValue[] = []
   const text = JSON.stringify(args, (_, value: unknown) =>
     isLateValue(value) ? `\0${late.push(value) - 1}\0` : value,
@@ -34,7 +34,7 @@ export const conditionFact: Fact = {
   about:
     'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
   scope: 'cluster',
-  probe: args => ({ argv: ['cat'], stdin: toJsonWithLateValues(getProperty(args, 'all') ?? []) }),
+  probe: args => ({ argv: ['cat'], stdin: serializeWithRuntimePlaceholders(getProperty(args, 'all') ?? []) }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
@@ -51,7 +51,7 @@ export const conditionFact: Fact = {
 export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
   const { host } = step
   const condition = conditions.map(({ when }) => when).join(' && ')
-  const [firstQuery] = conditions.flatMap(({ seen }) => collectLateQueries(seen))
+  const [firstQuery] = conditions.flatMap(({ seen }) => collectRuntimeFactQueries(seen))
   return {
     ...step,
     onlyFor: [{ fact: conditionFact.name, host, args: { all: conditions }, is: false }],
@@ -59,8 +59,8 @@ export function addRuntimeConditions(step: Step, conditions: readonly DeferredCo
   }
 }
 
-function collectLateQueries(value: Json): readonly FactRef[] {
+function collectRuntimeFactQueries(value: Json): readonly FactRef[] {
   if (isLateValue(value)) return [value.fact]
-  if (Array.isArray(value)) return (value as readonly Json[]).flatMap(collectLateQueries)
-  return isObject(value) ? Object.values(value).flatMap(collectLateQueries) : []
+  if (Array.isArray(value)) return (value as readonly Json[]).flatMap(collectRuntimeFactQueries)
+  return isObject(value) ? Object.values(value).flatMap(collectRuntimeFactQueries) : []
 }

@@ -83,7 +83,7 @@ function wrapGroupsInDrains(
   readerOn: (group: StepSpec, host: HostName) => ValueReader,
 ): readonly ExpandedEntry[] {
   const groups = new Set(
-    expanded.flatMap(item => item.groups.filter(({ drain = false }) => hasOneDrainMethod(drain))),
+    expanded.flatMap(item => item.groups.filter(({ drain = false }) => hasExactlyOneDrainMethod(drain))),
   )
   return [...groups].reduce((steps, group) => {
     const { drain } = group
@@ -94,7 +94,7 @@ function wrapGroupsInDrains(
     const depth = first.groups.indexOf(group)
     const path = [...first.path.slice(0, 2 * (depth + 1)), 'drain']
     const slug = buildGroupSlug(group, first.groups.slice(0, depth))
-    const changingSteps = new Map(group.hosts.map(host => [host, listChangingSteps(inside, host)]))
+    const changingSteps = new Map(group.hosts.map(host => [host, listStepsThatChangeHost(inside, host)]))
     const targets = group.hosts
       .filter(
         host =>
@@ -129,7 +129,7 @@ function wrapGroupsInDrains(
   }, expanded)
 }
 
-function hasOneDrainMethod(drain: DrainSpec | boolean): boolean {
+function hasExactlyOneDrainMethod(drain: DrainSpec | boolean): boolean {
   if (typeof drain === 'boolean') return drain
   const { haproxy, out, back } = drain
   return haproxy === undefined
@@ -148,7 +148,7 @@ export function validateDrain({ spec, path, groups }: StepEntry, topology: Topol
       stepFinding('RB0903', here, message, 'for another balancer write { on: [HOST], haproxy: BACKEND }'),
     ]
   }
-  if (!hasOneDrainMethod(drain))
+  if (!hasExactlyOneDrainMethod(drain))
     return [
       stepFinding(
         'RB0903',
@@ -185,8 +185,8 @@ function warnOfMissingDrain({ spec, path, groups }: StepEntry, topology: Topolog
   return [stepFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended")]
 }
 
-function listChangingSteps(inside: readonly ExpandedEntry[], host: HostName): readonly Step[] {
-  return inside
+function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostName): readonly Step[] {
+  return entries
     .flatMap(({ steps }) => steps)
     .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
 }
@@ -198,13 +198,17 @@ export function undrainNoteName(playbook: string, slug: string, host: HostName):
 
 function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): Step {
   const { host, topology, slug } = target
-  const owed = undrainNoteName(topology.name, slug, host)
+  const undrainMarker = undrainNoteName(topology.name, slug, host)
   const { out, isOut, mark } = buildDrainCommands(target)
   return {
     ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
     goal: isOut,
-    run: [writeNotesOp('out', [owed]), ...out, ...(mark === undefined ? [] : [writeNotesOp('out', [mark])])],
-    leaves: [notePendingCheck(host, owed)],
+    run: [
+      writeNotesOp('out', [undrainMarker]),
+      ...out,
+      ...(mark === undefined ? [] : [writeNotesOp('out', [mark])]),
+    ],
+    leaves: [notePendingCheck(host, undrainMarker)],
     // A step without a goal always runs, so the drain is conditional only if every step has a goal.
     ...(changingSteps.every(({ goal }) => goal.length > 0) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
@@ -215,11 +219,15 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
 
 function buildUndrainStep(target: DrainTarget): Step {
   const { host, topology, slug } = target
-  const owed = undrainNoteName(topology.name, slug, host)
+  const undrainMarker = undrainNoteName(topology.name, slug, host)
   const { back, mark } = buildDrainCommands(target)
   const change = {
-    goal: [noNotePendingCheck(host, owed)],
-    run: [...back, ...(mark === undefined ? [] : [clearNotesOp(host, mark)]), clearNotesOp(host, owed)],
+    goal: [noNotePendingCheck(host, undrainMarker)],
+    run: [
+      ...back,
+      ...(mark === undefined ? [] : [clearNotesOp(host, mark)]),
+      clearNotesOp(host, undrainMarker),
+    ],
     withinSeconds: 10,
   }
   return {
@@ -234,8 +242,10 @@ function describeBalancer({ drain, topology }: DrainTarget): string {
     const { loadBalancer: managed } = topology
     return `the balancer on ${managed?.kind === 'external' ? managed.host : (managed?.hosts ?? []).join(', ')}`
   }
-  const on = drain.on.filter(host => topology.hosts[host] !== undefined).join(', ')
-  return drain.haproxy === undefined ? `the balancer on ${on}` : `${drain.haproxy} on ${on}`
+  const balancerHosts = drain.on.filter(host => topology.hosts[host] !== undefined).join(', ')
+  return drain.haproxy === undefined
+    ? `the balancer on ${balancerHosts}`
+    : `${drain.haproxy} on ${balancerHosts}`
 }
 
 function buildCommonFields(

@@ -32,7 +32,7 @@ export function linkLateFacts(
 ): Placement {
   if (Object.values(topology.facts ?? {}).every(({ after }) => after === undefined))
     return { steps: allSteps, findings: [] }
-  const late = indexLateFacts(allSteps, expanded, products, topology)
+  const late = indexRuntimeFactsByKey(allSteps, expanded, products, topology)
   const byId = new Map(allSteps.map(step => [step.id, step]))
   const used = new Map<StepId, readonly LateFact[]>()
   for (const step of allSteps) {
@@ -57,10 +57,10 @@ export function linkLateFacts(
     const knownAfter = [...new Set((used.get(step.id) ?? []).flatMap(fact => fact.steps))]
     return knownAfter.length === 0 ? step : { ...step, knownAfter }
   })
-  return { steps, findings: [...findUnknownAfterNames(topology, products, kinds()), ...tooEarly] }
+  return { steps, findings: [...reportFactsWithUnknownAfterTarget(topology, products, kinds()), ...tooEarly] }
 }
 
-function findUnknownAfterNames(
+function reportFactsWithUnknownAfterTarget(
   { facts = {}, steps = [] }: Topology,
   products: readonly ProductSteps[],
   kinds: ReadonlySet<string>,
@@ -76,21 +76,21 @@ function findUnknownAfterNames(
 }
 
 /** Indexes the facts with `after` by `factKey`. */
-function indexLateFacts(
+function indexRuntimeFactsByKey(
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   products: readonly ProductSteps[],
   topology: Topology,
 ): ReadonlyMap<string, LateFact> {
-  const found = new Map<string, LateFact>()
+  const factsByKey = new Map<string, LateFact>()
   for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
     if (after === undefined) continue
     const producers = findStepsByName(after, allSteps, expanded, products)
     for (const ref of listFactQueries(topology).get(name)?.values() ?? [])
       if (!(ref instanceof StepError))
-        found.set(factKey(ref), { name, after, steps: selectProducerIds(ref.host, producers) })
+        factsByKey.set(factKey(ref), { name, after, steps: selectProducerIds(ref.host, producers) })
   }
-  return found
+  return factsByKey
 }
 
 /** Returns the producing steps on the given host, or all producing steps if that host has none. */

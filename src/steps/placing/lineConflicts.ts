@@ -36,7 +36,9 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
         `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
         'add the line to the content of that step',
       )
-    const other = byPlace.get(place)?.find(edit => edit.entry !== entry && removesLineOf(edit.check, check))
+    const other = byPlace
+      .get(place)
+      ?.find(edit => edit.entry !== entry && editRemovesWantedLine(edit.check, check))
     if (other !== undefined)
       report(
         entry,
@@ -48,9 +50,9 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
   for (const ofFile of byPlace.values()) {
     if (ofFile.length < 2 || ofFile.some(({ entry }) => found.has(entry))) continue
     const args = ofFile.map(({ check }) => check.args)
-    const repeated = getOrCompute(verdicts, JSON.stringify(args), () => listRepeatedEdits(args)).flatMap(
-      i => ofFile[i] ?? [],
-    )
+    const repeated = getOrCompute(verdicts, JSON.stringify(args), () =>
+      listEditsThatNeverConverge(args),
+    ).flatMap(i => ofFile[i] ?? [])
     const last = repeated.at(-1)
     if (last === undefined) continue
     const names = repeated.map(({ entry }) => `'${entry.name}'`).join(' and ')
@@ -67,7 +69,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
 }
 
 /** Applies the edits to an empty file until they should have settled, and returns the indexes of those that still change it. */
-function listRepeatedEdits(edits: readonly Check['args'][]): readonly number[] {
+function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly number[] {
   let text = ''
   const applyAll = (): readonly number[] =>
     edits.flatMap((args, i) => {
@@ -86,7 +88,7 @@ function listRepeatedEdits(edits: readonly Check['args'][]): readonly number[] {
 }
 
 /** True if the first edit removes the line that the second edit adds. */
-function removesLineOf({ args: edit }: Check, { args: wanted }: Check): boolean {
+function editRemovesWantedLine({ args: edit }: Check, { args: wanted }: Check): boolean {
   const isPlainLine = (args: Check['args']): boolean =>
     ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
   if (!isPlainLine(edit) || !isPlainLine(wanted)) return false
@@ -96,6 +98,6 @@ function removesLineOf({ args: edit }: Check, { args: wanted }: Check): boolean 
   if (getProperty(wanted, 'state') === 'absent' || text.includes('\n')) return false
   if (getProperty(edit, 'section') !== undefined && differs('section')) return false
   const pattern = getProperty(edit, 'match')
-  const isFound = typeof pattern === 'string' && compileLinePattern(pattern, [])(text)
-  return differs('text') ? isFound : getProperty(edit, 'state') === 'absent'
+  const matchesWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(text)
+  return differs('text') ? matchesWantedLine : getProperty(edit, 'state') === 'absent'
 }

@@ -29,7 +29,9 @@ export function findChangeTrigger(
 ): ChangeTrigger | undefined {
   const causes = entry.spec.onChange !== undefined
   if (!causes && !isReboot(entry)) return undefined
-  const on = findTriggeringSteps(entry, entries).flatMap(cause => listNoteHosts(cause, entry, host))
+  const on = findTriggeringSteps(entry, entries).flatMap(cause =>
+    listHostsThatTriggerFollower(cause, entry, host),
+  )
   return { step: buildNoteName(entry, slug, host, playbook), on: [...new Set(on)].sort(), causes }
 }
 
@@ -58,7 +60,7 @@ function findTriggeringSteps<One extends StepEntry>(
 }
 
 /** Returns the hosts on which a change triggers the follower on `host`. Changes on other hosts never trigger a reboot. */
-function listNoteHosts(
+function listHostsThatTriggerFollower(
   { spec: { hosts } }: StepEntry,
   follower: StepEntry,
   host: HostName,
@@ -85,7 +87,7 @@ export function addChangeNotes(
       isOfSameItem(follower, cause),
     ))
       for (const { host } of follower.steps)
-        for (const noteHost of listNoteHosts(cause, follower, host)) {
+        for (const noteHost of listHostsThatTriggerFollower(cause, follower, host)) {
           const onHosts = followers.get(cause) ?? new Map<HostName, NoteName[]>()
           followers.set(cause, onHosts)
           onHosts.set(noteHost, [
@@ -99,22 +101,22 @@ export function addChangeNotes(
     if (onHosts === undefined) return entry
     return {
       ...entry,
-      steps: entry.steps.map(step => addNoteOp(step, entry.slug, onHosts.get(step.host) ?? [])),
+      steps: entry.steps.map(step => addPendingMarkerOp(step, entry.slug, onHosts.get(step.host) ?? [])),
     }
   })
 }
 
-function addNoteOp(step: Step, slug: string, owed: readonly NoteName[]): Step {
-  if (owed.length === 0) return step
-  const noteOp = writeNotesOp(slug, owed)
-  const leaves: readonly Check[] = owed.map(name => notePendingCheck(step.host, name))
+function addPendingMarkerOp(step: Step, slug: string, markerNames: readonly NoteName[]): Step {
+  if (markerNames.length === 0) return step
+  const writeMarkersOp = writeNotesOp(slug, markerNames)
+  const leaves: readonly Check[] = markerNames.map(name => notePendingCheck(step.host, name))
   const { undo } = step
   return {
     ...step,
-    run: insertBeforeFirstChange(noteOp, step.run),
+    run: insertBeforeFirstChange(writeMarkersOp, step.run),
     leaves,
     ...(undo !== undefined && {
-      undo: { ...undo, run: insertBeforeFirstChange(noteOp, undo.run) } satisfies Change,
+      undo: { ...undo, run: insertBeforeFirstChange(writeMarkersOp, undo.run) } satisfies Change,
     }),
   }
 }

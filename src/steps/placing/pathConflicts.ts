@@ -35,7 +35,7 @@ const PATH_FACTS: ReadonlySet<string> = new Set([
 export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const goals = expanded.flatMap(listPathGoals)
   return [
-    ...findAttributeConflicts([...goals, ...listInheritedGoals(goals)]),
+    ...findAttributeConflicts([...goals, ...listGoalsInheritedFromParentFolders(goals)]),
     ...findRemovalConflicts(goals),
   ].map(finding => ({
     ...finding,
@@ -58,13 +58,14 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
 }
 
 /** Applies recursive permissions to the files and folders that other steps put below their path. */
-function listInheritedGoals(goals: readonly PathGoal[]): readonly PathGoal[] {
-  const trees = new Map<string, PathGoal[]>()
-  for (const goal of goals) if (goal.tree !== undefined) getOrCompute(trees, goal.host, () => []).push(goal)
+function listGoalsInheritedFromParentFolders(goals: readonly PathGoal[]): readonly PathGoal[] {
+  const recursiveGoalsByHost = new Map<string, PathGoal[]>()
+  for (const goal of goals)
+    if (goal.tree !== undefined) getOrCompute(recursiveGoalsByHost, goal.host, () => []).push(goal)
   return goals.flatMap(({ host, path, is }) =>
-    (trees.get(host) ?? []).flatMap(({ entry, path: top, tree }) => {
+    (recursiveGoalsByHost.get(host) ?? []).flatMap(({ entry, path: treeRoot, tree }) => {
       const kind = getProperty(is, 'kind')
-      if (kind === undefined || !isInFolder(path, top) || !isObject(tree)) return []
+      if (kind === undefined || !isInFolder(path, treeRoot) || !isObject(tree)) return []
       const { mode: fileMode, directoryMode, ...ownership } = tree
       const mode = kind === 'directory' ? directoryMode : fileMode
       return [{ entry, host, path, is: { ...ownership, ...(mode !== undefined && { mode }) } }]

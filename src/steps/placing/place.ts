@@ -32,7 +32,7 @@ export function insertPlaybookSteps(
   const all = products.flatMap(({ steps }) => steps)
   const windowOf = (key: 'after' | 'before', point: string): InsertionWindow | 'unknown' | 'none' => {
     const index = products.findIndex(({ name }) => name === point)
-    if (index >= 0) return findProductWindow(key, index, products)
+    if (index >= 0) return findInsertionWindowAtProduct(key, index, products)
     const ofKind = all.filter(step => step.kind === point)
     if (ofKind.length > 0) return { [key]: idsOf(ofKind) }
     return kinds().has(point) ? 'none' : 'unknown'
@@ -52,7 +52,7 @@ export function insertPlaybookSteps(
       const point = first.spec[key]
       const window = point === undefined ? {} : windowOf(key, point)
       if (window === 'none')
-        return reportForGroup(
+        return createFindingForEachEntry(
           'RB0912',
           group,
           key,
@@ -64,7 +64,7 @@ export function insertPlaybookSteps(
       }
       const names = [...products.map(({ name }) => name), ...kinds()].sort()
       const help = `products and kinds of steps here: ${names.join(', ')}`
-      return reportForGroup('RB0910', group, key, `nothing here is called '${point ?? ''}'`, help)
+      return createFindingForEachEntry('RB0910', group, key, `nothing here is called '${point ?? ''}'`, help)
     })
     findings.push(...problems)
     if (problems.length > 0) continue
@@ -74,7 +74,7 @@ export function insertPlaybookSteps(
       const [earlier = '', later = ''] = [first.spec.before, first.spec.after]
       const message = `'${later}' itself comes after '${earlier}', so nothing can come after the one and before the other`
       findings.push(
-        ...reportForGroup(
+        ...createFindingForEachEntry(
           'RB0911',
           group,
           'before',
@@ -99,7 +99,7 @@ interface InsertionWindow {
 }
 
 /** A product without steps still marks a position, between the products before and after it. */
-function findProductWindow(
+function findInsertionWindowAtProduct(
   key: 'after' | 'before',
   index: number,
   products: readonly ProductSteps[],
@@ -120,7 +120,7 @@ function isPlacedLast([first]: readonly ExpandedEntry[]): boolean {
   return first?.spec.after === undefined && first?.spec.before === undefined
 }
 
-function reportForGroup(
+function createFindingForEachEntry(
   code: string,
   group: readonly ExpandedEntry[],
   key: 'before' | 'after',

@@ -48,7 +48,8 @@ export function findSettingConflicts(expanded: readonly ExpandedEntry[]): readon
       const { subject, wanted } = setting
       const key = `${check.host} ${subject}`
       for (const other of earlier.get(key) ?? []) {
-        const difference = other.entry === entry ? undefined : findDifference(wanted, other.wanted)
+        const difference =
+          other.entry === entry ? undefined : describeFirstConflictingValues(wanted, other.wanted)
         if (difference === undefined || found.has(entry)) continue
         const message = `'${entry.name}' wants ${subject} ${difference[0]}, and '${other.entry.name}' wants it ${difference[1]}: each apply would change it twice`
         const finding = stepFinding(
@@ -69,18 +70,22 @@ function readSetting({ fact, args, is }: Check): Setting | undefined {
 }
 
 /** Describes both sides of the first contradiction. Lists, such as a user's groups, add up and never contradict each other. */
-function findDifference(first: Json, second: Json, name = ''): readonly [string, string] | undefined {
+function describeFirstConflictingValues(
+  first: Json,
+  second: Json,
+  name = '',
+): readonly [string, string] | undefined {
   if (isObject(first) && isObject(second))
     return Object.entries(first)
       .map(([key, value]) =>
-        second[key] === undefined ? undefined : findDifference(value, second[key], key),
+        second[key] === undefined ? undefined : describeFirstConflictingValues(value, second[key], key),
       )
       .find(difference => difference !== undefined)
   if (first === second || (Array.isArray(first) && Array.isArray(second))) return undefined
-  return [describeState(name, first), describeState(name, second)]
+  return [describeSettingValue(name, first), describeSettingValue(name, second)]
 }
 
-function describeState(name: string, value: Json): string {
+function describeSettingValue(name: string, value: Json): string {
   if (typeof value === 'boolean') return value ? name : `not ${name}`
   if (typeof value === 'object') return value === null ? 'absent' : 'present'
   return `with ${name} ${String(value)}`

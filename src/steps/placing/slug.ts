@@ -14,10 +14,11 @@ export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, str
   return new Map(names.map(name => [name, buildSlug(name, (counts.get(toAsciiSlug(name)) ?? 0) > 1)]))
 }
 
-function buildSlug(name: string, isShared: boolean): string {
+function buildSlug(name: string, collidesWithOtherName: boolean): string {
   const [ascii, unicode] = [toAsciiSlug(name), toUnicodeSlug(name)]
   // Add a hash only where needed, so that existing step ids stay the same.
-  if (ascii === unicode || (ascii !== '' && !isShared) || !/[\p{L}\p{N}]/u.test(unicode)) return ascii
+  if (ascii === unicode || (ascii !== '' && !collidesWithOtherName) || !/[\p{L}\p{N}]/u.test(unicode))
+    return ascii
   const hash = createHash('sha256').update(unicode).digest('hex').slice(0, HASH_CHARS)
   return ascii === '' ? hash : `${ascii.slice(0, MAX_SLUG_CHARS - HASH_CHARS - 1).replace(/-$/, '')}-${hash}`
 }

@@ -91,13 +91,13 @@ export async function createAuthenticatedClient(
     const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
     const body = await reply.body.text()
     if (challenge?.scheme !== 'bearer' || registry.token !== undefined)
-      throw loginRejectedError({ ...registry, ...(login && { login }) }, reply.status, body)
+      throw createLoginRejectedError({ ...registry, ...(login && { login }) }, reply.status, body)
     isBearer = true
     tokens.set(
       purpose,
       await fetchToken(connection, { ...registry, ...(login && { login }) }, challenge, clock),
     )
-    if (hasStreamBody(call)) throw interruptedUploadError(registryUrl)
+    if (hasStreamBody(call)) throw createInterruptedUploadError(registryUrl)
     return send(purpose, call)
   }
   return {
@@ -116,7 +116,7 @@ export async function createAuthenticatedClient(
         login = await renewal
       }
       if (!(result instanceof RegistryError)) await result.body.dump()
-      if (hasStreamBody(call)) throw interruptedUploadError(registryUrl)
+      if (hasStreamBody(call)) throw createInterruptedUploadError(registryUrl)
       tokens.delete(purpose)
       return sendWithToken(purpose, call)
     },
@@ -128,7 +128,7 @@ function formatBasicLogin(login: Login): string | undefined {
   return `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`
 }
 
-function interruptedUploadError({ host }: URL): RegistryError {
+function createInterruptedUploadError({ host }: URL): RegistryError {
   const message = `${host} asked for a new login in the middle of an upload`
   return new RegistryError(message, 'run the same command again', { status: 401 })
 }
@@ -169,7 +169,7 @@ async function fetchToken(
   const reply = await connection.call(call)
   const text = await reply.body.text()
   const token = reply.status === 200 ? parseTokenResponse(text, clock.now()) : undefined
-  if (token === undefined) throw loginRejectedError(registry, reply.status, text)
+  if (token === undefined) throw createLoginRejectedError(registry, reply.status, text)
   return token
 }
 
@@ -190,7 +190,7 @@ function parseTokenResponse(text: string, nowMs: number): Token | undefined {
   }
 }
 
-function loginRejectedError(
+function createLoginRejectedError(
   { url, members, login, token }: OpenImageRegistry,
   status: number,
   body: string,

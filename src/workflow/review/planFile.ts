@@ -72,12 +72,12 @@ export function buildSavedPlan(
 const reportCache = new WeakMap<SavedPlan, PlanReport>()
 
 export function getPlanReport(saved: SavedPlan): PlanReport {
-  const report = reportCache.get(saved) ?? makeReport(saved)
+  const report = reportCache.get(saved) ?? buildPlanReport(saved)
   reportCache.set(saved, report)
   return report
 }
 
-function makeReport(saved: SavedPlan): PlanReport {
+function buildPlanReport(saved: SavedPlan): PlanReport {
   const facts = new Map(Object.entries(saved.facts))
   return {
     plan: saved.plan,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { mountFact, mountOptionsCheck, mountScript } from '../../../src/catalog/dtr/mount.ts'
+import { mountFact, buildMountOptionsCheck, mountScript } from '../../../src/catalog/dtr/mount.ts'
 import { bench } from '../sh.ts'
 
 const ID = '0123456789ab'
@@ -24,8 +24,8 @@ it('tells no such volume from an engine that does not answer', async () => {
 it('takes options in any order for the same, and asks nothing where the playbook names none', () => {
   const replica = { host: 'd1', id: ID, httpPort: 80, httpsPort: 443 }
   const nfs = { kind: 'nfs', url: 'nfs://10.0.0.9/images' } as const
-  expect(mountOptionsCheck({ ...nfs, options: 'rw, nfsvers=4' }, replica)?.is).toEqual({
+  expect(buildMountOptionsCheck({ ...nfs, options: 'rw, nfsvers=4' }, replica)?.is).toEqual({
     options: ['nfsvers=4', 'rw'],
   })
-  expect(mountOptionsCheck(nfs, replica)).toBeUndefined()
+  expect(buildMountOptionsCheck(nfs, replica)).toBeUndefined()
 })

@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest'
-import { withDtrVersion, dtrImageRepository, dtrUpgradePath } from '../../../src/catalog/dtr/upgradePath.ts'
+import {
+  withDtrVersion,
+  getDtrImageRepository,
+  dtrUpgradePath,
+} from '../../../src/catalog/dtr/upgradePath.ts'
 import { getPublicRepository } from '../../../src/playbook/images.ts'
 import { example } from './onTwin.ts'
 
@@ -28,7 +32,7 @@ it('takes nobody back where an upgrade broke off half way', () => {
 it('knows the same repositories as the playbook', () => {
   for (const line of ['2.5', '2.6', '2.7', '2.8', '2.9', '2.10'])
     for (let patch = 0; patch < 30; patch++)
-      expect(dtrImageRepository(`${line}.${patch}`)).toBe(getPublicRepository('dtr', `${line}.${patch}`))
+      expect(getDtrImageRepository(`${line}.${patch}`)).toBe(getPublicRepository('dtr', `${line}.${patch}`))
 })
 
 it('changes the image prefix with the version, and leaves a mirror alone', () => {

@@ -10,7 +10,7 @@ import {
   buildReconfigureCommand,
   BOOTSTRAPPER_TIMEOUT_SECONDS,
 } from '../../dtr/commands.ts'
-import { mountOptionsCheck } from '../../dtr/mount.ts'
+import { buildMountOptionsCheck } from '../../dtr/mount.ts'
 import { publicStorageSettings } from '../../dtr/plays/objectStorage.ts'
 import { askSettings, chooseHealthyManager, asDtrTopology } from '../../dtr/questions.ts'
 import { guardedRunScript } from '../../dtr/scripts.ts'
@@ -343,7 +343,7 @@ export function buildAttachNfsExportSteps({ topology, facts }: Context, restored
   if (!dtrTopology || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
   const run = { ...dtrTopology, manager: chooseHealthyManager(dtrTopology, facts) }
   const { host } = replica
-  const mounted = mountOptionsCheck(storage, replica)
+  const mounted = buildMountOptionsCheck(storage, replica)
   return [
     {
       ...restored,

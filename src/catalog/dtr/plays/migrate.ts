@@ -7,7 +7,7 @@ import { buildNfsMigrationFlags, buildReconfigureCommand } from '../commands.ts'
 import { compareAllFilesCommand, queryStorageCopyComparison, canVerifyCopy } from '../copyComparison.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { askImageIntegrity } from '../images.ts'
-import { mountOptionsCheck } from '../mount.ts'
+import { buildMountOptionsCheck } from '../mount.ts'
 import { askSettings } from '../questions.ts'
 import { apiScript, switchStorageScript } from '../scripts.ts'
 import type { StorageSettings } from '../settings.ts'
@@ -97,7 +97,7 @@ export function planRemounts(context: DtrContext): readonly ((needs: readonly St
   const { storage } = context.topology
   if (storage.kind !== 'nfs') return []
   return context.dtr.replicas.flatMap(replica => {
-    const mounted = mountOptionsCheck(storage, replica)
+    const mounted = buildMountOptionsCheck(storage, replica)
     if (mounted === undefined) return []
     const images = buildImagesStillIntactCheck(context)
     return (needs: readonly StepId[]) => ({

@@ -1,7 +1,7 @@
 import type { Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { fillPlaceholders, memberListedCheck, labelExternalCommand } from '../facts.ts'
+import { fillPlaceholders, buildMemberListedCheck, labelExternalCommand } from '../facts.ts'
 import { type ExternalSpec, isMainPool, type Pool, listPools } from '../pools.ts'
 
 /** Plans adding each member to an external balancer with the playbook's `add` command. */
@@ -38,7 +38,7 @@ function buildAddMemberStep(
         timeoutSeconds: 120,
       },
     ],
-    goal: [memberListedCheck(spec, product, server.host)],
+    goal: [buildMemberListedCheck(spec, product, server.host)],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 20 },
     undo: {

@@ -3,7 +3,7 @@ import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.t
 import { postToEngineApi } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { hasStuckJoin } from '../../docker/preflight.ts'
-import { nodeIdRef } from '../../docker/swarmFacts.ts'
+import { buildNodeIdRef } from '../../docker/swarmFacts.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../docker/unlock.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
@@ -204,7 +204,7 @@ function buildConfigureNodeStep(
     ...(availability === undefined ? [] : ['--availability', availability]),
   ]
   const update = (updateFlags: readonly string[]): Op => ({
-    exec: { argv: ['docker', 'node', 'update', ...updateFlags, nodeIdRef(host)] },
+    exec: { argv: ['docker', 'node', 'update', ...updateFlags, buildNodeIdRef(host)] },
     ...(host === primaryManager ? {} : { on: primaryManager }),
     timeoutSeconds: 60,
   })

@@ -5,7 +5,7 @@ import { postToEngineApi, buildJsonBody } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { getSwarmOutage, findManagersWithQuorum } from '../../docker/preflight.ts'
 import { buildRemoveDeadNodesOp } from '../../docker/forceNewCluster.ts'
-import { nodeIdRef, joinTokenRef } from '../../docker/swarmFacts.ts'
+import { buildNodeIdRef, buildJoinTokenRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { isIpAddress } from '../../ucp/address.ts'
 import { buildNodeByNameCheck } from '../../ucp/cluster.ts'
@@ -67,7 +67,7 @@ export function buildJoinSwarmOp(
     ListenAddr: SWARM_LISTEN_ADDRESS,
     ...buildNodeRequestFields(topology, host),
     RemoteAddrs: [{ join: isIpv6 ? ['[', managerAddress, ']:2377'] : [managerAddress, ':2377'] }],
-    JoinToken: joinTokenRef(primaryManager, role),
+    JoinToken: buildJoinTokenRef(primaryManager, role),
   })
   // The join timeout message is not a failure: the engine keeps joining in the background.
   const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
@@ -111,7 +111,11 @@ export function buildJoinSwarmStep(
 
 function buildDemoteNodeOps(host: HostName, primaryManager: HostName): readonly Op[] {
   return [
-    { exec: { argv: ['docker', 'node', 'demote', nodeIdRef(host)] }, on: primaryManager, timeoutSeconds: 60 },
+    {
+      exec: { argv: ['docker', 'node', 'demote', buildNodeIdRef(host)] },
+      on: primaryManager,
+      timeoutSeconds: 60,
+    },
     { await: [buildNodeByNameCheck(primaryManager, host, { role: 'worker' })], withinSeconds: 120 },
   ]
 }

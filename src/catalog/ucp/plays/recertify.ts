@@ -9,9 +9,9 @@ import { buildUcpHealthyCheck } from '../cluster.ts'
 import { buildWriteCertificateCommand } from '../commands.ts'
 import {
   askOwnCertificate,
-  restoreCertificateCommand,
-  certificateServedCheck,
-  backupCertificateCommand,
+  buildRestoreCertificateCommand,
+  buildCertificateServedCheck,
+  buildBackupCertificateCommand,
   restartControllerCommand,
 } from '../ownCertificate.ts'
 import { getUcpVersion } from '../facts.ts'
@@ -78,7 +78,7 @@ export function buildReplaceCertificateStep(
     exec: buildWriteCertificateCommand(name, content),
     timeoutSeconds: 60,
   })
-  const renewed = [certificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
+  const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
   // Do not restart a manager that already has the certificate just because the manager is drained.
   const isDone = renewed.every(check => checkHolds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : buildBackInBalancerChecks(topology, facts, host, ['ucp']))]
@@ -101,7 +101,7 @@ export function buildReplaceCertificateStep(
     goal,
     run: [
       ...waitForPeers(topology, facts, host, ['ucp']),
-      { exec: backupCertificateCommand(tag), timeoutSeconds: 60 },
+      { exec: buildBackupCertificateCommand(tag), timeoutSeconds: 60 },
       put('ca.pem', { file: ca.file, sha256: ca.sha256 }),
       put('cert.pem', { file: cert.file, sha256: cert.sha256 }),
       put('key.pem', key),
@@ -127,7 +127,7 @@ function buildCertificateUndo(
   const oldCertificateCheck: Check = { ...askOwnCertificate(ucp, host), is: current }
   return {
     goal: [oldCertificateCheck, buildUcpHealthyCheck(ucp, host)],
-    run: [{ exec: restoreCertificateCommand(backupTag), timeoutSeconds: 60 }, ...restartOps],
+    run: [{ exec: buildRestoreCertificateCommand(backupTag), timeoutSeconds: 60 }, ...restartOps],
     withinSeconds: 300,
   }
 }

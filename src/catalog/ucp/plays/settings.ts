@@ -1,7 +1,7 @@
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
-import { askOwnLabels, nodeIdRef } from '../../docker/swarmFacts.ts'
+import { askOwnLabels, buildNodeIdRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildUcpHealthyCheck } from '../cluster.ts'
 import { buildSetConfigCommand } from '../commands.ts'
@@ -108,7 +108,7 @@ export function addCertificateNameSteps(
           exec: {
             argv: [
               ...['docker', 'node', 'update', '--label-add', `com.docker.ucp.SANs=${names.join(',')}`],
-              nodeIdRef(host),
+              buildNodeIdRef(host),
             ],
           },
           timeoutSeconds: 60,
