@@ -15,14 +15,14 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0902',
     severity: 'error',
     title: 'Every step needs a unique name',
-    why: "The name becomes the step's id in plans, journals and resumed runs, so that inserting a step changes no other. Names that differ only in case or punctuation give the same id. Letters of every script count.",
+    why: "A step's name becomes its id in plans, journals and resumed runs, so inserting a step does not change the ids of the others. Names that differ only in case or punctuation get the same id. Letters of any alphabet are allowed.",
     fix: 'Give each step a unique name with a letter or digit in it.',
   },
   {
     code: 'RB0903',
     severity: 'error',
-    title: 'Keys of a step are missing or exclude each other',
-    why: 'Some keys belong together and some exclude each other: a command has either argv or shell, a file either content or source, and waitFor waits for one thing.',
+    title: 'A step lacks a required key, or has keys that exclude each other',
+    why: 'Some keys of a step exclude each other: a command has either argv or shell, a file has either content or source, and waitFor takes exactly one condition.',
     fix: 'Add or remove the keys that the error message names.',
   },
   {
@@ -35,7 +35,7 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0905',
     severity: 'error',
-    title: 'An expression has no value on a host, or one of the wrong type',
+    title: 'An expression is undefined on a host, or has the wrong type there',
     why: 'The expression is valid, but on this host it has no value (for example, `host.site` is not set) or the wrong type. runbook stops instead of using an empty string.',
     fix: 'Test with has() for what may be missing, join lists, and convert with int() and string().',
   },
@@ -57,7 +57,7 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0908',
     severity: 'error',
     title: 'A template cannot be rendered',
-    why: 'Templates are strict: an unknown variable or filter is an error, not a gap in a configuration file. Dates and random values are not available, because a plan must come out the same every time. Filters cannot change a secret, because its value is not known yet.',
+    why: 'In a template, an unknown variable or filter is an error instead of an empty string. Dates and random values are not available, because plans must be reproducible. Filters cannot be applied to secrets, whose values are unknown during planning.',
     fix: 'Add what is missing under variables, or remove it from the template. What may be missing has a default: `{{ port | default: 80 }}`.',
   },
   {
@@ -70,8 +70,8 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0910',
     severity: 'error',
-    title: 'A step is placed before or after something unknown',
-    why: '`before` and `after` take a product of this playbook or a kind of step in its plan. With an unknown name the step would silently be left out.',
+    title: 'The `before` or `after` of a step names an unknown target',
+    why: '`before` and `after` must name a product of this playbook or a kind of step in its plan. With an unknown name, the step would be silently skipped.',
     fix: 'Use one of the names in the message, or neither: the step then comes last.',
   },
   {
@@ -114,7 +114,7 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0916',
     severity: 'error',
     title: 'Two steps undo each other',
-    why: 'Two steps want different states for the same path, service, package, account, mount or other setting, so every apply changes it twice and triggers the `onChange` steps again. If the conflict may be intentional, this is only a warning.',
+    why: 'Two steps set different states for the same path, service, package, account, mount or other setting, so every apply changes it twice and triggers the `onChange` steps again. If the conflict may be intentional, this is only a warning.',
     fix: 'Let one step alone decide on it, or give the steps different hosts.',
   },
   {
@@ -156,7 +156,7 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0922',
     severity: 'note',
-    title: 'Hosts stay in the load balancer while they are changed',
+    title: 'Hosts keep getting traffic from the load balancer while they are being changed',
     why: 'This group changes its hosts in batches (`atOnce`) so that the others keep serving. Without `drain`, the `loadBalancer` keeps sending clients to a host that is being changed, until its health checks fail.',
     fix: 'Write `drain: true` on the group: each host leaves the balancer before its first change and comes back after the last step. `drain: false` says that it is to stay.',
   },
@@ -199,14 +199,14 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0960',
     severity: 'note',
     title: 'A step that deletes data is always irreversible',
-    why: '`rollback` cannot bring back a deleted file, folder, user, group or package. Plans and approval rules therefore treat the step as irreversible, and `risk:` cannot lower that.',
+    why: '`rollback` cannot bring back a deleted file, folder, user, group or package. Plans and approval rules therefore treat the step as irreversible, whatever its `risk:` says.',
     fix: 'Delete `risk:` from the step.',
   },
   {
     code: 'RB0961',
     severity: 'warning',
-    title: 'The commit of a branch is known only when the step runs',
-    why: 'The host has no git yet, so it cannot ask the repository while the plan is made. The step checks out the commit that is newest when it runs. Hosts get different commits if the branch moves during the run; the next apply brings them to the same one.',
+    title: 'The plan cannot pin the branch to a commit, because git is not installed on the host yet',
+    why: "git is not installed on the host yet, so the plan cannot look up the branch's commit. The step checks out whichever commit is newest when it runs. If the branch moves during the run, hosts get different commits until the next apply.",
     fix: 'Nothing, if an earlier step installs git. To review the commit first, apply that step alone with `--only`, or name the commit under `version`.',
   },
 ]

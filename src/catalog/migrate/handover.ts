@@ -217,7 +217,7 @@ export const handoverPages: readonly RulePage[] = [
   {
     code: 'RB1250',
     severity: 'error',
-    title: 'An earlier cutover does not allow this migration',
+    title: 'An earlier cutover prevents this migration',
     why: `A cutover leaves the note ${NOTE_PATH} on DTR's hosts. Clients push to the other registry from then on, so another copy from DTR would replace newer images by older ones. The way back has to use the same names as the cutover.`,
     fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
   },

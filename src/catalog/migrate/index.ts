@@ -12,21 +12,21 @@ import { activeBackendPages } from './led.ts'
 const migrationKinds: readonly KindPage[] = [
   {
     kind: 'migrate.note',
-    title: "Note on DTR's hosts where clients push",
+    title: "Record on DTR's hosts which registry clients now push to",
     when: '`runbook migrate FILE --to URL` with `--cutover` or `--back`, before clients change sides.',
     does: `Writes ${NOTE_PATH}. While it exists, no image is copied from DTR to that registry (RB1250).`,
     care: 'A rollback stops here, because clients may push to the other registry from now on.',
   },
   {
     kind: 'migrate.arrive',
-    title: "Wait until DTR's name leads to the other registry",
+    title: "Wait until DTR's host name points to the other registry",
     when: "In a cutover or on the way back, if clients keep DTR's name.",
-    does: 'Requests the name from every host with an engine until the expected side answers. Unless the playbook manages the balancer, you change DNS or the balancer during this step.',
+    does: "Sends requests to DTR's host name from every Docker host until the expected registry answers. Unless the playbook manages the load balancer, you must change DNS or the load balancer during this step.",
     care: 'Waits for an hour, and `runbook resume` for another. Clients that still reach DTR after a cutover can pull, but not push.',
   },
   {
     kind: 'migrate.clear',
-    title: 'Remove the note of a cutover',
+    title: "Remove the marker file that a cutover left on DTR's hosts",
     when: 'At the end of `runbook migrate FILE --to URL --back`.',
     does: `Deletes ${NOTE_PATH}, which allows a new migration.`,
     care: 'Interrupts nobody.',

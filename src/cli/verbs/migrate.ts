@@ -58,7 +58,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   if (to === undefined) {
     if (args.clients === true) return reportClients(playbook, undefined, args, io)
     const example = `runbook migrate ${quote(file)} --to https://HOST, or --to REGISTRY.yml for the open registry`
-    throw new Quit('usage', '--to names the new registry, and is missing', example)
+    throw new Quit('usage', '--to names the new registry, but was not given', example)
   }
   const destination = await loadDestination(playbook, to, args, io)
   const command = `runbook migrate ${quote(file)} --to ${quote(to)}${formatOptions(args)}`

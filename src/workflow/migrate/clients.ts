@@ -54,7 +54,7 @@ export async function reportClients(
     )
   if (out !== undefined) {
     if (destination === undefined)
-      throw new Quit('usage', '--out needs --to, the registry that clients change to')
+      throw new Quit('usage', '--out needs --to, which names the registry that clients switch to')
     if (dirname(resolve(io.cwd, out)) !== playbook.folder)
       throw new Quit(
         'usage',

@@ -64,7 +64,7 @@ function describeUrl(old: ValidPlaybook, to: string, options: MigrationOptions, 
   const { registry: target, prefix } = parseRemoteRegistry('--to', to, options, io.cwd)
   const { hostname, port, protocol } = new URL(target.url)
   if (options.keepName === true && protocol !== 'https:')
-    throw new Quit('usage', "DTR's clients speak TLS, so --keep-name needs an https URL")
+    throw new Quit('usage', "--keep-name needs an https URL, because DTR's clients use TLS")
   return {
     old,
     target,

@@ -147,7 +147,11 @@ export function parseSelection(options: MigrationOptions, lastRule?: string): Se
     )
   const wrongName = only.find(name => !isRepositoryName(name.replaceAll('*', 'x')))
   if (wrongName !== undefined)
-    throw new Quit('usage', `--only '${wrongName}' is no repository`, "for example: --only 'team/app,ops/*'")
+    throw new Quit(
+      'usage',
+      `--only '${wrongName}' is not a repository name`,
+      "for example: --only 'team/app,ops/*'",
+    )
   return {
     except: splitList(options.except),
     ...(only.length > 0 && { only }),
