@@ -3,6 +3,9 @@ import { factKey, type Facts } from '../plan/fact.ts'
 import type { StepDescriber } from '../plan/kind.ts'
 import { describePendingAction, OWED_FACT, stripNoteHandling } from '../plan/owed.ts'
 import type { Check, Command, Json, Step } from '../plan/step.ts'
+import { formatJsonValue } from '../catalog/os/text.ts'
+import { describeKnownCheck, describeUpgrades } from './describeChecks.ts'
+import { upgradesFact, versionsFact } from './kinds/upgrade.ts'
 import { commandFact } from './kinds/command.ts'
 import { conditionFact } from './language/runtimeCondition.ts'
 import { VALIDATE_SCRIPT_NAME } from './kinds/validatedWrite.ts'
@@ -51,8 +54,15 @@ function listValidations({ kind }: Step, commands: readonly Command[]): readonly
   })
 }
 
-/** Facts that only serve runbook's bookkeeping, or that are shown as commands. */
-const UNDESCRIBED_FACTS = [OWED_FACT, 'step.decided', conditionFact.name, commandFact.name]
+/** Facts that only serve runbook's bookkeeping, or that are shown as commands or upgrades. */
+const UNDESCRIBED_FACTS = [
+  OWED_FACT,
+  'step.decided',
+  versionsFact.name,
+  upgradesFact.name,
+  conditionFact.name,
+  commandFact.name,
+]
 const PATH_FACTS = ['step.path', 'step.file', 'step.same', 'step.exists', 'step.line']
 const CONTENT_FIELDS = ['sha256', 'same', 'content']
 
@@ -75,6 +85,7 @@ export function describeGoal(step: Step, facts: Facts, diffed: ReadonlySet<strin
       const [noun = '', state = ''] = key.split('\0')
       return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
     }),
+    ...describeUpgrades(step),
     ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${url}`) : []),
   ]
 }
@@ -110,10 +121,10 @@ function getSubjectName(check: Check): string {
 function describeState(check: Check, actual: Json | undefined, isDiffed: boolean): string {
   const { args, is: wanted } = check
   if (wanted === null) return 'removed'
-  const tree = isObject(args) ? args['tree'] : undefined
-  if (tree !== undefined) return `${formatValue(tree)}, also for everything below`
+  const known = isDiffed ? undefined : describeKnownCheck(check, actual)
+  if (known !== undefined) return known
   const settings = Object.entries(isObject(args) ? args : {}).filter(
-    ([name, value]) => ![findSubjectArgument(check), 'content', 'ifMissing'].includes(name) && value !== '',
+    ([name]) => ![findSubjectArgument(check), 'content', 'ifMissing'].includes(name),
   )
   const fields = isObject(wanted) ? listChangedFields(wanted, actual, isDiffed) : []
   if (isDiffed) return fields.join(', ')
@@ -150,7 +161,7 @@ function listChangedFields(
 function formatValue(value: Json): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   if (Array.isArray(value)) return value.map(formatValue).join(' ') || 'none'
-  if (!isObject(value)) return String(value)
+  if (!isObject(value)) return formatJsonValue(value)
   return Object.entries(value)
     .map(([name, member]) => (member === true ? name : `${name}=${formatValue(member)}`))
     .join(' ')

@@ -80,7 +80,7 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
     await twice('chrony')
     const before = await startOf('chrony')
     const plan = await done('plan', 'chrony.yml', '--set', 'servers=["192.0.2.1"]')
-    expect(plan).toContain('restart, because')
+    expect(plan).toMatch(/\[because[^]*service chrony: restart/)
     await done('apply', 'chrony.yml', '--yes', '--set', 'servers=["192.0.2.1"]')
     expect(await startOf('chrony')).not.toBe(before)
     expect(await on('w1', 'cat /etc/timezone')).toBe('Europe/Berlin')

@@ -52,7 +52,9 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
 
   test('sites: nginx serves a folder, and passes requests on to the node exporter', async () => {
     await place('sites')
-    expect(await site.done('plan', site.file)).toMatch(/also installs[^]*nginx-common/)
+    // Hosts of the lab come with nginx.
+    await on('w1', "apt-get purge -qy 'nginx*' 'libnginx*'")
+    expect(await site.done('plan', site.file)).toContain('also installs nginx-common')
     await applyTwice()
     const get = (domain: string, path: string): Promise<string> =>
       on('w2', `curl -sf -H 'Host: ${domain}' http://${addressOf('w1')}${path}`)

@@ -151,7 +151,7 @@ ${more}`)
       'service cron: active no',
       '/etc/sudoers.d/x: mode 0440',
       'validated by visudo -cf /etc/sudoers.d/.runbook-new-x',
-      'text Port 22',
+      "line 'Port 22'",
       'validated by sshd -tf /etc/ssh/.runbook-new-sshd_config',
       "$ sh -c 'make install'",
       'checked by test -x /opt/app',
