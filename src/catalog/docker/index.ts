@@ -1,6 +1,7 @@
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Product, StatusRow } from '../product.ts'
 import { checkStoppedEngines, stoppedEnginePages } from '../recover/stoppedEngines.ts'
+import { checkFormerManagers, formerManagersPage, listFormerManagerQueries } from '../swarm/formerManagers.ts'
 import { stoppedEngineFact } from './stoppedEngine.ts'
 import { convergeEngines, ensureEnginesRunning } from './converge.ts'
 import { engineRunningCheck } from './engine.ts'
@@ -19,7 +20,7 @@ export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
   facts: [...dockerFacts, raftSnapshotFact, nodeCountFact, unlockKeyFact, stoppedEngineFact],
-  asks: listDockerPreflightQueries,
+  asks: topology => [...listDockerPreflightQueries(topology), ...listFormerManagerQueries(topology)],
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
@@ -40,8 +41,15 @@ export const docker: Product = {
     ...checkEngines(topology, seen),
     ...checkUpgradeKeepsQuorum(topology, seen),
     ...checkStoppedEngines(topology, seen),
+    ...checkFormerManagers(topology, seen),
   ],
-  pages: [...rulePages, ...dockerPreflightPages, upgradeQuorumPage, ...stoppedEnginePages],
+  pages: [
+    ...rulePages,
+    ...dockerPreflightPages,
+    upgradeQuorumPage,
+    ...stoppedEnginePages,
+    formerManagersPage,
+  ],
   kinds: dockerStepKinds,
   model: dockerModel,
 }

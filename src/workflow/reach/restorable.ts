@@ -48,7 +48,11 @@ async function findRestorable(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  if (topology.backup === undefined) return undefined
+  // A cluster that still runs on former managers is not lost.
+  const runsElsewhere = survey.findings.some(
+    ({ code, severity }) => code === 'RB1210' && severity === 'error',
+  )
+  if (topology.backup === undefined || runsElsewhere) return undefined
   const questions = listLossQueries(topology, survey).filter(
     ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
   )

@@ -1,0 +1,55 @@
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { applyAcceptances } from '../accept.ts'
+import { askEngine, getSwarmField, getSwarmOutage } from '../docker/preflight.ts'
+import { askStoppedEngine } from '../docker/stoppedEngine.ts'
+import { askSwarm } from '../docker/swarmFacts.ts'
+import { usedHosts } from '../usedHosts.ts'
+import { getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
+
+export const formerManagersPage: RulePage = {
+  code: 'RB1210',
+  title: 'The only managers are hosts without a role in the playbook',
+  severity: 'error',
+  acceptable: true,
+  why: "None of the playbook's managers is in a swarm, but other hosts of the playbook are managers of one. If that is this cluster, then it is not lost: founding a swarm, or restoring a backup, would start a second cluster beside it, without its newest data.",
+  fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
+}
+
+function listHostsWithoutRole(topology: Topology): readonly HostName[] {
+  const { docker, roles } = topology
+  const hasRole = (host: HostName): boolean =>
+    docker.hosts.includes(host) || roles['loadBalancer']?.includes(host) === true
+  return getClusterSpec(topology) ? usedHosts(topology).filter(host => !hasRole(host)) : []
+}
+
+export function listFormerManagerQueries(topology: Topology): readonly FactRef[] {
+  return listHostsWithoutRole(topology).flatMap(host => [
+    askEngine(topology, host),
+    askSwarm(host),
+    askStoppedEngine(host),
+  ])
+}
+
+/** Refuses a new or restored swarm while hosts that have left the list of managers still manage one. */
+export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  if (!managers.every(host => getSwarmField(facts, host, 'state') === 'inactive')) return []
+  const former = listHostsWithoutRole(topology).filter(host =>
+    lookUpAnswer(askEngine(topology, host), facts)?.running === false
+      ? lookUpAnswer(askStoppedEngine(host), facts)?.manager
+      : getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host) === 'locked',
+  )
+  if (former.length === 0) return []
+  const section = getClusterSectionName(topology)
+  const finding: Finding = {
+    code: formerManagersPage.code,
+    severity: 'error',
+    path: [section, 'managers'],
+    message: `none of the playbook's managers is in a swarm, but a swarm is still managed by ${former.join(', ')}`,
+    help: `keep ${former.join(', ')} in ${section}.managers until the new managers have joined`,
+  }
+  return applyAcceptances(topology, [formerManagersPage], [finding])
+}
