@@ -2,6 +2,7 @@ import { products as whole } from '../../catalog/index.ts'
 import type { Product } from '../../catalog/product.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import { insertPlaybookPath } from '../../plan/quote.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
@@ -75,11 +76,18 @@ export async function readHosts(
     playbook,
     access === 'change' ? secret : undefined,
   )
+  const checked =
+    products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded
+  // A refusal repeats the help of its findings, whose commands must be ready to type.
+  const findings = checked.findings.map(finding =>
+    finding.help === undefined
+      ? finding
+      : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },
+  )
   return {
     world,
     sessions,
-    seen:
-      products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded,
+    seen: { ...checked, findings },
     hostKeys: await collectHostKeys(seen, sessions),
   }
 }

@@ -14,7 +14,8 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
   // `apply` is refused without a majority, so the recovery commands come first.
   if (states.includes('lost')) return [...recoveries, ...suggestPlanCommands(report, file + withoutFlag)]
   const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
-  const first = recipes.filter(name => findRecipeByName(name)?.beyondApply === true).map(commandOf)
+  const isApplyRefused = report.findings.some(({ severity }) => severity === 'error')
+  const first = recipes.filter(name => isApplyRefused || findRecipeByName(name)?.beyondApply).map(commandOf)
   const commands = [
     ...first,
     ...suggestPlanCommands(report, file + withoutFlag),
