@@ -112,6 +112,7 @@ export async function planAndRun(
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await makePlan(request, hosts, args, io)
     choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
+    io.simulation?.onPlan(report)
     if (request.out !== undefined) saveDocument(request.out, serializeSavedPlan(saved), io)
     await enforceSafetyRules(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))

@@ -302,7 +302,7 @@ function setPartitioned(estate: Estate, host: string, isPartitioned: boolean): v
 }
 
 /** Records the time at which the host's swarm node and DTR replicas stopped responding. */
-function markHostSilent(estate: Estate, host: string): void {
+export function markHostSilent(estate: Estate, host: string): void {
   const swarmNode = findNodeOfHost(estate, host)
   if (swarmNode && !isNodeUp(estate, swarmNode.node)) swarmNode.node.silentMs = estate.clockMs
   for (const member of Object.values(twinDtr(estate)?.members ?? {}))
@@ -310,7 +310,7 @@ function markHostSilent(estate: Estate, host: string): void {
 }
 
 /** Restarts the named containers. Without names, simulates an engine restart, which restarts all that have not exited. */
-function restartContainers(estate: Estate, host: string, names?: ReadonlySet<string>): void {
+export function restartContainers(estate: Estate, host: string, names?: ReadonlySet<string>): void {
   for (const [name, container] of Object.entries(peekEngine(estate, host).containers)) {
     // Skip named containers that already run. On an engine restart, skip containers that have exited.
     if (names === undefined ? container.exitCode !== null : container.exitCode === null || !names.has(name))

@@ -55,7 +55,7 @@ export function connectWorld({
     return value
   }
   const { detour } = io
-  const direct = connectSsh(buildSshOptions(hosts, ssh, masked, io))
+  const direct = io.simulation?.connect ?? connectSsh(buildSshOptions(hosts, ssh, masked, io))
   const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
   const connectToHost: Connect = detour === undefined ? direct : host => direct(detour.at(host))
   const connect: Connect = host =>

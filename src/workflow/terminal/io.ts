@@ -1,14 +1,23 @@
 import type { SshOptions } from '../../hosts/login/options.ts'
+import type { Connect } from '../../hosts/session.ts'
 import type { Host } from '../../plan/step.ts'
 import type { Clock } from '../../run/world.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { Terminal } from '../../views/progress.ts'
 import type { WorkflowCommand } from '../../views/workflowCommand.ts'
+import type { PlanReport } from '../../views/text.ts'
 
 /** Redirects connections to simulated hosts, which run behind a real SSH server on this machine. */
 export interface Detour {
   readonly at: (host: Host) => Host
   readonly options: Pick<SshOptions, 'knownHosts' | 'privateKeys' | 'agent'>
+}
+
+/** Simulated hosts in this process, which a command uses in place of SSH. */
+interface Simulation {
+  readonly connect: Connect
+  /** Called with each plan that is shown before a run. */
+  readonly onPlan: (report: PlanReport) => void
 }
 
 /** Input and output of a command. Results go to `out`, and everything else to `err`. */
@@ -32,6 +41,7 @@ export interface Io {
   /** Source of time. The demo uses a faster clock. */
   readonly clock: Clock
   readonly detour?: Detour
+  readonly simulation?: Simulation
   /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
   /** Command to suggest instead of `resume` when the run's folder is temporary. */

@@ -1,0 +1,90 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { createHash } from 'node:crypto'
+import { findNodeOfHost, findSwarmOfHost, hasQuorum, peekEngine } from '../../src/catalog/docker/estate.ts'
+import { normalizeHostName } from '../../src/catalog/dtr/settings.ts'
+import { twinDtr } from '../../src/catalog/dtr/state.ts'
+import { simulateDtrCanary } from '../../src/catalog/faults/canaryModel.ts'
+import { simulateRegistryCanary } from '../../src/catalog/faults/openCanaryModel.ts'
+import { listOutages } from './damage.ts'
+import { backupsFolder, listManagers, type Site } from './site.ts'
+
+const REPOSITORY = 'team/app'
+
+/** Sends a client's request through the balancers. Returns true if the registry answers with success. */
+function requestAsClient({ estate, playbook, env }: Site, verb: 'push' | 'find', tag: string): boolean {
+  const client = Object.keys(estate.hosts).find(host => estate.hosts[host]?.up) ?? ''
+  const digest = `sha256:${createHash('sha256').update(`${REPOSITORY}:${tag}`).digest('hex')}`
+  const answer = (playbook.dtr ? simulateDtrCanary : simulateRegistryCanary)(
+    estate,
+    client,
+    [verb, normalizeHostName(twinDtr(estate)?.externalHost ?? ''), REPOSITORY, tag, digest],
+    `user = "admin:${env['UCP_ADMIN_PASSWORD'] ?? ''}"`,
+  )
+  return ('finish' in answer ? answer.finish(estate) : answer).code === 0
+}
+
+function findWorkingSwarm({ estate, playbook }: Site) {
+  return listManagers(playbook)
+    .flatMap(host => findSwarmOfHost(estate, host)?.swarm ?? [])
+    .find(swarm => hasQuorum(estate, swarm))
+}
+
+/** Pushes an image, or adds a config to a plain swarm. Returns false if the cluster does not acknowledge it. */
+export function uploadData(site: Site): boolean {
+  const { dtr, registry, swarm } = site.playbook
+  const name = `v${site.estate.clockMs}`
+  if (swarm) {
+    const configs = findWorkingSwarm(site)?.configs
+    if (!configs) return false
+    configs[name] = ''
+  } else if (!dtr && !registry) return true
+  else if (listOutages(site).includes('storage') || !requestAsClient(site, 'push', name)) return false
+  site.acknowledged.push(name)
+  return true
+}
+
+export function listMissingData(site: Site): readonly string[] {
+  return site.acknowledged.filter(name =>
+    site.playbook.swarm
+      ? findWorkingSwarm(site)?.configs[name] === undefined
+      : !requestAsClient(site, 'find', name),
+  )
+}
+
+/** Lists the hosts whose disks hold a swarm's or DTR's data, whether they run or not. */
+export function listDataHosts({ estate }: Site): { readonly [group in 'swarm' | 'dtr']: readonly string[] } {
+  const hosts = Object.keys(estate.hosts)
+  return {
+    swarm: hosts.filter(host => findNodeOfHost(estate, host)?.node.role === 'manager'),
+    dtr: Object.entries(twinDtr(estate)?.members ?? {})
+      .filter(([id, { host }]) => `dtr-rethink-${id}` in peekEngine(estate, host).volumes)
+      .map(([, { host }]) => host),
+  }
+}
+
+const listSets = (): readonly string[] => (existsSync(backupsFolder) ? readdirSync(backupsFolder).sort() : [])
+
+/** Notes which data each new backup set must hold. Called after each command, before more data is uploaded. */
+export function noteBackups(site: Site): void {
+  for (const set of listSets()) site.backedUp[set] ??= [...site.acknowledged]
+}
+
+/** After the loss of all copies, only the data in the newest complete backup can come back. */
+export function forgetDataSinceBackup(site: Site): void {
+  const newest = listSets().findLast(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
+  site.acknowledged = [...(site.backedUp[newest ?? ''] ?? [])]
+  site.hasLostData = true
+}
+
+/** True if the playbook names another storage, and no host is left that knows the open registry's old one. */
+export function isStorageForgotten({ estate, playbook, acceptedPlaybook }: Site): boolean {
+  const isMoved = playbook.registry !== undefined && playbook.storage?.url !== acceptedPlaybook.storage?.url
+  return isMoved && Object.values(estate.hosts).every(({ state }) => state['registry'] === undefined)
+}
+
+/** Stores the swarm's unlock key where the playbook expects it, as an operator does after turning on autolock. */
+export function noteUnlockKey(site: Site): void {
+  const key = findWorkingSwarm(site)?.unlockKey
+  if (key !== undefined && site.env['SWARM_KEY'] !== key) site.secrets.push((site.env['SWARM_KEY'] = key))
+}

@@ -1,0 +1,58 @@
+import { spawnSync } from 'node:child_process'
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** Puts a fault into a guard, in a copy of the sources, and expects that at most 200 lives find it. */
+const faults = [
+  {
+    name: 'a member that is down counts towards the majority',
+    file: 'src/plan/quorum.ts',
+    right: 'if (isKnown && checkHolds(voter.up, facts)) up += 1',
+    wrong: 'if (isKnown) up += 1',
+    kind: 'swarm-ha',
+    invariant: 'majority',
+  },
+  {
+    name: 'the registry may move to a storage without its images',
+    file: 'src/catalog/registry/findings.ts',
+    right: 'if (isCopied) return []',
+    wrong: 'return []',
+    kind: 'registry-ha',
+    invariant: 'data',
+  },
+  {
+    name: 'an owed restart is noted after the change, and not before it',
+    file: 'src/steps/placing/onChange.ts',
+    right: '[...run.slice(0, index), noteOp, ...run.slice(index)]',
+    wrong: '[...run, noteOp]',
+    kind: 'steps',
+    invariant: 'as declared',
+  },
+]
+
+const root = join(import.meta.dirname, '../..')
+// Packages are found from there.
+const copy = join(root, `node_modules/.cache/guards-${process.pid}`)
+process.once('exit', () => rmSync(copy, { recursive: true, force: true }))
+const parts = 'src schemas scripts playbooks package.json test/lives test/cli/heard.ts test/faults/random.ts'
+for (const part of parts.split(' ')) cpSync(join(root, part), join(copy, part), { recursive: true })
+
+for (const { name, file, right, wrong, kind, invariant } of faults) {
+  const source = readFileSync(join(root, file), 'utf8')
+  if (!source.includes(right)) throw new Error(`${file} no longer has the guard: ${right}`)
+  writeFileSync(join(copy, file), source.replace(right, wrong))
+  const flags = ['--kind', kind, '--lives', '200', '--events', '50', '--bail', ...process.argv.slice(2)]
+  const { stdout } = spawnSync(
+    process.execPath,
+    ['scripts/runBundled.mjs', 'test/lives/lives.ts', ...flags],
+    {
+      cwd: copy,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  )
+  writeFileSync(join(copy, file), source)
+  const isFound = stdout.includes(`: ${invariant}: `)
+  console.log(`${isFound ? 'found' : 'NOT FOUND'}: ${name}\n${stdout}`)
+  if (!isFound) process.exitCode = 1
+}

@@ -1,0 +1,10 @@
+/** The shortest life of each fault that lives have found, by what must hold instead. */
+export const knownLives: { readonly [promise: string]: string } = {
+  'a plain swarm with a fresh backup can be pruned': 'swarm-ha: set swarm.managers ["m1","m2","m4"]',
+  'a refusal names the playbook in the command that it advises':
+    'swarm-ha: set swarm.managers ["m1","m2","m4"]; days-pass 40; apply --prune',
+  'status names the recipe for two managers that return after they were given up':
+    'swarm-ha: power-off m1; power-off m2; follow-advice',
+  'no backup is restored beside managers that have left the playbook':
+    'swarm-ha: set swarm.managers ["m3","m4","m5"]; replace-disk m3',
+}

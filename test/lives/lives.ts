@@ -1,0 +1,144 @@
+import { fork } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
+import { random } from '../faults/random.ts'
+import { drawEvent } from './draw.ts'
+import { type Kind, kinds } from './kinds.ts'
+import { knownLives } from './known.ts'
+import { type Life, playLife, replayLife } from './life.ts'
+import { shrink } from './shrink.ts'
+import { time } from './virtualTime.ts'
+
+/** Plays lives of simulated clusters. README.md in this folder explains the options. */
+const { values } = parseArgs({
+  options: {
+    lives: { type: 'string', default: '10' },
+    events: { type: 'string', default: '30-100' },
+    seed: { type: 'string', default: '1' },
+    kind: { type: 'string' },
+    known: { type: 'boolean' },
+    replay: { type: 'string', multiple: true },
+    screens: { type: 'boolean' },
+    'no-shrink': { type: 'boolean' },
+    'cpu-seconds': { type: 'string', default: 'Infinity' },
+    bail: { type: 'boolean' },
+    jobs: { type: 'string', default: '1' },
+    /** Set for child processes: the index of this one. */
+    share: { type: 'string' },
+  },
+})
+
+type Counts = { [name: string]: number }
+
+const counts: Counts = {}
+const count = (name: string, by = 1): void => void (counts[name] = (counts[name] ?? 0) + by)
+const faultsSeen = new Set<string>()
+const jobs = Number(values.jobs)
+
+function getCpuSeconds(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1e6
+}
+
+function findKind(name: string): Kind {
+  const kind = kinds.find(kind => kind.name === name)
+  if (!kind) throw new Error(`there is no kind '${name}'; one of ${kinds.map(kind => kind.name).join(', ')}`)
+  return kind
+}
+
+/** Plays a life that is written as 'KIND: EVENT; EVENT'. */
+function replayText(text: string): Promise<Life> {
+  const [, name = '', events = ''] = /^([\w-]+):\s*(.*)$/.exec(text) ?? []
+  return replayLife(findKind(name), events.split(/\s*;\s*/).filter(Boolean))
+}
+
+function drawLife(kind: Kind, seed: number): Promise<Life> {
+  const draw = random(seed * kinds.length + kinds.indexOf(kind))
+  const [least = 0, most = least] = values.events.split('-').map(Number)
+  const length = least + Math.floor(draw() * (most - least + 1))
+  return playLife(kind, (site, index) => (index < length ? drawEvent(site, draw) : undefined))
+}
+
+function printStory({ events, screens, firstScreens }: Life): void {
+  firstScreens.forEach((first, i) => {
+    console.log(events[i] ?? '(the life ends: outages are repaired, and the operator follows the advice)')
+    for (const { command, code, effects, text } of screens.slice(first, firstScreens[i + 1])) {
+      console.log(`    $ ${command}   # exit ${code}, ${effects} effects`)
+      if (values.screens) console.log(text.replaceAll(/^/gm, '    | '))
+    }
+  })
+}
+
+/** Counts a life. Prints a life that went wrong, shortened if it is the first with its fault. */
+async function record(life: Life, label: string): Promise<void> {
+  const { kind, violation } = life
+  count(`lives of ${kind.name}`)
+  count('events', life.events.length)
+  count('commands', life.screens.length)
+  count('mishaps', life.mishaps)
+  for (const answer of life.answered) count(`times a person ${answer}`)
+  if (!violation) return
+  count('wrong')
+  const fault = `${violation.invariant}: ${violation.message}`
+  console.log(`WRONG ${kind.name} ${label}, event ${life.events.length}: ${fault}`)
+  if (values.screens) printStory(life)
+  if (values['no-shrink'] || values.replay !== undefined || faultsSeen.has(fault)) return
+  faultsSeen.add(fault)
+  let shortest = life
+  await shrink(life.events, async events => {
+    const shorter = await replayLife(kind, events)
+    return shorter.violation?.invariant === violation.invariant ? (shortest = shorter).events : undefined
+  })
+  console.log(`  shortest: npm run lives -- --replay '${kind.name}: ${shortest.events.join('; ')}'`)
+  if (shortest.violation?.message !== violation.message)
+    console.log(`  ends with: ${shortest.violation?.message}`)
+}
+
+async function playShare(share: number): Promise<void> {
+  time.takeOverProcess()
+  // A simulated run would take a real signal for its own. Only a real signal comes with a number.
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.on(signal, (_: string, number?: number) => number !== undefined && process.exit(128 + number))
+  if (values.replay !== undefined) {
+    for (const text of values.replay) {
+      console.log(text)
+      const life = await replayText(text)
+      await record(life, 'replayed')
+      if (!values.screens || !life.violation) printStory(life)
+    }
+    return
+  }
+  const chosen = values.kind?.split(',').map(findKind) ?? kinds
+  const seeds = Array.from({ length: Number(values.lives) }, (_, i) => Number(values.seed) + i)
+  const lives = [
+    ...Object.entries(values.known ? knownLives : {}).map(
+      ([name, text]) => [`"${name}"`, () => replayText(text)] as const,
+    ),
+    ...seeds.flatMap(seed => chosen.map(kind => [`seed ${seed}`, () => drawLife(kind, seed)] as const)),
+  ]
+  for (const [label, play] of lives.filter((_, i) => i % jobs === share)) {
+    await record(await play(), label)
+    if ((values.bail && counts['wrong']) || getCpuSeconds() >= Number(values['cpu-seconds'])) break
+  }
+}
+
+function playInChild(share: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    fork(fileURLToPath(import.meta.url), [...process.argv.slice(2), '--share', String(share)])
+      .on('message', message => Object.entries(message as Counts).forEach(([name, by]) => count(name, by)))
+      .on('close', code => (code === 0 ? resolve() : reject(new Error(`a child process ended with ${code}`))))
+  })
+}
+
+if (values.share === undefined && jobs > 1)
+  await Promise.all(Array.from({ length: jobs }, (_, i) => playInChild(i)))
+else {
+  await playShare(Number(values.share ?? 0))
+  count('s of processor time', Math.round(getCpuSeconds()))
+}
+if (values.share === undefined) {
+  const { wrong = 0, ...others } = counts
+  const figures = Object.keys(others).sort()
+  console.log(`${wrong} wrong; ${figures.map(name => `${counts[name]} ${name}`).join(', ')}`)
+  process.exitCode = wrong === 0 ? 0 : 1
+} else process.send?.(counts)

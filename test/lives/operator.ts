@@ -1,0 +1,161 @@
+import type { StatusReport } from '../../src/views/status.ts'
+import { exits } from '../../src/workflow/terminal/exit.ts'
+import { listOutages, renewCertificates } from './damage.ts'
+import { fileOf, savePlaybook } from './site.ts'
+import { KILLED, type Screen, type Terminal } from './terminal.ts'
+import { Violation } from './witness.ts'
+
+/** Most commands that may change hosts until all is as declared. A mishap or a person's answer starts the count anew. */
+const MOST_CHANGES = 5
+/** Most rounds of `status` and its advice, whatever starts the count anew. */
+const MOST_ROUNDS = 20
+/** Time that an operator gives a cluster to settle, or a lock to expire, when there is nothing to type. */
+const PATIENCE_MS = 120_000
+
+/** 'waiting': a host or the storage is down, and the program has no more advice until somebody repairs that. */
+export type Ending = 'well' | 'waiting'
+
+/** Types what the program advises, until all is as declared. @throws Violation */
+export async function followAdvice(terminal: Terminal, answered: string[]): Promise<Ending> {
+  const { site } = terminal
+  /** Advice that was typed without effect since the last change. */
+  const tried = new Set<string>()
+  let [changes, hasWaited, firstScreen] = [0, false, terminal.screens.length]
+  for (let round = 0; round < MOST_ROUNDS; round++) {
+    const status = await terminal.type(`runbook status ${fileOf(site)} --json`)
+    const report = status.out === '' ? undefined : (JSON.parse(status.out) as StatusReport)
+    if (report && isWell(report)) return 'well'
+    const advice = (report?.next ?? []).find(
+      line => !/^runbook (plan|explain) /.test(line) && !tried.has(line),
+    )
+    const { struck } = terminal
+    if (advice !== undefined && changes < MOST_CHANGES) {
+      const used = await typeAndFollow(terminal, advice, MOST_CHANGES - changes)
+      changes = terminal.struck > struck ? 0 : changes + used
+      if (used > 0 || terminal.struck > struck) {
+        tried.clear()
+        firstScreen = terminal.screens.length - 1
+      } else tried.add(advice)
+      continue
+    }
+    const answer = await answerAsPerson(terminal, terminal.screens.slice(firstScreen))
+    if (answer !== undefined) {
+      answered.push(answer)
+      ;[changes, firstScreen] = [0, terminal.screens.length]
+    } else if (listOutages(site).length > 0 && report?.run?.interrupted !== false) return 'waiting'
+    else if (hasWaited) break
+    else {
+      await terminal.wait(PATIENCE_MS)
+      hasWaited = true
+    }
+    tried.clear()
+  }
+  throw new Violation('advice', `the advice leads nowhere: ${summarize(terminal.screens.slice(firstScreen))}`)
+}
+
+/** True if `status` reports no work. An overdue drill and the end of a vendor's support are no work for `apply`. */
+function isWell({ next, health, rows, drift, findings, unreachable, run }: StatusReport): boolean {
+  return (
+    next.every(line => line.startsWith('runbook drill plan ')) &&
+    health.every(({ state }) => state === 'healthy') &&
+    rows.every(({ state, source }) => state === 'ok' || source !== undefined) &&
+    findings.every(({ severity }) => severity !== 'error') &&
+    drift.length + Object.keys(unreachable).length === 0 &&
+    run === undefined
+  )
+}
+
+/** Types a command, then the advice on each screen that follows. Returns the number of commands that changed hosts. */
+async function typeAndFollow(terminal: Terminal, first: string, mostChanges: number): Promise<number> {
+  const typed = new Set<string>()
+  let changes = 0
+  for (let line: string | undefined = first; line !== undefined && changes < mostChanges;) {
+    typed.add(line)
+    const screen = await typeCommand(terminal, line)
+    if (screen.code === exits.usage) throw new Violation('advice', `${line} cannot be typed: ${screen.text}`)
+    if (screen.effects > 0) changes++
+    line = listAdvice(screen).find(next => !typed.has(next))
+  }
+  return changes
+}
+
+/** Types a command, and notes if the program has accepted the playbook. */
+export async function typeCommand(terminal: Terminal, line: string): Promise<Screen> {
+  const screen = await terminal.type(line)
+  if (screen.code === exits.refused && /runbook [a-z -]+ FILE/.test(screen.refusal))
+    throw new Violation('advice', 'a refusal advises a command with FILE in place of the playbook')
+  const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
+  const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
+  const isApply = /^runbook apply |--replan/.test(line) && !kinds.some(kind => kind.endsWith('.awake'))
+  if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
+  return screen
+}
+
+/** Lists the commands that a screen advises: its `next:` lines, then the commands in the help of a refusal. */
+function listAdvice(screen: Screen): readonly string[] {
+  const { text } = screen
+  const next = [...text.matchAll(/next: (runbook .*)$/gm)].map(([, line = '']) => line)
+  const inHelp = [
+    ...`${screen.refusal}\n${/^or, to make a new plan.*/m.exec(text)?.[0] ?? ''}`.matchAll(COMMAND_IN_TEXT),
+  ]
+  return [...next, ...inHelp.map(([line]) => line)].filter(
+    line => !/^runbook (status|plan|explain|backup list) |FILE|HOST/.test(line),
+  )
+}
+
+/** A command that changes hosts, up to where the prose goes on. */
+const COMMAND_IN_TEXT =
+  /runbook (?:apply|resume|recover(?: [a-z]+(?:-[a-z]+)+)?|restore|abandon|backup create)(?: (?:--(?:without|set|from-host) [\w,-]+|--[a-z-]+|\S+\.yml|\d{8}-[\w-]+))+/g
+
+/** Answers a question that only a person can answer. Returns the answer's name, or undefined if none was asked. */
+async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): Promise<string | undefined> {
+  const { site, witness } = terminal
+  const text = screens.map(screen => screen.text).join('\n')
+  const [, run, step] = /runbook resume (\S+) --assume (\S+)=done/.exec(text) ?? []
+  if (run !== undefined && step !== undefined && listOutages(site).length === 0) {
+    await terminal.type(
+      `runbook resume ${run} --assume ${step}=${witness.hasCompleted(run, step) ? '' : 'not-'}done`,
+    )
+    return 'looks at a step in doubt'
+  }
+  if (/(ENDED|ends in) \d+ days[^}]*"item":"[^"]*certificate/.test(text)) {
+    renewCertificates(site)
+    return 'renews a certificate'
+  }
+  const prune = `runbook apply ${fileOf(site)} --prune`
+  if (text.includes('--prune') && !screens.some(({ command }) => command === prune)) {
+    if ((await typeAndFollow(terminal, prune, MOST_CHANGES)) > 0)
+      return 'agrees to remove what has left the playbook'
+    return answerAsPerson(terminal, [
+      ...screens,
+      ...terminal.screens.slice(terminal.screens.findLastIndex(({ command }) => command === prune)),
+    ])
+  }
+  const isRefused = screens.some(
+    ({ code, out }) => code === exits.invalid || code === exits.refused || out.includes('"severity":"error"'),
+  )
+  if (isRefused && JSON.stringify(site.playbook) !== JSON.stringify(site.acceptedPlaybook)) {
+    savePlaybook(site, site.acceptedPlaybook)
+    witness.disturbances++
+    return 'takes back a refused edit'
+  }
+  return undefined
+}
+
+/** Describes why the operator is stuck, in words that are the same for lives with the same fault. */
+function summarize(screens: readonly Screen[]): string {
+  const reasons = screens.map(({ command, code, text, out }) => {
+    const verb = command.split(' ')[1] ?? ''
+    if (verb === 'status' && out !== '') {
+      const { findings, health } = JSON.parse(out) as StatusReport
+      const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
+      const unwell = health
+        .filter(({ state }) => state !== 'healthy')
+        .map(({ product, state }) => `${product} ${state}`)
+      return `status (${[...new Set([...errors, ...unwell])].join(', ')})`
+    }
+    const cause = /says? no: (.*)/.exec(text)?.[1] ?? /^(?:failed|in doubt): .*\(([\w.]+)/m.exec(text)?.[1]
+    return `${verb} (${cause ?? (code === KILLED ? 'killed' : `exit ${code}`)})`
+  })
+  return [...new Set(reasons)].sort().join(', ')
+}
