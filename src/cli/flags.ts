@@ -330,6 +330,12 @@ export const flags = {
     type: 'string',
     requiresArg: true,
   },
+  digest: {
+    describe: 'Sign without asking, but only the plan with this digest (at least 12 digits)',
+    type: 'string',
+    requiresArg: true,
+  },
+  listen: { describe: 'Serve the page on this port of 127.0.0.1', type: 'number', requiresArg: true },
   wait: { describe: 'Wait until it is over, and exit as it did', type: 'boolean', default: false },
   keep: {
     describe: 'Create the simulated cluster in this folder and keep it',

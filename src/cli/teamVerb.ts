@@ -15,7 +15,7 @@ export const teamVerb: VerbEntry = {
       flags: ['database', 'approvals-from'],
       instead: {
         'approvals-from': {
-          describe: 'Check approvals by the rules of this branch; by default by those committed here (HEAD)',
+          describe: 'Read approvals.yml and team.yml from this branch; by default as committed here (HEAD)',
         },
       },
       load: async () => (await import('./verbs/teamStart.ts')).start,
@@ -24,17 +24,17 @@ export const teamVerb: VerbEntry = {
       typed: 'request <file>',
       does: 'Request a change, which a worker plans and, once it is approved, applies',
       words: { file: { describe: 'The playbook, as the workers have it in their folder' } },
-      flags: ['prune', 'without', 'only', 'wait', 'database'],
+      flags: ['prune', 'without', 'only', 'wait', 'as', 'database'],
       needs: 'a playbook',
       load: async () => (await import('./verbs/team.ts')).request,
     },
     {
       typed: 'approve <change>',
-      does: 'Sign the plan of a change with your SSH key',
+      does: 'Show the plan of a change, and sign it with your SSH key',
       words: change,
-      flags: ['key', 'as', 'database'],
+      flags: ['digest', 'key', 'as', 'database'],
       needs: 'a change',
-      load: async () => (await import('./verbs/team.ts')).approve,
+      load: async () => (await import('./verbs/teamApprove.ts')).approve,
     },
     {
       typed: 'withdraw <change>',
@@ -54,9 +54,16 @@ export const teamVerb: VerbEntry = {
       typed: 'show <change>',
       does: 'Show the plan, approvals and outcome of one change',
       words: change,
-      flags: ['out', 'database', 'json'],
+      flags: ['commands', 'step', 'out', 'database', 'json'],
       needs: 'a change',
       load: async () => (await import('./verbs/team.ts')).show,
+    },
+    {
+      typed: 'page',
+      does: 'Write or serve a read-only HTML page of clusters, changes, runs, drills and schedules',
+      flags: ['out', 'listen', 'runs-dir', 'drills-dir', 'database'],
+      instead: { out: { describe: 'The HTML file to write; stdout without' } },
+      load: async () => (await import('./verbs/teamPage.ts')).page,
     },
   ],
 }

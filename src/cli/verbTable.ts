@@ -344,6 +344,7 @@ export const verbTable: readonly VerbEntry[] = [
     does: "List past runs, from this folder or from the audit logs on a playbook's hosts",
     words: { file: { describe: 'The playbook, to ask its hosts' } },
     flags: ['runs-dir', 'json', 'set'],
+    instead: { json: { describe: 'Print each entry as a line of JSON' } },
     load: async () => (await import('./verbs/history.ts')).history,
   },
   {

@@ -9,11 +9,47 @@ export interface TeamFile {
    */
   team: 1
   /**
-   * A command that gets a report on standard input whenever the result of a schedule has changed, as words.
+   * Where notices of changes and schedules go. A list of words is short for `command`.
    *
    * @minItems 1
    */
-  tell?: string[]
+  tell?:
+    | string[]
+    | {
+        /**
+         * Send each notice as a mail.
+         */
+        mail?: {
+          /**
+           * The sender's address.
+           */
+          from: string
+          /**
+           * The recipients' addresses.
+           *
+           * @minItems 1
+           */
+          to: string[]
+          /**
+           * A secret reference to the mail server's URL, such as smtps://user:password@host. Without it, `sendmail` is run.
+           */
+          server?: string
+        }
+        /**
+         * A secret reference to a URL that each notice is posted to as JSON.
+         */
+        webhook?: string
+        /**
+         * A command that gets each notice on standard input, as words.
+         *
+         * @minItems 1
+         */
+        command?: string[]
+      }
+  /**
+   * The address at which people read `runbook team page`. Notices link to it.
+   */
+  link?: string
   /**
    * A file for Prometheus' node exporter (textfile collector), relative to this one.
    */

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type DatabaseConnection, createDatabaseConnection, type Dbos } from './dbos.ts'
+import { Quit } from '../workflow/terminal/exit.ts'
+import { createDatabaseConnection, type Database, databaseUnreachableError, type Dbos } from './dbos.ts'
+import { isPermanentFailure } from './tables.ts'
 
 /** The class of the PostgreSQL advisory locks that live workers hold. */
 const WORKER_LOCK_CLASS = 0x72756e62
@@ -7,58 +9,128 @@ const POLL_INTERVAL_MS = 2000
 /** A worker counts as dead only after several missed polls, because a database restart disconnects all workers briefly. */
 const MAX_MISSED_POLLS = 3
 
+/** The connection on which a worker holds its lock, and the PostgreSQL process that serves it. */
+interface WorkerLock {
+  readonly connection: Database
+  readonly backend: unknown
+}
+
+const sharedSessionsError = (): Quit =>
+  new Quit(
+    'usage',
+    'the team database is behind a pooler that shares sessions, such as PgBouncer in transaction mode. A worker shows that it lives by a lock of its session, so dead workers would count as alive and live ones as dead',
+    'connect the workers to PostgreSQL itself, or set pool_mode=session for this database',
+  )
+
+/** @throws Quit unless each connection keeps one PostgreSQL session for itself */
+export async function requireOwnSessions(url: string): Promise<void> {
+  const connections = [createDatabaseConnection(url), createDatabaseConnection(url)]
+  const backends = new Set<unknown>()
+  const pairings = new Set<string>()
+  try {
+    for (const connection of connections) await connection.connect()
+    // A pooler gives both connections the same idle session, or each of them changing ones.
+    for (const index of [0, 1, 0, 0, 1, 1, 0, 1]) {
+      const backend = await readBackend(connections[index] as Database)
+      backends.add(backend)
+      pairings.add(JSON.stringify([index, backend]))
+    }
+  } catch (error) {
+    throw databaseUnreachableError((error as Error).message)
+  } finally {
+    await Promise.allSettled(connections.map(connection => connection.end()))
+  }
+  if (backends.size !== 2 || pairings.size !== 2) throw sharedSessionsError()
+}
+
+async function readBackend(connection: Database): Promise<unknown> {
+  return (await connection.query('SELECT pg_backend_pid() AS pid')).rows[0]?.['pid']
+}
+
+/** Takes the advisory lock that shows that this worker is alive. TCP keepalives detect a vanished machine within a minute. */
+export async function holdWorkerLock(url: string, workerId: string): Promise<WorkerLock> {
+  const connection = createDatabaseConnection(url)
+  try {
+    await connection.connect()
+    await connection.query(
+      'SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4',
+    )
+    // Another worker holds the lock for a moment while it checks this one, and a lost session until it times out.
+    while (!(await tryWorkerLock(connection, workerId))) await sleep(POLL_INTERVAL_MS / 10)
+    return { connection, backend: await readBackend(connection) }
+  } catch (error) {
+    await connection.end().catch(() => undefined)
+    throw error
+  }
+}
+
+export async function countLiveWorkers(database: Database): Promise<number> {
+  const { rows } = await database.query(
+    `SELECT count(*) AS workers FROM pg_locks WHERE locktype = 'advisory' AND classid = $1 AND granted
+       AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`,
+    [WORKER_LOCK_CLASS],
+  )
+  return Number(rows[0]?.['workers'])
+}
+
 /**
- * Holds an advisory lock to show that this worker is alive, and reassigns the workflows of dead workers. TCP keepalives
- * detect a vanished machine within a minute. If a worker is wrongly declared dead, host leases still prevent concurrent
- * changes.
+ * Keeps this worker's lock, and reassigns the workflows of dead workers. If a worker is wrongly declared dead, host leases
+ * still prevent concurrent changes.
+ * @throws if the lock can no longer be held
  */
 export async function watchWorkers(
   url: string,
   workerId: string,
+  firstLock: WorkerLock,
   { DBOS }: Dbos,
   log: (text: string) => void,
 ): Promise<never> {
+  let lock: WorkerLock | undefined = firstLock
+  const missed = new Map<string, number>()
   for (;;) {
-    const connection = createDatabaseConnection(url)
+    await sleep(POLL_INTERVAL_MS)
     try {
-      await connection.connect()
-      await connection.query('SET tcp_keepalives_idle = 20')
-      await connection.query('SET tcp_keepalives_interval = 10')
-      await connection.query('SET tcp_keepalives_count = 4')
-      await tryWorkerLock(connection, workerId)
-      const missed = new Map<string, number>()
-      for (;;) {
-        await sleep(POLL_INTERVAL_MS)
-        await connection.query('SELECT 1')
-        const others = new Set<string>()
-        for (const { executorId } of await listPendingWorkflows(DBOS))
-          if (executorId !== undefined && executorId !== workerId) others.add(executorId)
-        for (const other of missed.keys()) if (!others.has(other)) missed.delete(other)
-        for (const other of others) {
-          if (!(await tryWorkerLock(connection, other))) missed.delete(other)
-          else {
-            try {
-              const count = (missed.get(other) ?? 0) + 1
-              missed.set(other, count)
-              if (count >= MAX_MISSED_POLLS) await resumeWorkflowsOf(other, DBOS, log)
-            } finally {
-              await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [
-                WORKER_LOCK_CLASS,
-                other,
-              ])
-            }
-          }
-        }
-      }
-    } catch {
+      lock ??= await holdWorkerLock(url, workerId)
+      if ((await readBackend(lock.connection)) !== lock.backend) throw sharedSessionsError()
+      await checkOtherWorkers(lock.connection, workerId, missed, DBOS, log)
+    } catch (error) {
+      if (error instanceof Quit || isPermanentFailure(error)) throw error
       // The database is unreachable. DBOS already logs the error, so just reconnect.
-      await connection.end().catch(() => undefined)
-      await sleep(POLL_INTERVAL_MS)
+      await lock?.connection.end().catch(() => undefined)
+      lock = undefined
+      missed.clear()
     }
   }
 }
 
-async function tryWorkerLock(connection: DatabaseConnection, worker: string): Promise<boolean> {
+/** @param missed the number of polls in a row at which each worker did not hold its lock */
+async function checkOtherWorkers(
+  connection: Database,
+  workerId: string,
+  missed: Map<string, number>,
+  DBOS: Dbos['DBOS'],
+  log: (text: string) => void,
+): Promise<void> {
+  const others = new Set<string>()
+  for (const { executorId } of await listPendingWorkflows(DBOS))
+    if (executorId !== undefined && executorId !== workerId) others.add(executorId)
+  for (const other of missed.keys()) if (!others.has(other)) missed.delete(other)
+  for (const other of others) {
+    if (!(await tryWorkerLock(connection, other))) {
+      missed.delete(other)
+      continue
+    }
+    try {
+      const count = (missed.get(other) ?? 0) + 1
+      missed.set(other, count)
+      if (count >= MAX_MISSED_POLLS) await resumeWorkflowsOf(other, DBOS, log)
+    } finally {
+      await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [WORKER_LOCK_CLASS, other])
+    }
+  }
+}
+
+async function tryWorkerLock(connection: Database, worker: string): Promise<boolean> {
   const { rows } = await connection.query('SELECT pg_try_advisory_lock($1, hashtext($2)) AS got', [
     WORKER_LOCK_CLASS,
     worker,

@@ -55,45 +55,81 @@ export interface ChangeStages {
   ) => Promise<StageResult>
 }
 
+/** An event of a change that the team is told about. The same event can be reported several times. */
+export type ChangeEvent = {
+  readonly id: string
+  readonly request: ChangeRequest
+  readonly plan: string | undefined
+  readonly said: string
+} & (
+  | {
+      readonly kind: 'waits'
+      /** Number of plans that the change had before this one. */
+      readonly round: number
+      readonly digest: string
+      /** People whose approval was for an earlier plan. */
+      readonly voided: readonly string[]
+    }
+  | { readonly kind: 'ended'; readonly code: number; readonly isDropped: boolean }
+)
+
 const APPROVAL_TIMEOUT_SECONDS = 30 * 86_400
 /** Maximum number of times to plan when the cluster keeps changing before the plan is applied. */
 const MAX_REPLANS = 20
 
 /**
  * Creates the durable workflow that plans a change, waits for approvals and applies the plan. DBOS stores each step's
- * result and reruns interrupted steps.
+ * result by its position and reruns interrupted steps, so a step added here would break the changes under way.
  */
 export function createChangeWorkflow(
   { DBOS }: Dbos,
   stages: ChangeStages,
+  report: (event: ChangeEvent) => Promise<void>,
 ): (request: ChangeRequest) => Promise<StageResult> {
   return async request => {
     const id = DBOS.workflowID ?? ''
     let approvals: readonly Approval[] = []
-    for (let plans = 0; plans < MAX_REPLANS; plans++) {
+    const end = async (
+      { code, said }: StageResult,
+      plan?: string,
+      isDropped = false,
+    ): Promise<StageResult> => {
+      if (plan !== undefined || code !== exits.ok)
+        await report({ kind: 'ended', id, request, plan, code, said, isDropped })
+      return { code, said }
+    }
+    for (let round = 0; round < MAX_REPLANS; round++) {
       const planned = await DBOS.runStep(() => stages.plan(id, request), { name: workflowNames.plan })
-      const { plan, code, said } = planned
-      if (plan === undefined) return { code, said }
+      const { plan, digest = '' } = planned
+      if (plan === undefined) return end(planned)
+      const voided = approvals.filter(approval => approval.digest !== digest).map(({ by }) => by)
+      const countApprovals = async (): Promise<StageResult | null> => {
+        const missing = await stages.missing(id, request, plan, approvals)
+        if (missing?.code === exits.unanswered)
+          await report({ kind: 'waits', id, request, plan, said: missing.said, round, digest, voided })
+        return missing
+      }
       for (;;) {
-        const missing = await DBOS.runStep(() => stages.missing(id, request, plan, approvals), {
-          name: workflowNames.approvals,
-        })
+        const missing = await DBOS.runStep(countApprovals, { name: workflowNames.approvals })
         if (missing === null) break
-        if (missing.code !== exits.unanswered) return missing
+        if (missing.code !== exits.unanswered) return end(missing, plan)
         const message = await DBOS.recv<ChangeMessage>(workflowNames.heard, {
           timeoutSeconds: APPROVAL_TIMEOUT_SECONDS,
         })
-        if (message === null)
-          return { code: exits.unanswered, said: `nobody answered for 30 days\n${missing.said}` }
-        if (message.kind === 'withdrawn')
-          return { code: exits.unanswered, said: `withdrawn by ${message.by}; nothing was changed` }
+        if (message?.kind !== 'approval') {
+          const said =
+            message === null
+              ? `nobody answered for 30 days\n${missing.said}`
+              : `withdrawn by ${message.by}; nothing was changed\n`
+          return end({ code: exits.unanswered, said }, plan, true)
+        }
         approvals = [...approvals.filter(({ by }) => by !== message.by), message]
       }
-      const end = await DBOS.runStep(() => stages.apply(id, request, plan, approvals), {
+      const applied = await DBOS.runStep(() => stages.apply(id, request, plan, approvals), {
         name: workflowNames.apply,
       })
-      if (end.code !== exits.stale) return end
+      if (applied.code !== exits.stale) return end(applied, plan)
     }
-    return { code: exits.stale, said: `the cluster changed again after each of ${MAX_REPLANS} plans` }
+    return end({ code: exits.stale, said: `the cluster changed again after each of ${MAX_REPLANS} plans\n` })
   }
 }

@@ -11,16 +11,20 @@ export interface ChildResult {
   readonly err: string
 }
 
-export function outputTail({ out, err }: ChildResult): string {
-  const end = (text: string): readonly string[] => text.trimEnd().split('\n').slice(-TAIL_LINES)
-  return `${[...end(err), ...end(out).slice(-5)].join('\n').trim()}\n`
+/** Returns the end of the log (stderr) and of the result (stdout). The result of a failure says why, so more of it is kept. */
+export function outputTail({ code, out, err }: ChildResult): string {
+  const lastLines = (text: string, count: number): readonly string[] =>
+    text.trimEnd().split('\n').slice(-count)
+  const result = lastLines(out, code === 0 ? SUCCESS_LINES : TAIL_LINES)
+  return `${[...lastLines(err, TAIL_LINES), ...result].join('\n').trim()}\n`
 }
 
 const running = new Set<ChildProcess>()
 let isStopping = false
 
 /** Number of trailing output lines to keep. The full record is in the run's journal. */
-const TAIL_LINES = 40
+const TAIL_LINES = 25
+const SUCCESS_LINES = 5
 
 /** Commands that are retried automatically if they are killed. */
 const READ_ONLY_COMMANDS = [['plan'], ['lock', 'status'], ['drill', 'check'], ['drill', 'report']]
@@ -34,7 +38,7 @@ export async function spawnRunbook(args: readonly string[], cwd: string): Promis
   const program = isSea() ? args : [...process.execArgv, process.argv[1] ?? '', ...args]
   const isReadOnly = READ_ONLY_COMMANDS.some(command => command.every((word, i) => args[i] === word))
   for (let tries = 1; ; tries++) {
-    const ended = await spawnProgram(process.execPath, program, cwd, { RUNBOOK_NO_INPUT: '1' })
+    const ended = await spawnProgram(process.execPath, program, cwd, { env: { RUNBOOK_NO_INPUT: '1' } })
     if (!ended.isKilled || !isReadOnly || tries === MAX_TRIES) return ended
   }
 }
@@ -44,13 +48,17 @@ export async function spawnProgram(
   program: string,
   args: readonly string[],
   cwd: string,
-  env: { readonly [name: string]: string },
-  input = '',
+  {
+    env,
+    input = '',
+    timeoutMs,
+  }: { readonly env: NodeJS.ProcessEnv; readonly input?: string; readonly timeoutMs?: number },
 ): Promise<ChildResult> {
   if (isStopping) await new Promise(() => undefined)
   // Use a separate process group, so that Ctrl-C reaches the child only once, forwarded by the worker.
   const child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: true })
   running.add(child)
+  const timer = timeoutMs === undefined ? undefined : setTimeout(() => killGroup(child), timeoutMs)
   const output = { out: '', err: '' }
   for (const [name, stream] of [['out', child.stdout] as const, ['err', child.stderr] as const])
     stream.setEncoding('utf8').on('data', (text: string) => (output[name] += text))
@@ -65,9 +73,19 @@ export async function spawnProgram(
       resolve({ code, isKilled: signal === 'SIGKILL' })
     })
   })
+  clearTimeout(timer)
   running.delete(child)
   if (isStopping) await new Promise(() => undefined)
   return { ...end, ...output }
+}
+
+/** Kills the whole process group, because a grandchild would keep the output open. */
+function killGroup({ pid }: ChildProcess): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, 'SIGKILL')
+  } catch {
+    // The group has just ended.
+  }
 }
 
 /** Sends SIGTERM to all children and waits for them to release their hosts and exit. */

@@ -11,16 +11,11 @@ const MAX_CHANGES_COUNTED = 100
 export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'>): Promise<never> {
   for (let lastError = ''; ;) {
     try {
-      const requests = await TeamClient.open(url)
-      try {
-        writeFileSync(
-          `${path}.part`,
-          formatMetrics(await requests.list(MAX_CHANGES_COUNTED), await requests.schedules()),
-        )
-        renameSync(`${path}.part`, path)
-      } finally {
-        await requests.close()
-      }
+      const text = await TeamClient.use(url, async client =>
+        formatMetrics(await client.list(MAX_CHANGES_COUNTED), await client.schedules()),
+      )
+      writeFileSync(`${path}.part`, text)
+      renameSync(`${path}.part`, path)
       lastError = ''
     } catch (error) {
       const { message } = error as Error

@@ -12,3 +12,8 @@ export const workflowNames = {
   look: 'look',
   tell: 'tell',
 } as const
+
+/** Returns the name of the queue through which all runs of a schedule go. */
+export function getScheduleQueue(schedule: string): string {
+  return `schedule ${schedule}`
+}

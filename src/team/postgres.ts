@@ -153,7 +153,7 @@ function findPostgresBinFolder(major?: string): string {
   )
 }
 
-function findFreePort(): Promise<number> {
+export function findFreePort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer()
       .once('error', reject)

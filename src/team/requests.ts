@@ -2,10 +2,14 @@ import { randomBytes } from 'node:crypto'
 import type { DBOSClient } from '@dbos-inc/dbos-sdk'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { StageResult, ChangeMessage, PlanResult, ChangeRequest } from './change.ts'
-import { databaseUnreachableError, createDatabaseConnection, loadDbos } from './dbos.ts'
+import { countLiveWorkers } from './alive.ts'
+import { createDatabasePool, type Database, databaseUnreachableError, loadDbos } from './dbos.ts'
 import type { ScheduleResult } from './scheduledTask.ts'
-import { DBOS_APPLICATION, workflowNames } from './names.ts'
+import { DBOS_APPLICATION, getScheduleQueue, workflowNames } from './names.ts'
+import { listDeliveryProblems } from './notices.ts'
 import type { Schedule } from './settings.ts'
+import { isMissingTable } from './tables.ts'
+import { readTimetable } from './timetable.ts'
 
 /** The progress of a change. Only one change per cluster runs at a time, so 'planning' can include waiting. */
 export type ChangeStage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
@@ -34,35 +38,67 @@ export interface TeamChange {
   readonly endedAt?: string
 }
 
+/** A change with its long texts. */
+export interface ChangeDetails extends TeamChange {
+  /** The current saved plan as JSON. */
+  readonly plan?: string
+  /** All saved plans that the change has had, oldest first. */
+  readonly plans: readonly string[]
+  /** The last output of the change. */
+  readonly said: string
+}
+
 /** A schedule and its latest result. The result fields are absent before the first run. */
-export interface ScheduleStatus extends Schedule {
-  readonly code?: number
-  readonly wrong?: readonly string[]
+export interface ScheduleStatus extends Schedule, Partial<ScheduleResult> {
   readonly endedAt?: string
 }
 
 /** A database client for submitting and inspecting the team's changes. */
 export class TeamClient {
   readonly #client: DBOSClient
-  private constructor(client: DBOSClient) {
+  readonly #database: Database
+  private constructor(client: DBOSClient, database: Database) {
     this.#client = client
+    this.#database = database
   }
 
   /** @throws Quit if the database is unreachable or no worker has initialized it */
   static async open(url: string): Promise<TeamClient> {
     const { DBOSClient } = loadDbos()
-    await requireTables(url)
+    const database = createDatabasePool(url)
+    await requireTables(database)
     const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }
     const client = await DBOSClient.create({
       systemDatabaseUrl: url,
       applicationName: DBOS_APPLICATION,
       logger: silent,
     })
-    return new TeamClient(client)
+    return new TeamClient(client, database)
   }
 
-  close(): Promise<void> {
-    return this.#client.destroy()
+  /** Opens a client for the duration of one task. */
+  static async use<Result>(url: string, task: (client: TeamClient) => Promise<Result>): Promise<Result> {
+    const client = await TeamClient.open(url)
+    try {
+      return await task(client)
+    } finally {
+      await client.close()
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#client.destroy(), this.#database.end()])
+  }
+
+  /** Returns the problems of the team as a whole. */
+  async warnings(): Promise<readonly string[]> {
+    const hasWorker = (await countLiveWorkers(this.#database)) > 0
+    return [
+      ...(hasWorker
+        ? []
+        : ['no worker is running, so changes and schedules stand still; start one with runbook team start']),
+      ...(await listDeliveryProblems(this.#database)).map(problem => `notices could not be sent: ${problem}`),
+    ]
   }
 
   /** Submits a change and returns its id. */
@@ -86,38 +122,37 @@ export class TeamClient {
     await this.#client.send(id, message, workflowNames.heard)
   }
 
-  /** Returns the most recent changes, oldest first. */
-  async list(limit: number): Promise<readonly TeamChange[]> {
-    const found = await this.#client.listWorkflows({
-      workflowName: workflowNames.change,
-      sortDesc: true,
-      limit,
-      loadInput: true,
-      loadOutput: true,
-    })
-    return Promise.all(found.reverse().map(workflow => this.#change(workflow)))
+  /** Returns the most recent changes and all unfinished ones, oldest first. */
+  async list(limit: number): Promise<readonly ChangeDetails[]> {
+    const query = { workflowName: workflowNames.change, sortDesc: true, loadInput: true, loadOutput: true }
+    const recent = await this.#client.listWorkflows({ ...query, limit })
+    const unfinished = await this.#client.listWorkflows({ ...query, status: ['ENQUEUED', 'PENDING'] })
+    const older = unfinished.filter(
+      ({ workflowID }) => !recent.some(other => other.workflowID === workflowID),
+    )
+    return Promise.all([...recent, ...older].reverse().map(workflow => this.#change(workflow)))
   }
 
   /** Returns all schedules with their latest results, sorted by name. */
   async schedules(): Promise<readonly ScheduleStatus[]> {
-    const all = await this.#client.listSchedules({ workflowName: workflowNames.tick })
+    // Older versions keep the schedules in the tables of DBOS.
+    const all =
+      (await readTimetable(this.#database))?.schedules ??
+      (await this.#client.listSchedules({ workflowName: workflowNames.tick })).map(
+        ({ context }) => context as Schedule,
+      )
     const found = await Promise.all(
-      all.map(async ({ scheduleName, context, schedule }) => {
+      all.map(async ({ name, at, does, file }) => {
         const [last] = await this.#client.listWorkflows({
-          scheduleName,
+          queueName: getScheduleQueue(name),
           status: 'SUCCESS',
           sortDesc: true,
           limit: 1,
           loadOutput: true,
         })
-        const { does, file } = context as Schedule
-        const result = last?.output as ScheduleResult | undefined
         return {
-          name: scheduleName,
-          at: schedule,
-          does,
-          file,
-          ...(result !== undefined && { code: result.code, wrong: result.wrong }),
+          ...{ name, at, does, file },
+          ...(last?.output as ScheduleResult | undefined),
           ...(last?.completedAt !== undefined && { endedAt: new Date(last.completedAt).toISOString() }),
         }
       }),
@@ -126,30 +161,19 @@ export class TeamClient {
   }
 
   /** @throws Quit if there is no change with this id */
-  async find(id: string): Promise<TeamChange & { readonly plan?: string; readonly said: string }> {
+  async find(id: string): Promise<ChangeDetails> {
     const [found] = await this.#client.listWorkflows({
       workflowIDs: [id],
       workflowName: workflowNames.change,
     })
     if (found === undefined)
       throw new Quit('usage', `there is no change '${id}'`, 'runbook team list shows them')
-    const steps = await this.#steps(id)
-    const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
-    const end = workflowResult(found)
-    return {
-      ...(await this.#change(found, steps)),
-      ...(plan?.plan !== undefined && { plan: plan.plan }),
-      said: end?.said ?? plan?.said ?? '',
-    }
+    return this.#change(found)
   }
 
-  async #steps(id: string): Promise<readonly StoredStep[]> {
-    return (await this.#client.listWorkflowSteps(id)) ?? []
-  }
-
-  async #change(found: StoredWorkflow, known?: readonly StoredStep[]): Promise<TeamChange> {
+  async #change(found: StoredWorkflow): Promise<ChangeDetails> {
     const request = found.input?.[0] as ChangeRequest
-    const steps = known ?? (await this.#steps(found.workflowID))
+    const steps = (await this.#client.listWorkflowSteps(found.workflowID)) ?? []
     const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
     const missing = lastStepOutput(steps, workflowNames.approvals) as StageResult | null | undefined
     const end = workflowResult(found)
@@ -181,6 +205,11 @@ export class TeamClient {
       ...(stage === 'to approve' && missing && { missing: missing.said }),
       ...(end !== undefined && { code: end.code }),
       ...(found.completedAt !== undefined && { endedAt: new Date(found.completedAt).toISOString() }),
+      ...(plan?.plan !== undefined && { plan: plan.plan }),
+      plans: steps.flatMap(
+        ({ name, output }) => (name === workflowNames.plan && (output as PlanResult | null)?.plan) || [],
+      ),
+      said: end?.said ?? plan?.said ?? '',
     }
   }
 }
@@ -197,23 +226,17 @@ type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
 type StoredStep = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
 /** Fails fast if the database or its tables are missing. DBOS itself would wait forever. */
-async function requireTables(url: string): Promise<void> {
-  const connection = createDatabaseConnection(url)
+async function requireTables(database: Database): Promise<void> {
   try {
-    await connection.connect()
-    await connection.query('SELECT FROM dbos.workflow_status LIMIT 0')
+    await database.query('SELECT FROM dbos.workflow_status LIMIT 0')
   } catch (error) {
-    const { code, message } = error as Error & { readonly code?: string }
-    // These codes mean a missing database, schema or table: https://postgresql.org/docs/current/errcodes-appendix.html
-    if (code === '3D000' || code === '3F000' || code === '42P01')
-      throw new Quit(
-        'usage',
-        'no team worker has set up this database yet',
-        'start a worker with runbook team start',
-      )
-    throw databaseUnreachableError(message)
-  } finally {
-    await connection.end()
+    await database.end()
+    if (!isMissingTable(error)) throw databaseUnreachableError((error as Error).message)
+    throw new Quit(
+      'usage',
+      'no team worker has set up this database yet',
+      'start a worker with runbook team start',
+    )
   }
 }
 

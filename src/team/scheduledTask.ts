@@ -1,11 +1,13 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DrillReport } from '../drills/report/report.ts'
 import { forecastPlan } from '../plan/preview.ts'
+import { computeMargins, type Margin } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { type ChildResult, outputTail, spawnProgram, spawnRunbook } from './child.ts'
+import { type ChildResult, outputTail, spawnRunbook } from './child.ts'
+import { renderShortPlan } from './noticeTexts.ts'
 import type { Schedule } from './settings.ts'
 import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
 
@@ -14,6 +16,13 @@ export interface ScheduleResult {
   /** The problems found. Each text stays the same between runs, so that changes can be detected. */
   readonly wrong: readonly string[]
   readonly said: string
+  /** The cluster as a drift check found it. Absent if no plan could be made. */
+  readonly cluster?: {
+    readonly name: string
+    readonly groups: { readonly [name: string]: Margin }
+    /** The plan as text, if it changes anything or is refused. */
+    readonly plan?: string
+  }
 }
 
 /**
@@ -43,10 +52,15 @@ export async function runScheduledTask(
       case 'drift': {
         const path = join(folder, 'plan.json')
         const ended = await spawnRunbook(['plan', target, '--detailed-exitcode', `--out=${path}`], io.cwd)
-        return toScheduleResult(
-          ended,
-          ended.code === exits.changes ? listDriftedSteps(readFileSync(path, 'utf8')) : [],
-        )
+        if (!existsSync(path)) return toScheduleResult(ended, [])
+        const plan = readFileSync(path, 'utf8')
+        return {
+          ...toScheduleResult(ended, ended.code === exits.changes ? listDriftedSteps(plan) : []),
+          cluster: {
+            ...describeCluster(plan),
+            ...(ended.code !== exits.ok && { plan: await renderShortPlan(plan) }),
+          },
+        }
       }
       case 'readiness': {
         const dir = `--drills-dir=${folder}`
@@ -83,6 +97,11 @@ function toScheduleResult(ended: ChildResult, wrong: readonly string[]): Schedul
   }
 }
 
+function describeCluster(text: string): NonNullable<ScheduleResult['cluster']> {
+  const { plan, facts } = readSavedPlan(text)
+  return { name: plan.name, groups: computeMargins(plan.quorums, new Map(Object.entries(facts))) }
+}
+
 function listDriftedSteps(text: string): readonly string[] {
   const { plan, facts } = readSavedPlan(text)
   const titles = new Map(plan.steps.map(step => [step.id, step.title]))
@@ -108,19 +127,4 @@ export function haveProblemsChanged(
   previous: Pick<ScheduleResult, 'wrong'> | undefined,
 ): boolean {
   return JSON.stringify(current.wrong) !== JSON.stringify(previous?.wrong ?? [])
-}
-
-/** Pipes the report to the team's notification command. Returns an error message if that command fails. */
-export async function sendNotification(
-  command: readonly string[],
-  { name, does, file }: Schedule,
-  { code, wrong, said }: ScheduleResult,
-  io: Io,
-): Promise<string | undefined> {
-  const [program = '', ...args] = command
-  const head = `${name} (${does} of ${file}): ${wrong.length === 0 ? 'all is well again' : `${wrong.length} to look at`}`
-  const report = `${[head, ...wrong.map(problem => `- ${problem}`)].join('\n')}\n\n${said}`
-  const env = { RUNBOOK_SCHEDULE: name, RUNBOOK_EXIT_CODE: String(code) }
-  const ended = await spawnProgram(program, args, io.cwd, env, report)
-  return ended.code === 0 ? undefined : `${program} ended with ${ended.code}: ${outputTail(ended).trim()}`
 }

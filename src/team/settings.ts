@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import schema from '../../schemas/team.schema.json' with { type: 'json' }
 import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
@@ -6,11 +7,15 @@ import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDia
 import { findLineStarts } from '../playbook/lines.ts'
 import { getSeverity } from '../playbook/pages.ts'
 import { readText } from '../playbook/read.ts'
+import type { Schema } from '../playbook/schemaAt.ts'
 import { describeSchemaErrors } from '../playbook/shape.ts'
+import type { TeamFile } from '../playbook/team.gen.ts'
 import validate from '../playbook/validateTeam.gen.js'
 import { parseYaml } from '../playbook/yaml.ts'
+import { isAncestor, readGit, resolveCommit } from '../workflow/review/git.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
+import { parseCron } from './cron.ts'
 
 export const TEAM_FILE = 'team.yml'
 
@@ -23,42 +28,112 @@ export interface Schedule {
   readonly file: string
 }
 
-export interface TeamSettings {
-  readonly tell?: readonly string[]
-  readonly metrics?: string
-  readonly schedules: readonly Schedule[]
+export type TellSettings = Exclude<NonNullable<TeamFile['tell']>, readonly string[]>
+
+interface Commit {
+  readonly hash: string
+  readonly atSeconds: number
 }
 
-/** Reads team.yml, or returns undefined if the file does not exist. Prints all errors and throws Quit if invalid. */
-export function readTeamSettings(io: Pick<Io, 'cwd' | 'err' | 'coloured'>): TeamSettings | undefined {
+/** The origin of a worker's settings: a commit, or an uncommitted file in a folder of a machine. */
+export type SettingsSource =
+  | { readonly commit: Commit; readonly isAtLeast: (other: Commit) => boolean }
+  | { readonly folder: string }
+
+export interface TeamSettings {
+  readonly tell?: TellSettings
+  /** URL of the team's page. */
+  readonly link?: string
+  readonly metrics?: string
+  readonly schedules: readonly Schedule[]
+  readonly source: SettingsSource
+}
+
+type SettingsIo = Pick<Io, 'cwd' | 'err' | 'coloured'>
+
+/**
+ * Reads team.yml from the branch, or else from the folder. Returns undefined if neither has one.
+ * @throws Quit after printing all errors
+ */
+export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings | undefined {
   const path = join(io.cwd, TEAM_FILE)
-  if (!existsSync(path)) return undefined
-  const source = readText(path, 'docs/team.md shows one')
-  if (typeof source !== 'string') throw new Quit('invalid', source.message, source.help)
+  const local = existsSync(path) ? readText(path, 'docs/team.md shows one') : undefined
+  const hash = findBranchCommit(branch, io.cwd)
+  const committed = hash === undefined ? undefined : readGit(io.cwd, ['show', `${hash}:./${TEAM_FILE}`])
+  if (hash !== undefined && committed !== undefined) {
+    if (typeof local === 'string' && local.replaceAll('\r', '') !== committed.replaceAll('\r', ''))
+      io.err(`${TEAM_FILE} in this folder differs from that of ${branch}; only the committed one counts\n`)
+    return { ...parseTeamFile(committed, `${branch}:${TEAM_FILE}`, io), source: describeCommit(hash, io.cwd) }
+  }
+  if (local === undefined) return undefined
+  if (typeof local !== 'string') throw new Quit('invalid', local.message, local.help)
+  return { ...parseTeamFile(local, TEAM_FILE, io), source: { folder: `${hostname()}:${io.cwd}` } }
+}
+
+/** Returns undefined outside a Git checkout too, where a worker can still run schedules. */
+export function findBranchCommit(branch: string, folder: string): string | undefined {
+  try {
+    return resolveCommit(folder, branch)
+  } catch (error) {
+    if (error instanceof Quit && !error.message.includes('dubious ownership')) return undefined
+    throw error
+  }
+}
+
+function describeCommit(hash: string, folder: string): SettingsSource {
+  const atSeconds = Number(readGit(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
+  return {
+    commit: { hash, atSeconds },
+    // The dates decide only if the history does not: in a shallow clone, or after a forced push.
+    isAtLeast: other =>
+      isAncestor(folder, other.hash, hash) ||
+      (!isAncestor(folder, hash, other.hash) && atSeconds > other.atSeconds),
+  }
+}
+
+function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamSettings, 'source'> {
   const { root, problems } = parseYaml(source)
   const isValid = root !== undefined && validate(root.value)
   const shape =
     root === undefined || isValid
       ? []
-      : describeSchemaErrors(validate.errors ?? [], root, source, { schema, name: 'team' }).problems
+      : describeSchemaErrors(validate.errors ?? [], root, source, {
+          schema: schema as unknown as Schema,
+          name: 'team',
+        }).problems
   const all = [...problems, ...shape]
   if (root === undefined || !isValid || all.length > 0) {
-    const at = { file: TEAM_FILE, source, lines: findLineStarts(source) }
+    const at = { file, source, lines: findLineStarts(source) }
     const diagnostics = sortDiagnostics(
       all.map(problem =>
         createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
       ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
-    throw new Quit('invalid', `${TEAM_FILE}: ${formatDiagnosticCounts(diagnostics)}; nothing was done`)
+    throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(diagnostics)}; nothing was done`)
   }
-  const { tell, metrics, schedules = {} } = root.value
+  const { tell, link, metrics, schedules = {} } = root.value
   return {
-    ...(tell && { tell }),
+    ...(tell && { tell: 'length' in tell ? { command: tell } : tell }),
+    ...(link !== undefined && { link }),
     ...(metrics !== undefined && { metrics }),
     schedules: Object.entries(schedules).map(([name, { at, ...tasks }]) => {
-      const [does, file] = Object.entries(tasks)[0] as [Schedule['does'], string]
-      return { name, at, does, file }
+      const [does, target] = Object.entries(tasks)[0] as [Schedule['does'], string]
+      requireValidCron(at, `${file}: 'at' of ${name}`)
+      return { name, at, does, file: target }
     }),
+  }
+}
+
+function requireValidCron(expression: string, where: string): void {
+  try {
+    parseCron(expression)
+  } catch (error) {
+    if (error instanceof Quit) throw error
+    throw new Quit(
+      'invalid',
+      `${where}, '${expression}', is not a valid cron expression: ${(error as Error).message}`,
+      "as in a crontab: '*/15 * * * *' is every quarter of an hour",
+    )
   }
 }

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { accessSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readSavedPlan } from '../plan/saved.ts'
@@ -68,23 +68,31 @@ export function createChangeStages(io: Io, rulesFrom: string): ChangeStages {
     },
     async apply(id, request, plan, received) {
       const path = write(id, plan, received)
+      const { digest } = readSavedPlan(plan)
       const ended = await runOrResume(
         {
           runsDir: join(folderOf(id), 'runs'),
           file: toPathArgument(request.file, io.cwd),
-          digest: readSavedPlan(plan).digest,
+          digest,
           begin: ['apply', path, '--yes', `--approvals-from=${rulesFrom}`],
         },
         io,
       )
-      return { code: ended.code, said: outputTail(ended) }
+      return { code: ended.code, said: outputTail({ ...ended, out: dropPlanHeader(ended.out, digest) }) }
     },
   }
+}
+
+/** Drops the plan that `apply` prints first. Its last line says that nothing was changed, which misleads after the run. */
+function dropPlanHeader(out: string, digest: string): string {
+  return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
 
 /** Creates the folder of one workflow. The id comes from the database, so it is sanitized against path traversal. */
 export function ensureWorkflowFolder(kind: 'changes' | 'schedules', id: string, cwd: string): string {
   const folder = join(cwd, TEAM_DIR, kind, id.replaceAll(/[^\w-]/g, '-'))
+  // Fail if the worker's folder is gone, instead of creating it again without its playbooks.
+  accessSync(cwd)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   return folder
 }

@@ -1,82 +1,98 @@
-import type { ScheduledWorkflowFn } from '@dbos-inc/dbos-sdk'
-import { Quit } from '../workflow/terminal/exit.ts'
-import type { Io } from '../workflow/terminal/io.ts'
-import type { Dbos } from './dbos.ts'
-import {
-  type ScheduleResult,
-  haveProblemsChanged,
-  runScheduledTask,
-  sendNotification,
-} from './scheduledTask.ts'
-import { workflowNames } from './names.ts'
-import { type Schedule, TEAM_FILE } from './settings.ts'
+import type { Database, Dbos } from './dbos.ts'
+import { type Schedule, type SettingsSource, TEAM_FILE } from './settings.ts'
+import { readRows } from './tables.ts'
 
-type ScheduleWorkflow = (at: Date, schedule: unknown) => Promise<ScheduleResult>
+/** The schedules that hold for all workers, as stored in the database. */
+export interface Timetable {
+  /** The commit that the schedules come from. Absent as long as team.yml is not committed. */
+  readonly commit?: { readonly hash: string; readonly atSeconds: number }
+  readonly schedules: readonly StoredSchedule[]
+}
 
-/** Creates the workflow for one occurrence of a schedule. Sends a notification if the problems differ from the last run. */
-export function createScheduleWorkflow(
-  { DBOS }: Dbos,
-  command: readonly string[] | undefined,
-  io: Io,
-): ScheduleWorkflow {
-  return async (_, context) => {
-    const schedule = context as Schedule
-    const id = DBOS.workflowID ?? ''
-    const result = await DBOS.runStep(() => runScheduledTask(schedule, id, io), { name: workflowNames.look })
-    const [last] = await DBOS.listWorkflows({
-      scheduleName: schedule.name,
-      status: 'SUCCESS',
-      sortDesc: true,
-      limit: 1,
-      loadOutput: true,
-    })
-    if (!haveProblemsChanged(result, last?.output as ScheduleResult | undefined)) return result
-    await DBOS.runStep(
-      async () => {
-        const problem =
-          command === undefined ? undefined : await sendNotification(command, schedule, result, io)
-        io.err(
-          `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
-        )
-        if (problem !== undefined)
-          io.err(`${schedule.name}: the notification could not be sent: ${problem}\n`)
-      },
-      { name: workflowNames.tell },
+export interface StoredSchedule extends Schedule {
+  /** Time from which the schedule holds. Earlier due times are not made up for. */
+  readonly sinceMs: number
+  /** The machine and folder of the uncommitted team.yml that defined the schedule. */
+  readonly folder?: string
+}
+
+export async function readTimetable(database: Database): Promise<Timetable | undefined> {
+  const [row] = await readRows(database, 'SELECT content FROM runbook.timetable')
+  return row === undefined ? undefined : (JSON.parse(String(row['content'])) as Timetable)
+}
+
+/** Creates the timetable, taking over the schedules that older versions left to DBOS. */
+export async function createTimetable(database: Database, { DBOS }: Dbos): Promise<void> {
+  const old = await DBOS.listSchedules()
+  const schedules = old.map(({ context, lastFiredAt }) => ({
+    ...(context as Schedule),
+    sinceMs: lastFiredAt === null ? Date.now() : Date.parse(lastFiredAt),
+  }))
+  await database.query('INSERT INTO runbook.timetable VALUES (1, $1) ON CONFLICT DO NOTHING', [
+    JSON.stringify({ schedules }),
+  ])
+  for (const { scheduleName } of old) await DBOS.deleteSchedule(scheduleName)
+}
+
+/** Offers a worker's schedules to the team. Returns remarks on what changed, or on why nothing did. */
+export async function offerSchedules(
+  database: Database,
+  offered: readonly Schedule[],
+  source: SettingsSource,
+): Promise<readonly string[]> {
+  for (;;) {
+    const stored = (await readTimetable(database)) ?? { schedules: [] }
+    const { timetable, remarks } = mergeTimetable(stored, offered, source, Date.now())
+    const { rows } = await database.query(
+      'UPDATE runbook.timetable SET content = $1 WHERE content = $2 RETURNING id',
+      [JSON.stringify(timetable), JSON.stringify(stored)],
     )
-    return result
+    // Without a row, another worker has changed the timetable meanwhile.
+    if (rows.length > 0) return remarks
   }
 }
 
-/** Replaces the schedules in the database with those from team.yml. @throws Quit on an invalid cron expression */
-export async function applySchedules(
-  { DBOS }: Dbos,
-  tick: ScheduleWorkflow,
-  schedules: readonly Schedule[],
-): Promise<void> {
-  const queueOf = ({ name }: Schedule): string => `schedule ${name}`
-  for (const schedule of schedules) {
-    await DBOS.registerQueue(queueOf(schedule), { globalConcurrency: 1 })
-    try {
-      await DBOS.applySchedules([
-        {
-          scheduleName: schedule.name,
-          // The cast is needed because the workflow returns a result, which the next occurrence reads.
-          workflowFn: tick as unknown as ScheduledWorkflowFn,
-          schedule: schedule.at,
-          context: schedule,
-          cronTimezone: 'UTC',
-          automaticBackfill: true,
-          queueName: queueOf(schedule),
-        },
-      ])
-    } catch (error) {
-      throw new Quit(
-        'invalid',
-        `${TEAM_FILE}: 'at' of ${schedule.name}, '${schedule.at}', is not a valid cron expression: ${(error as Error).message}`,
-        "as in a crontab: '*/15 * * * *' is every quarter of an hour",
-      )
-    }
+/** The newest commit decides. An uncommitted file can neither replace a commit nor remove another folder's schedules. */
+export function mergeTimetable(
+  stored: Timetable,
+  offered: readonly Schedule[],
+  source: SettingsSource,
+  nowMs: number,
+): { readonly timetable: Timetable; readonly remarks: readonly string[] } {
+  if (stored.commit !== undefined && !('commit' in source && source.isAtLeast(stored.commit))) {
+    const isSame = offered.length === stored.schedules.length && offered.every(one => findSame(stored, one))
+    const advice = 'commit' in source ? 'this checkout is older: update it with git pull' : 'commit it'
+    const remark = `the schedules of commit ${stored.commit.hash.slice(0, 12)} stay (${listNames(stored.schedules)}), not those of this ${TEAM_FILE}; ${advice}`
+    return { timetable: stored, remarks: isSame ? [] : [remark] }
   }
-  for (const { scheduleName } of await DBOS.listSchedules())
-    if (!schedules.some(({ name }) => name === scheduleName)) await DBOS.deleteSchedule(scheduleName)
+  const own = offered.map(schedule => ({
+    ...schedule,
+    sinceMs: findSame(stored, schedule)?.sinceMs ?? nowMs,
+    ...('folder' in source && { folder: source.folder }),
+  }))
+  const others = stored.schedules.filter(({ name }) => !offered.some(schedule => schedule.name === name))
+  const kept = 'folder' in source ? others.filter(({ folder }) => folder !== source.folder) : []
+  const removed = others.filter(schedule => !kept.includes(schedule))
+  return {
+    timetable: { ...('commit' in source && { commit: source.commit }), schedules: [...own, ...kept] },
+    remarks: [
+      ...(removed.length === 0
+        ? []
+        : [`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`]),
+      ...(kept.length === 0
+        ? []
+        : [
+            `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(kept)}; to end them, commit ${TEAM_FILE}`,
+          ]),
+    ],
+  }
 }
+
+function findSame({ schedules }: Timetable, { name, at, does, file }: Schedule): StoredSchedule | undefined {
+  return schedules.find(
+    other => other.name === name && other.at === at && other.does === does && other.file === file,
+  )
+}
+
+const listNames = (schedules: readonly Schedule[]): string =>
+  schedules.map(({ name }) => name).join(', ') || 'none'

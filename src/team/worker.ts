@@ -1,44 +1,89 @@
+import { accessSync, constants, mkdirSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
+import { isSea } from 'node:sea'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exits } from '../workflow/terminal/exit.ts'
+import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { watchWorkers } from './alive.ts'
+import { holdWorkerLock, requireOwnSessions, watchWorkers } from './alive.ts'
 import { createChangeWorkflow } from './change.ts'
 import { stopAllChildren } from './child.ts'
-import {
-  databaseUnreachableError,
-  type DatabaseConnection,
-  createDatabaseConnection,
-  type Dbos,
-  loadDbos,
-} from './dbos.ts'
+import { createDatabaseConnection, createDatabasePool, type Database, type Dbos, loadDbos } from './dbos.ts'
 import { writeMetrics } from './metrics.ts'
 import { DBOS_APPLICATION, workflowNames } from './names.ts'
-import { readTeamSettings } from './settings.ts'
-import { createChangeStages } from './stages.ts'
-import { applySchedules, createScheduleWorkflow } from './timetable.ts'
+import { postNotice, sendDueNotices } from './notices.ts'
+import { type NoticeTargets, openNoticeTargets } from './noticeTargets.ts'
+import { describeChangeEvent, type Notice } from './noticeTexts.ts'
+import { createScheduleStarter, createScheduleWorkflow } from './scheduler.ts'
+import { findBranchCommit, readTeamSettings, TEAM_FILE, type TeamSettings } from './settings.ts'
+import { createChangeStages, TEAM_DIR } from './stages.ts'
+import { createTables, isPermanentFailure } from './tables.ts'
+import { createTimetable, offerSchedules } from './timetable.ts'
 
 /** The version of the stored workflow format. Workers ignore workflows of other versions. */
 const WORKFLOW_VERSION = '1'
 /** Effectively unlimited, so that a workflow survives any number of worker crashes. */
 const MAX_RECOVERY_ATTEMPTS = 1_000_000
 const SETUP_LOCK_CLASS = 0x72756e63
+const POLL_INTERVAL_MS = 1000
+const CHECKOUT_POLL_INTERVAL_MS = 10_000
 
-/** Processes changes and schedules until SIGINT or SIGTERM. */
-export async function runWorker(url: string, rulesFrom: string, io: Io): Promise<number> {
+interface Configuration {
+  /** The commit of the branch when the settings were read. */
+  readonly commit: string | undefined
+  readonly settings: TeamSettings | undefined
+  readonly targets: NoticeTargets
+}
+
+/**
+ * Processes changes and schedules until SIGINT or SIGTERM, or until the worker can no longer work. Ends the process
+ * without shutting DBOS down, because a shutdown would mark the interrupted workflows as failed.
+ */
+export async function runWorker(url: string, branch: string, io: Io): Promise<never> {
   const sdk = loadDbos()
+  requireWorkableFolder(io.cwd)
+  const configuration = await readConfiguration(branch, io)
+  if (configuration.commit === undefined && branch !== 'HEAD')
+    throw new Quit(
+      'usage',
+      `the branch '${branch}' is not in this checkout`,
+      'fetch it first, with `git fetch`',
+    )
+  await createDatabaseIfMissing(url)
+  await requireOwnSessions(url)
+  const stopped = new Promise<void>(resolve => {
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve())
+  })
+  const failure = await Promise.race([stopped, work(sdk, url, branch, configuration, io)]).catch(
+    (error: unknown) =>
+      error instanceof Quit
+        ? error
+        : new Quit('unreachable', `this worker cannot go on: ${(error as Error).message}`),
+  )
+  if (failure)
+    io.err(`runbook: ${failure.message}\n${failure.help === undefined ? '' : `  = help: ${failure.help}\n`}`)
+  io.err('stopping; another worker will continue the unfinished changes\n')
+  await stopAllChildren()
+  process.exit(failure ? exits[failure.exit] : exits.ok)
+}
+
+/** Rejects when the worker can no longer work. */
+async function work(sdk: Dbos, url: string, branch: string, first: Configuration, io: Io): Promise<never> {
   const { DBOS } = sdk
   const workerId = `${hostname()}-${process.pid}-${Date.now().toString(36)}`
-  const log = (text: string): void => {
-    io.err(text)
+  const database = createDatabasePool(url)
+  let current = first
+  const post = async (notice: Notice): Promise<void> => {
+    if (current.targets.size > 0) await postNotice(database, notice)
   }
-  DBOS.registerWorkflow(createChangeWorkflow(sdk, createChangeStages(io, rulesFrom)), {
-    name: workflowNames.change,
-    maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS,
-  })
-  const settings = readTeamSettings(io)
-  const tick = DBOS.registerWorkflow(createScheduleWorkflow(sdk, settings?.tell, io), {
+  const stages = createChangeStages(io, branch)
+  DBOS.registerWorkflow(
+    createChangeWorkflow(sdk, stages, async event => {
+      if (current.targets.size > 0) await post(await describeChangeEvent(event))
+    }),
+    { name: workflowNames.change, maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS },
+  )
+  const tick = DBOS.registerWorkflow(createScheduleWorkflow(sdk, post, io), {
     name: workflowNames.tick,
     maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS,
   })
@@ -47,40 +92,106 @@ export async function runWorker(url: string, rulesFrom: string, io: Io): Promise
     systemDatabaseUrl: url,
     applicationVersion: WORKFLOW_VERSION,
     executorID: workerId,
-    logger: createWarningLogger(log),
+    logger: createWarningLogger(io.err),
   })
+  const lock = await holdWorkerLock(url, workerId)
   await launchDbos(url, sdk)
-  if (settings !== undefined) await applySchedules(sdk, tick, settings.schedules)
-  void watchWorkers(url, workerId, sdk, log)
-  if (settings?.metrics !== undefined) void writeMetrics(url, resolve(io.cwd, settings.metrics), io)
-  log(`worker ${workerId} is ready; Ctrl-C ends it\n`)
-  await new Promise<void>(resolve => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, resolve)
-  })
-  log('stopping; another worker will continue the unfinished changes\n')
-  await stopAllChildren()
-  // Exit without shutting DBOS down, because a shutdown would mark the interrupted workflows as failed.
-  process.exit(exits.ok)
+  await publishSchedules(database, first, io)
+  if (first.settings?.metrics !== undefined)
+    void writeMetrics(url, resolve(io.cwd, first.settings.metrics), io)
+  io.err(`worker ${workerId} is ready; Ctrl-C ends it\n`)
+  return Promise.race([
+    watchWorkers(url, workerId, lock, sdk, io.err),
+    repeatUntilBroken(POLL_INTERVAL_MS, createScheduleStarter(sdk, database, tick)),
+    repeatUntilBroken(POLL_INTERVAL_MS, () => sendDueNotices(database, current.targets, io.err)),
+    repeatUntilBroken(POLL_INTERVAL_MS, () => requireWorkableFolder(io.cwd)),
+    repeatUntilBroken(CHECKOUT_POLL_INTERVAL_MS, async () => {
+      requireWorkableFolder(io.cwd)
+      const updated = await followBranch(branch, current, post, io)
+      if (updated.settings !== current.settings) await publishSchedules(database, updated, io)
+      current = updated
+    }),
+  ])
+}
+
+/** Repeats a task for ever, also while the database is away. @throws errors that waiting does not mend */
+async function repeatUntilBroken(intervalMs: number, task: () => Promise<void> | void): Promise<never> {
+  for (;;) {
+    try {
+      await task()
+    } catch (error) {
+      // DBOS already logs that the database is unreachable.
+      if (error instanceof Quit || isPermanentFailure(error)) throw error
+    }
+    await sleep(intervalMs)
+  }
+}
+
+/** @throws Quit if the worker could not start runbook or store its runs, and so would only fail the changes that it takes */
+function requireWorkableFolder(cwd: string): void {
+  try {
+    accessSync(isSea() ? process.execPath : (process.argv[1] ?? ''))
+    accessSync(cwd)
+    mkdirSync(join(cwd, TEAM_DIR), { recursive: true, mode: 0o700 })
+    accessSync(join(cwd, TEAM_DIR), constants.W_OK)
+  } catch (error) {
+    throw new Quit(
+      'usage',
+      `a worker cannot work in ${cwd}: ${(error as Error).message}`,
+      `start it again in the folder of the playbooks, as a user who may write to ${TEAM_DIR}`,
+    )
+  }
+}
+
+async function readConfiguration(branch: string, io: Io): Promise<Configuration> {
+  const commit = findBranchCommit(branch, io.cwd)
+  const settings = readTeamSettings(branch, io)
+  return { commit, settings, targets: await openNoticeTargets(settings ?? {}, io) }
+}
+
+/** Reads the settings again if the branch has moved. A mistake in a commit must not end every worker, so it is only told. */
+async function followBranch(
+  branch: string,
+  current: Configuration,
+  post: (notice: Notice) => Promise<void>,
+  io: Io,
+): Promise<Configuration> {
+  const commit = findBranchCommit(branch, io.cwd)
+  if (commit === undefined || commit === current.commit) return current
+  try {
+    return await readConfiguration(branch, io)
+  } catch (error) {
+    if (!(error instanceof Quit)) throw error
+    const subject = `${TEAM_FILE} of commit ${commit.slice(0, 12)} is refused; the earlier settings stay`
+    io.err(`${subject}: ${error.message}\n`)
+    await post({ id: `settings ${commit}`, event: 'settings', subject, body: error.message })
+    return { ...current, commit }
+  }
+}
+
+async function publishSchedules(database: Database, { settings }: Configuration, io: Io): Promise<void> {
+  if (settings === undefined) return
+  for (const remark of await offerSchedules(database, settings.schedules, settings.source))
+    io.err(`${remark}\n`)
 }
 
 /** Creates the tables and starts DBOS. A lock prevents two workers from creating the tables at the same time. */
-async function launchDbos(url: string, { DBOS }: Dbos): Promise<void> {
-  await createDatabaseIfMissing(url)
+async function launchDbos(url: string, sdk: Dbos): Promise<void> {
   const connection = createDatabaseConnection(url)
-  await connection.connect().catch((error: unknown) => {
-    throw databaseUnreachableError((error as Error).message)
-  })
+  await connection.connect()
   try {
     // Poll instead of blocking on the lock, because creating an index waits for all queries, including blocked queries.
     while (!(await trySetupLock(connection))) await sleep(200)
-    await DBOS.launch()
-    await DBOS.registerQueue(workflowNames.changes, { partitionConcurrency: 1 })
+    await createTables(connection)
+    await sdk.DBOS.launch()
+    await sdk.DBOS.registerQueue(workflowNames.changes, { partitionConcurrency: 1 })
+    await createTimetable(connection, sdk)
   } finally {
     await connection.end()
   }
 }
 
-async function trySetupLock(connection: DatabaseConnection): Promise<boolean> {
+async function trySetupLock(connection: Database): Promise<boolean> {
   const { rows } = await connection.query('SELECT pg_try_advisory_lock($1, 0) AS got', [SETUP_LOCK_CLASS])
   return rows[0]?.['got'] === true
 }

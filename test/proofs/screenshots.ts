@@ -38,8 +38,9 @@ else {
       wrong += bad.length
       for (const one of seen)
         console.log(
-          `${one.picture}: ${one.requests.length} requests, ${one.overflowPixels} pixels too wide, contrast at least ${one.contrast.toFixed(1)}, ${one.deadLinks.length} dead links`,
+          `${one.picture}: ${one.requests.length} requests, ${one.overflowPixels} pixels too wide, contrast at least ${one.contrast.toFixed(1)}, ${one.deadLinks.length} dead links, axe-core: ${one.violations.join(', ') || 'no violation'}`,
         )
+      if (positionals.length > 0) console.log(`a screen reader meets: ${seen[0]?.outline.join(' > ') ?? ''}`)
       for (const line of bad) console.log(`WRONG ${file}: ${line}`)
     }
   } finally {

@@ -59,10 +59,19 @@ schedules:
     const applied = start(here.folder, ['apply', playbook, '--yes', '--lock-timeout=10m'])
     const { code } = await applied.ended
     if (code !== 0) throw new Error(applied.said())
+    const well = await said(({ wrong = [] }) => wrong.length === 0)
+    const told = (): string[] => readFileSync(path('told'), 'utf8').trimEnd().split('\n')
+    await until('the team is told', () =>
+      known.every(name =>
+        told()
+          .findLast(line => line.startsWith(name))
+          ?.endsWith('again'),
+      ),
+    )
     return {
       bare,
-      applied: await said(({ wrong = [] }) => wrong.length === 0),
-      told: readFileSync(path('told'), 'utf8').trimEnd().split('\n'),
+      applied: well,
+      told: told(),
       backups: readdirSync(path('backups')),
     }
   } finally {

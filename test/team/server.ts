@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startLocalPostgres } from '../../src/team/postgres.ts'
+import { startPgBouncer } from './pgbouncer.ts'
 
 /** A PostgreSQL server for tests, as `runbook team start` makes it. */
 export interface TestServer {
@@ -19,7 +20,23 @@ export const noServer =
     ? undefined
     : 'there is no PostgreSQL (apt-get install -y postgresql)'
 
+/** With RUNBOOK_TEAM_POOLER=session, the server is behind PgBouncer. */
 export async function testServer(): Promise<TestServer> {
+  const server = await startServer()
+  const mode = process.env['RUNBOOK_TEAM_POOLER']
+  if (mode === undefined) return server
+  const pooler = await startPgBouncer(server.url, mode)
+  return {
+    ...server,
+    url: pooler.url,
+    end() {
+      pooler.end()
+      server.end()
+    },
+  }
+}
+
+async function startServer(): Promise<TestServer> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-postgres-'))
   chmodSync(folder, 0o711)
   const { url, stop } = await startLocalPostgres(join(folder, 'postgres'))

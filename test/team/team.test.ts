@@ -33,6 +33,7 @@ describe.skipIf(noServer !== undefined)('a team', () => {
   it('needs two people, and both anew when the plan moved', async () => {
     const here = await team(server.url, 2)
     try {
+      writeFileSync(join(here.folder, 'team.yml'), "team: 1\ntell: [sh, -c, 'echo $RUNBOOK_EVENT >> told']\n")
       await here.staff(1)
       const id = await here.requests.ask('moved', { file: playbook, by: 'test' })
       const counted = async (counts: number) => {
@@ -58,9 +59,15 @@ describe.skipIf(noServer !== undefined)('a team', () => {
       expect(moved.missing).toContain('0 of 2')
       expect(here.hosts.begun).toEqual([])
 
+      const asAnn = ['approve', id, '--as', 'ann', '--key', here.key('ann')]
+      expect(await here.ask(13, ...asAnn)).toContain(`--digest ${moved.digest?.slice(0, 12) ?? ''}`)
+
       await here.ask(0, 'withdraw', id)
       await until('it is over', async () => (await here.requests.find(id)).stage === 'over')
       expect(await here.requests.find(id)).toMatchObject({ code: 19 })
+      const told = (): string => readFileSync(join(here.folder, 'told'), 'utf8')
+      await until('the team is told', () => told().includes('dropped'))
+      expect(told()).toBe('waits\nvoid\ndropped\n')
       expect(here.hosts.begun).toEqual([])
     } finally {
       await here.close()
@@ -103,14 +110,16 @@ describe.skipIf(noServer !== undefined)('a team', () => {
     900_000,
   )
 
-  it('runs a schedule once each time with two workers, and tells once what stays wrong', async () => {
+  it('runs no time of a schedule twice with two workers, follows the branch, and tells once what stays wrong', async () => {
     const [most, awayMs] = isLong ? [100, 30_000] : [3, 0]
     const seen = await ticks(server, most, awayMs)
     process.stdout.write(
-      `schedule: due ${String(seen.due)} times, ran ${String(seen.ran)} times in ${String(seen.started)} processes, database away for ${String(awayMs / 1000)} s, told ${String(seen.told)} time\n`,
+      `schedule: longest gap ${String(seen.longestGap)} s, ran ${String(seen.ran)} times in ${String(seen.started)} processes, database away for ${String(awayMs / 1000)} s, told ${String(seen.told)} time\n`,
     )
-    expect(seen.due).toBeGreaterThanOrEqual(most)
-    expect(seen).toEqual({ due: seen.due, ran: seen.due, started: seen.due, told: 1 })
+    expect(seen.ran).toBeGreaterThanOrEqual(most)
+    expect(seen).toMatchObject({ started: seen.ran, told: 1 })
+    // Of the times that passed while the database was away, only the last one ran.
+    expect(seen.longestGap).toBeGreaterThanOrEqual(awayMs / 1000 - 1)
   }, 1_800_000)
 })
 
@@ -157,16 +166,20 @@ describe('who has no team', () => {
   it('is told where its settings are wrong', () => {
     let said = ''
     const io = { ...createProcessIo(false, true), cwd: folder, err: (text: string) => void (said += text) }
-    expect(readTeamSettings(io)).toBeUndefined()
+    expect(readTeamSettings('HEAD', io)).toBeUndefined()
     const write = (text: string): void => {
       writeFileSync(join(folder, 'team.yml'), text)
     }
     write("team: 1\nschedules:\n  a: { drift: site.yml, at: '@daily' }\n")
-    expect(readTeamSettings(io)).toEqual({
+    expect(readTeamSettings('HEAD', io)).toMatchObject({
       schedules: [{ name: 'a', does: 'drift', file: 'site.yml', at: '@daily' }],
     })
+    write("team: 1\nschedules:\n  a: { drift: site.yml, at: '61 2 * * *' }\n")
+    expect(() => readTeamSettings('HEAD', io)).toThrow("'at' of a, '61 2 * * *', is not a valid cron")
+    write('team: 1\ntell: { webhook: https://hooks.example.com/secret }\n')
+    expect(() => readTeamSettings('HEAD', io)).toThrow('team.yml: 1 error')
     write("team: 1\nschedules:\n  a: { drfit: site.yml, at: '@daily' }\n")
-    expect(() => readTeamSettings(io)).toThrow('team.yml: 1 error')
+    expect(() => readTeamSettings('HEAD', io)).toThrow('team.yml: 1 error')
     expect(said).toMatch(/team\.yml:3:8[^]*did you mean 'drift'/)
   })
 })

@@ -24,6 +24,8 @@ export interface Team {
   /** What `runbook team approve` does, without a process of its own. */
   sign(change: string, who: string): Promise<void>
   key(who: string): string
+  /** Commits all that is tracked, and these files. */
+  commit(...files: readonly string[]): void
   /** Whether the run of a change has its last record. */
   isOver(change: string): boolean
   /** Records in the journals of a change. */
@@ -66,8 +68,9 @@ async function areReady(workers: readonly Started[]): Promise<void> {
 /**
  * @param url of the database
  * @param count so many of ann and bob have to sign each change
+ * @param more variables for workers and commands
  */
-export async function team(url: string, count: number): Promise<Team> {
+export async function team(url: string, count: number, more: NodeJS.ProcessEnv = {}): Promise<Team> {
   const hosts = await serveHosts()
   const folder = hosts.desk('team')
   const key = (who: string): string => join(hosts.folder, `${who}-key`)
@@ -86,7 +89,7 @@ export async function team(url: string, count: number): Promise<Team> {
   git('init', '-q')
   git('add', playbook, 'approvals.yml')
   git('commit', '-qm', 'Begin')
-  const env = { RUNBOOK_TEAM_DATABASE: url }
+  const env = { RUNBOOK_TEAM_DATABASE: url, ...more }
   const started: Started[] = []
   const bare = structuredClone(hosts.estate)
   let requests: TeamClient | undefined
@@ -94,6 +97,10 @@ export async function team(url: string, count: number): Promise<Team> {
     hosts,
     folder,
     key,
+    commit(...files) {
+      git('add', playbook, ...files)
+      git('commit', '-qam', 'Change')
+    },
     get requests() {
       if (requests === undefined) throw new Error('there was no worker yet')
       return requests

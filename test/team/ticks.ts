@@ -7,8 +7,8 @@ import type { TestServer } from './server.ts'
 import { team, until } from './team.ts'
 
 export interface Ticks {
-  /** Seconds from the first time to the last, both counted. */
-  readonly due: number
+  /** The longest time between two runs, in seconds. */
+  readonly longestGap: number
   /** Times that are on record and over. */
   readonly ran: number
   /** Processes that were started for them. */
@@ -25,9 +25,10 @@ export async function ticks(server: TestServer, most: number, awayMs = 0): Promi
   const here = await team(server.url, 1)
   const log = join(here.folder, 'started')
   const told = join(here.folder, 'told')
+  const settings = "team: 1\ntell: [sh, -c, 'head -n 1 >> told']\n"
   writeFileSync(
     join(here.folder, 'team.yml'),
-    `team: 1\ntell: [sh, -c, 'head -n 1 >> told']\nschedules:\n  late: { drills: drill.yml, at: '* * * * * *' }\n`,
+    `${settings}schedules:\n  late: { drills: drill.yml, at: '* * * * * *' }\n`,
   )
   writeFileSync(
     join(here.folder, 'drill.yml'),
@@ -38,11 +39,12 @@ export async function ticks(server: TestServer, most: number, awayMs = 0): Promi
     applicationName: 'runbook',
     logger: { info: mute, debug: mute, warn: mute, error: mute },
   })
-  const all = () => client.listWorkflows({ scheduleName: 'late', loadInput: true })
+  const all = () => client.listWorkflows({ queueName: 'schedule late', loadInput: true })
   const lines = (path: string): number =>
     existsSync(path) ? readFileSync(path, 'utf8').trimEnd().split('\n').length : 0
   try {
     const noting = `;import { appendFileSync } from 'node:fs';if (process.argv.includes('check')) appendFileSync(${JSON.stringify(log)}, 'x\\n')`
+    here.commit('team.yml')
     await here.staff(2, noting)
     if (awayMs > 0) {
       await until('half of the times', async () => (await all()).length >= most / 2, 200)
@@ -51,25 +53,30 @@ export async function ticks(server: TestServer, most: number, awayMs = 0): Promi
       await server.start()
     }
     await until('all times', async () => (await all()).length >= most, 200)
-    await client.pauseSchedule('late')
+    writeFileSync(join(here.folder, 'team.yml'), settings)
+    here.commit()
+    await until(
+      'the commit has ended the schedule',
+      async () => (await here.requests.schedules()).length === 0,
+    )
+    // A worker may just be starting the last time.
+    await sleep(1500)
     await until(
       'all runs',
       async () => (await all()).every(({ status }) => status === 'SUCCESS'),
       500,
       900_000,
     )
+    await until('the team is told', () => lines(told) > 0)
     const found = await all()
-    const times = found.map(({ input }) => (input?.[0] as Date).getTime() / 1000)
+    const times = found.map(({ input }) => (input?.[0] as Date).getTime() / 1000).sort((a, b) => a - b)
     return {
-      due: Math.max(...times) - Math.min(...times) + 1,
+      longestGap: Math.max(...times.slice(1).map((time, i) => time - (times[i] ?? 0))),
       ran: new Set(times).size,
       started: lines(log),
       told: lines(told),
     }
   } finally {
-    // The next test has schedules of its own in the same database.
-    await client.deleteSchedule('late')
-    await client.deleteWorkflows((await all()).map(({ workflowID }) => workflowID))
     await client.destroy()
     await here.close()
   }

@@ -9,6 +9,7 @@ import {
   type Account,
   type Call,
   findHeadAt,
+  findLatestTime,
   getField,
   getTimeField,
   type JsonObject,
@@ -129,10 +130,8 @@ async function findPullRequest(
     reviews: filterObjects(pull['reviewers'])
       .filter(reviewer => Number(reviewer['vote']) >= LOWEST_APPROVING_VOTE)
       .map(reviewer => {
-        const times = threads
-          .filter(thread => isVoteOf(thread, getStringField(reviewer, 'id')))
-          .map(thread => getTimeField(thread, 'publishedDate'))
-        const atMs = times.length === 0 ? NaN : Math.max(...times)
+        const votes = threads.filter(thread => isVoteOf(thread, getStringField(reviewer, 'id')))
+        const atMs = findLatestTime(votes, 'publishedDate')
         return { by: readIdentity(reviewer), atMs, commit: findHeadAt(pushes, atMs) }
       }),
   }

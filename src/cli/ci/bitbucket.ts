@@ -8,6 +8,7 @@ import {
   type Call,
   collect,
   findHeadAt,
+  findLatestTime,
   getField,
   getTimeField,
   isSameCommit,
@@ -128,11 +129,10 @@ async function findPullRequest(
     reviews: filterObjects(getField(pull, 'participants'))
       .filter(participant => participant['approved'] === true)
       .map(({ user }) => {
-        // The log lists the newest entry first.
-        const entry = activity.find(
+        const entries = activity.filter(
           ({ approval }) => getField(approval, 'user', 'uuid') === getField(user, 'uuid'),
         )
-        const atMs = getTimeField(entry, 'approval', 'date')
+        const atMs = findLatestTime(entries, 'approval', 'date')
         return { by: readUser(user), atMs, commit: findHeadAt(pushes, atMs) }
       }),
   }

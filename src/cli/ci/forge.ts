@@ -193,6 +193,11 @@ export async function collect<Item>(items: AsyncIterable<Item>): Promise<readonl
   return all
 }
 
+/** Returns the latest of the timestamps at a path in the given records, and NaN if there are no records. */
+export function findLatestTime(records: readonly unknown[], ...path: readonly string[]): number {
+  return records.length === 0 ? NaN : Math.max(...records.map(record => getTimeField(record, ...path)))
+}
+
 /** Returns the commit of the last push before a time, for forges whose approvals do not name a commit. */
 export function findHeadAt(
   pushes: readonly { readonly atMs: number; readonly commit: string }[],

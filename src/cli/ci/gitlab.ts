@@ -7,6 +7,7 @@ import {
   type Call,
   collect,
   findHeadAt,
+  findLatestTime,
   getField,
   getTimeField,
   type PullRequest,
@@ -74,7 +75,7 @@ export function createGitlabForge(job: CiJob): Forge {
 }
 
 /**
- * An approval names no commit, and before GitLab 18 no time. The time comes from the system note that GitLab writes for
+ * An approval names no commit, and in older versions no time. The time comes from the system note that GitLab writes for
  * it, and the commit from the diff version of that time.
  * @see https://docs.gitlab.com/api/merge_request_approvals/
  * @see https://docs.gitlab.com/api/merge_requests/#get-merge-request-diff-versions
@@ -115,10 +116,8 @@ async function findMergeRequest(
       'base_commit_sha',
     ),
     reviews: filterObjects(getField(approvals, 'approved_by')).map(({ user }) => {
-      const times = approvalNotes
-        .filter(note => getField(note, 'author', 'id') === getField(user, 'id'))
-        .map(note => getTimeField(note, 'created_at'))
-      const atMs = times.length === 0 ? NaN : Math.max(...times)
+      const notes = approvalNotes.filter(note => getField(note, 'author', 'id') === getField(user, 'id'))
+      const atMs = findLatestTime(notes, 'created_at')
       return { by: readUser(user), atMs, commit: findHeadAt(pushes, atMs) }
     }),
   }

@@ -1,7 +1,7 @@
 import { sshHome } from '../../hosts/login/home.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { quote } from '../../plan/quote.ts'
-import { renderPlanHeader } from '../../views/text.ts'
+import { renderPlanText } from '../../views/text.ts'
 import { approvalsPath, approvePlan } from '../../workflow/review/approvals.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -13,7 +13,7 @@ export function approve(
   io: Io,
 ): number {
   const saved = loadSavedPlan(args.plan, io)
-  io.err(`${renderPlanHeader(getPlanReport(saved), io.errPaint)}\n`)
+  io.err(renderPlanText(getPlanReport(saved), io.errPaint))
   const by = args.as ?? localUserName()
   approvePlan(args.plan, saved, by, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
   io.out(`${by} approves plan ${saved.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)

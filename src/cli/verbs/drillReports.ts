@@ -4,6 +4,7 @@ import { drillModes } from '../../plan/drill.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
 import { renderDrillSummary } from '../../drills/report/formats.ts'
 import { formatSeconds } from '../../drills/report/content.ts'
+import type { DrillReport } from '../../drills/report/report.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
@@ -121,7 +122,7 @@ export function drillHistory(
       report.id,
       report.mode,
       report.outcome,
-      report.passed === null ? 'not told' : report.passed ? 'passed' : 'MISSED',
+      describeObjectives(report),
       `${formatSeconds(rto(report, 'pull'))}${formatTrend(rto(report, 'pull'), before && rto(before, 'pull'))}`,
       `${formatSeconds(rto(report, 'push'))}${formatTrend(rto(report, 'push'), before && rto(before, 'push'))}`,
       `${formatSeconds(report.figures.workSeconds)}${formatTrend(report.figures.workSeconds, before?.figures.workSeconds)}`,
@@ -131,6 +132,11 @@ export function drillHistory(
   const head = ['drill', 'mode', 'outcome', 'objectives', 'pull', 'push', 'work', 'lost']
   io.out(`${alignColumns([head, ...rows]).join('\n')}\n`)
   return exits.ok
+}
+
+function describeObjectives({ outcome, passed }: DrillReport): string {
+  if (outcome === 'not ended') return 'open'
+  return passed === null ? 'not told' : passed ? 'passed' : 'MISSED'
 }
 
 function formatTrend(now: number | null, before: number | null | undefined): string {

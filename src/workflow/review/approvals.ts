@@ -96,7 +96,7 @@ export function countApprovals(
   const signers = (path !== undefined && existsSync(path) ? readApprovals(path, saved.digest) : [])
     .filter(approval => verifySignature(rules, approval.by, approval.signature, saved.digest))
     .map(approval => approval.by)
-  const approvers = [...new Set([...signers, ...reviewers])]
+  const approvers = [...new Set([...signers, ...reviewers])].sort()
   const isRequester = (person: string): boolean => requesters.some(name => isSamePerson(rules, name, person))
   const unmet = when.flatMap(name => {
     const rule = rules.approvals[name]

@@ -1,6 +1,6 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { Browser } from './chromium.ts'
 
 /** One way of looking at a page. */
@@ -36,6 +36,10 @@ export interface Looked {
   /** Ids that a link on the page leads to and that are not there. */
   readonly deadLinks: readonly string[]
   readonly picture: string
+  /** The rules of axe-core that the page breaks: contrast, order of headings, landmarks, names. */
+  readonly violations: readonly string[]
+  /** The headings and landmarks in the order in which a screen reader meets them. */
+  readonly outline: readonly string[]
 }
 
 /** Opens one HTML file in every manner and writes `NAME-MANNER.png` of the whole page into a folder. */
@@ -78,14 +82,44 @@ async function lookOnce(chromium: Browser, file: string, folder: string, manner:
     expression: `(${measure})()`,
     returnByValue: true,
   })) as {
-    result: { value?: Omit<Looked, 'manner' | 'requests' | 'said' | 'picture'> }
+    result: { value?: Omit<Looked, 'manner' | 'requests' | 'said' | 'picture' | 'violations' | 'outline'> }
   }
   if (result.value === undefined) throw new Error(`${file} could not be measured in ${manner.name}`)
   const shot = await send('Page.captureScreenshot', { captureBeyondViewport: true, format: 'png' })
   const picture = join(folder, `${basename(file, '.html')}-${manner.name}.png`)
   writeFileSync(picture, Buffer.from(String(shot['data']), 'base64'))
+  const accessibility = await checkAccessibility(send)
   await chromium.send('Target.closeTarget', { targetId })
-  return { manner, requests, said, ...result.value, picture }
+  return { manner, requests, said, ...result.value, picture, ...accessibility }
+}
+
+interface AccessibleNode {
+  readonly nodeId: string
+  readonly childIds?: readonly string[]
+  readonly role?: { readonly value: string }
+  readonly name?: { readonly value: string }
+}
+
+async function checkAccessibility(
+  send: (method: string, params?: object) => ReturnType<Browser['send']>,
+): Promise<Pick<Looked, 'violations' | 'outline'>> {
+  const axe = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8')
+  const expression = `${axe};axe.run().then(({ violations }) => violations.map(one => one.id + ' at ' + one.nodes[0].target))`
+  const { result } = await send('Runtime.evaluate', { expression, awaitPromise: true, returnByValue: true })
+  const nodes = (await send('Accessibility.getFullAXTree'))['nodes'] as readonly AccessibleNode[]
+  const byId = new Map(nodes.map(node => [node.nodeId, node]))
+  const walk = (node: AccessibleNode | undefined): readonly string[] => {
+    const role = node?.role?.value ?? ''
+    const own = ['banner', 'navigation', 'main', 'heading'].includes(role)
+      ? [`${role} ${node?.name?.value ?? ''}`.trim()]
+      : []
+    return [...own, ...(node?.childIds ?? []).flatMap(id => walk(byId.get(id)))]
+  }
+  const { value } = result as { readonly value?: unknown }
+  return {
+    violations: Array.isArray(value) ? value.map(String) : ['axe-core did not run'],
+    outline: walk(nodes[0]),
+  }
 }
 
 /** Runs in the page. Plain script: it knows nothing of this file. */

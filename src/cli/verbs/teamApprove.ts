@@ -1,0 +1,93 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { sshHome } from '../../hosts/login/home.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
+import { readSavedPlan, type SavedPlan } from '../../plan/saved.ts'
+import { resolveDatabaseUrl } from '../../team/database.ts'
+import { type ChangeDetails, TeamClient } from '../../team/requests.ts'
+import { describeStage } from '../../team/statusTexts.ts'
+import { signPlan } from '../../workflow/review/approvals.ts'
+import { renderPlan } from '../../workflow/review/planFile.ts'
+import { describePlanChanges } from '../../workflow/review/stale.ts'
+import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import type { Io } from '../../workflow/terminal/io.ts'
+
+interface ApproveArgs {
+  readonly change: string
+  readonly database?: string
+  readonly key?: string
+  readonly as?: string
+  /** The digest of the plan that the approver has read, or its beginning. */
+  readonly digest?: string
+}
+
+const PAUSE_MS = 500
+/** Time to wait for a worker to register an approval, which normally takes under a second. */
+const APPROVAL_WAIT_MS = 10_000
+
+/** Approves a change by signing its plan. */
+export async function approve(args: ApproveArgs, io: Io): Promise<number> {
+  if (args.digest !== undefined && !/^[0-9a-f]{12,64}$/.test(args.digest))
+    throw new Quit(
+      'usage',
+      `--digest ${args.digest} is not at least 12 digits of a plan's digest`,
+      `runbook team show ${args.change} shows it`,
+    )
+  return TeamClient.use(await resolveDatabaseUrl(args.database, io), async client => {
+    const change = await client.find(args.change)
+    if (change.stage !== 'to approve' || change.plan === undefined)
+      throw new Quit('usage', `${args.change} waits for no approval: ${describeStage(change)}`)
+    const saved = readSavedPlan(change.plan)
+    const by = args.as ?? localUserName()
+    await requirePlanSeen(change, saved, by, args.digest, io)
+    const signature = signPlan(saved.digest, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
+    const { counts } = await client.find(args.change)
+    await client.tell(args.change, { kind: 'approval', by, digest: saved.digest, signature })
+    io.out(`${by} approves plan ${saved.digest.slice(0, 12)} of ${args.change}\n`)
+    const untilMs = performance.now() + APPROVAL_WAIT_MS
+    while (performance.now() < untilMs) {
+      await sleep(PAUSE_MS)
+      const now = await client.find(args.change)
+      if (now.counts === counts) continue
+      io.err(`${describeStage(now)}\n`)
+      return exits.ok
+    }
+    io.err('no worker has registered the approval yet; start a worker with runbook team start\n')
+    return exits.ok
+  })
+}
+
+/**
+ * Makes sure that the approver means the current plan: by its digest, by a yes after seeing it, or because the change
+ * never had another plan.
+ * @throws Quit otherwise
+ */
+export async function requirePlanSeen(
+  { id, plans, approvals }: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'>,
+  current: SavedPlan,
+  by: string,
+  named: string | undefined,
+  io: Io,
+): Promise<void> {
+  io.err(await renderPlan(current, 'text', io.errPaint))
+  if (named !== undefined && current.digest.startsWith(named)) return
+  const short = current.digest.slice(0, 12)
+  const earlier = plans.map(readSavedPlan).filter(({ digest }) => digest !== current.digest)
+  const known = named ?? approvals.findLast(approval => approval.by === by)?.digest
+  const before = earlier.find(({ digest }) => known !== undefined && digest.startsWith(known)) ?? earlier[0]
+  if (before !== undefined)
+    io.err(
+      `\nThis plan has replaced plan ${before.digest.slice(0, 12)}:\n${describePlanChanges(before, current, io.errPaint)}`,
+    )
+  if (named === undefined && io.interactive) {
+    if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${short} as ${by}? [y/N] `))) return
+    throw new Quit('unanswered', 'not agreed to; nothing was signed')
+  }
+  if (named === undefined && before === undefined) return
+  throw new Quit(
+    'stale',
+    named === undefined
+      ? `${id} has had more than one plan, and --digest does not say which one you have read; nothing was signed`
+      : `the plan of ${id} is ${short}, not ${named}; nothing was signed`,
+    `read the plan above, then: runbook team approve ${id} --digest ${short}`,
+  )
+}

@@ -1,0 +1,46 @@
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { resolve } from 'node:path'
+import { resolveDatabaseUrl } from '../../team/database.ts'
+import { type PageFolders, readTeamPage } from '../../team/page/content.ts'
+import { renderTeamPage } from '../../team/page/html.ts'
+import { servePage } from '../../team/page/server.ts'
+import { TeamClient } from '../../team/requests.ts'
+import { readTeamSettings } from '../../team/settings.ts'
+import { writeOutputFile } from '../../workflow/review/planFile.ts'
+import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import type { Io } from '../../workflow/terminal/io.ts'
+
+interface PageArgs extends PageFolders {
+  readonly database?: string
+  readonly out?: string
+  readonly listen?: number
+}
+
+/** Writes the team's page, or serves it until Ctrl-C. */
+export async function page(args: PageArgs, io: Io): Promise<number> {
+  const { out, listen: port } = args
+  if (out !== undefined && !/\.html?$/.test(out))
+    throw new Quit('usage', `--out ${out} would be overwritten with HTML`, 'name a file that ends in .html')
+  if (port !== undefined && (out !== undefined || !Number.isInteger(port) || port < 0 || port > 65_535))
+    throw new Quit('usage', '--listen takes a port from 0 to 65535, and cannot be combined with --out')
+  const url = await resolveDatabaseUrl(args.database, io)
+  const folders = { runsDir: resolve(io.cwd, args.runsDir), drillsDir: resolve(io.cwd, args.drillsDir) }
+  const render = (): Promise<string> =>
+    TeamClient.use(url, async client => renderTeamPage(await readTeamPage(client, folders, Date.now())))
+  // Also before serving, so that a wrong database is an error of the command.
+  const html = await render()
+  if (port === undefined) {
+    if (out === undefined) io.out(html)
+    else writeOutputFile(out, html, io)
+    return exits.ok
+  }
+  const link = readTeamSettings(io.env['RUNBOOK_APPROVALS_FROM'] || 'HEAD', io)?.link
+  const server = await servePage(port, link, render, io.err)
+  io.err(
+    `the page is at http://127.0.0.1:${(server.address() as AddressInfo).port}/ and has no login; Ctrl-C ends it\n`,
+  )
+  await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+  server.close().closeAllConnections()
+  return exits.ok
+}

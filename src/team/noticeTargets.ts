@@ -1,0 +1,140 @@
+import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
+import { createProxyFetch } from '../workflow/reach/http/proxy.ts'
+import { fetchSecrets } from '../workflow/reach/secrets.ts'
+import { Quit } from '../workflow/terminal/exit.ts'
+import type { Io } from '../workflow/terminal/io.ts'
+import { outputTail, spawnProgram } from './child.ts'
+import type { Notice } from './noticeTexts.ts'
+import { TEAM_FILE, type TeamSettings, type TellSettings } from './settings.ts'
+
+/** Sends a notice to one target. @throws Error whose message contains no secret */
+type Send = (notice: Notice) => Promise<void>
+export type NoticeTargets = ReadonlyMap<keyof TellSettings, Send>
+
+type TargetIo = Pick<Io, 'cwd' | 'env' | 'err'>
+/** A notice whose texts are safe to display. `text` is the whole message. */
+type Message = Notice & { readonly link?: string; readonly text: string }
+
+const TIMEOUT_MS = 60_000
+
+/** Reads the secrets of `tell` and returns its targets. @throws Quit if a secret is missing or is no URL */
+export async function openNoticeTargets(
+  { tell = {}, link }: Pick<TeamSettings, 'tell' | 'link'>,
+  io: TargetIo,
+): Promise<NoticeTargets> {
+  const { mail, webhook, command } = tell
+  const targets = new Map<keyof TellSettings, Send>()
+  if (mail !== undefined) {
+    const server = mail.server === undefined ? undefined : await readUrl(mail.server, 'smtp', io)
+    targets.set('mail', notice => sendMail(mail, server, toMessage(notice, link)))
+  }
+  if (webhook !== undefined) {
+    const url = await readUrl(webhook, 'http', io)
+    targets.set('webhook', notice => postWebhook(url, toMessage(notice, link), io))
+  }
+  if (command !== undefined)
+    targets.set('command', notice => runCommand(command, toMessage(notice, link), io))
+  return targets
+}
+
+async function readUrl(reference: string, scheme: string, { env, cwd }: TargetIo): Promise<string> {
+  const url = (await fetchSecrets([reference], { env, folder: cwd }))(reference)
+  if (URL.canParse(url) && [`${scheme}:`, `${scheme}s:`].includes(new URL(url).protocol)) return url
+  throw new Quit(
+    'invalid',
+    `${TEAM_FILE}: the value of ${reference} must be a URL that begins with ${scheme}:// or ${scheme}s://`,
+  )
+}
+
+function toMessage(notice: Notice, pageUrl: string | undefined): Message {
+  const anchor = notice.change ?? (notice.schedule === undefined ? '' : `schedule-${notice.schedule}`)
+  const link = pageUrl === undefined ? undefined : `${pageUrl}#${encodeURIComponent(anchor)}`
+  const [subject, body] = [escapeToOneLine(notice.subject), escapeForDisplay(notice.body)]
+  const text = `${subject}\n\n${body}\n${link === undefined ? '' : `\n${link}\n`}`
+  return { ...notice, subject, body, ...(link !== undefined && { link }), text }
+}
+
+async function sendMail(
+  { from, to }: NonNullable<TellSettings['mail']>,
+  server: string | undefined,
+  { subject, text }: Message,
+): Promise<void> {
+  const { default: nodemailer } = await import('nodemailer')
+  const transport =
+    server === undefined
+      ? nodemailer.createTransport({ sendmail: true, newline: 'unix' })
+      : nodemailer.createTransport(withMailOptions(server))
+  try {
+    await transport.sendMail({ from, to: [...to], subject: `runbook: ${subject}`, text })
+  } catch (error) {
+    const { code = 'error', responseCode } = error as {
+      readonly code?: string
+      readonly responseCode?: number
+    }
+    // A server's answer can repeat the login, so only the codes are passed on.
+    throw new Error(
+      `${server === undefined ? 'sendmail' : 'the mail server'} failed: ${code} ${responseCode ?? ''}`.trim(),
+    )
+  } finally {
+    transport.close()
+  }
+}
+
+/** Adds defaults to the URL of a mail server: a time limit, and no password without TLS. */
+function withMailOptions(server: string): string {
+  const url = new URL(server)
+  const defaults = {
+    socketTimeout: TIMEOUT_MS,
+    connectionTimeout: TIMEOUT_MS,
+    requireTLS: url.password !== '',
+  }
+  for (const [name, value] of Object.entries(defaults))
+    if (!url.searchParams.has(name)) url.searchParams.set(name, String(value))
+  return url.href
+}
+
+/** Posts JSON whose `text` suits the incoming webhooks of Slack and Mattermost. The other members are for programs. */
+async function postWebhook(url: string, message: Message, { env }: TargetIo): Promise<void> {
+  const { subject, body, link = '' } = message
+  // The code block and the entities keep names and output from becoming mentions or links.
+  const quoted = `${subject}\n\n${body}`
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replace(/`{3,}/g, "'''")
+  const response = await createProxyFetch(env)(url, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json', 'User-Agent': 'runbook' },
+    body: JSON.stringify({
+      format: 'runbook.notice/1',
+      ...message,
+      text: `\`\`\`\n${quoted}\n\`\`\`\n${link}`,
+    }),
+    redirect: 'manual',
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch((error: unknown) => {
+    // The error's message can contain the URL, which is a secret.
+    const { name, cause } = error as Error & { readonly cause?: { readonly code?: string } }
+    throw new Error(`the webhook cannot be reached: ${cause?.code ?? name}`)
+  })
+  await response.body?.cancel()
+  if (!response.ok) throw new Error(`the webhook answered with status ${response.status}`)
+}
+
+async function runCommand(
+  [program = '', ...args]: readonly string[],
+  message: Message,
+  io: TargetIo,
+): Promise<void> {
+  const env = {
+    RUNBOOK_EVENT: message.event,
+    RUNBOOK_CHANGE: message.change ?? '',
+    RUNBOOK_SCHEDULE: message.schedule ?? '',
+    RUNBOOK_EXIT_CODE: String(message.code ?? ''),
+  }
+  const ended = await spawnProgram(program, args, io.cwd, { env, input: message.text, timeoutMs: TIMEOUT_MS })
+  if (ended.code === 0) return
+  // The command's output is not masked, so it goes to the worker's log only.
+  io.err(outputTail(ended))
+  throw new Error(`${program} ended with exit code ${ended.code}`)
+}

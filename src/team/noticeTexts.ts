@@ -1,0 +1,83 @@
+import { readSavedPlan } from '../plan/saved.ts'
+import { noPaint } from '../views/layout.ts'
+import { renderPlan } from '../workflow/review/planFile.ts'
+import { exits } from '../workflow/terminal/exit.ts'
+import type { ChangeEvent } from './change.ts'
+import type { ScheduleResult } from './scheduledTask.ts'
+import type { Schedule } from './settings.ts'
+
+/** A message to the team. Its texts come from saved plans and from runbook's output, which contain no secrets. */
+export interface Notice {
+  /** A notice with an id that was posted before is dropped. */
+  readonly id: string
+  readonly event: 'waits' | 'void' | 'done' | 'failed' | 'dropped' | 'schedule' | 'settings'
+  readonly subject: string
+  readonly body: string
+  readonly change?: string
+  readonly schedule?: string
+  readonly code?: number
+}
+
+/** Chat services cut or refuse long messages. */
+const MAX_PLAN_LINES = 60
+
+export async function describeChangeEvent(event: ChangeEvent): Promise<Notice> {
+  const { id: change, request, plan, said } = event
+  const name = `change ${change} (${request.file}, requested by ${request.by})`
+  const planText = plan === undefined ? '' : await renderShortPlan(plan)
+  const show = `runbook team show ${change}`
+  if (event.kind === 'ended') {
+    const { code } = event
+    const ending =
+      code === exits.ok
+        ? ({ event: 'done', subject: `${name} is applied` } as const)
+        : event.isDropped
+          ? ({ event: 'dropped', subject: `${name} ended without being applied` } as const)
+          : ({ event: 'failed', subject: `${name} failed with exit code ${code}` } as const)
+    return { id: `${change} ended`, ...ending, change, code, body: joinParagraphs(said, planText, show) }
+  }
+  const { digest, voided } = event
+  const commands = `${show}\nrunbook team approve ${change} --digest ${digest.slice(0, 12)}`
+  const reason =
+    voided.length === 0
+      ? ''
+      : `The hosts or the playbook have changed, so there is a new plan. The approvals of ${voided.join(', ')} no longer count.`
+  return {
+    id: `${change} plan ${event.round}`,
+    event: voided.length === 0 ? 'waits' : 'void',
+    subject: `${name} ${voided.length === 0 ? 'waits for approval' : 'needs new approvals'}`,
+    body: joinParagraphs(reason, said, planText, commands),
+    change,
+  }
+}
+
+export function describeScheduleNews(
+  id: string,
+  { name, does, file }: Schedule,
+  { code, wrong, said }: ScheduleResult,
+): Notice {
+  return {
+    id,
+    event: 'schedule',
+    subject: `${name} (${does} of ${file}): ${wrong.length === 0 ? 'all is well again' : `${wrong.length} to look at`}`,
+    body: joinParagraphs(wrong.map(problem => `- ${problem}`).join('\n'), said),
+    schedule: name,
+    code,
+  }
+}
+
+/** Renders a saved plan as `runbook plan` does, and cuts it if it is very long. */
+export async function renderShortPlan(plan: string): Promise<string> {
+  const lines = (await renderPlan(readSavedPlan(plan), 'text', noPaint)).trimEnd().split('\n')
+  const omitted = lines.length - MAX_PLAN_LINES
+  return [...lines.slice(0, MAX_PLAN_LINES), ...(omitted > 0 ? [`... and ${omitted} more lines`] : [])].join(
+    '\n',
+  )
+}
+
+function joinParagraphs(...paragraphs: readonly string[]): string {
+  return paragraphs
+    .map(paragraph => paragraph.trimEnd())
+    .filter(paragraph => paragraph !== '')
+    .join('\n\n')
+}

@@ -1,0 +1,88 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Database } from './dbos.ts'
+import type { NoticeTargets } from './noticeTargets.ts'
+import type { Notice } from './noticeTexts.ts'
+import { readRows } from './tables.ts'
+
+const FIRST_RETRY_SECONDS = 2
+const LONGEST_RETRY_SECONDS = 1800
+/** With the waits above, this many tries take about a day. */
+const MAX_TRIES = 57
+/** Time after which another worker takes over a notice whose sender has died. Longer than the limits of all targets. */
+const CLAIM_SECONDS = 300
+
+/** Stores a notice for any worker to send. Waits while the database is away. */
+export async function postNotice(database: Database, notice: Notice): Promise<void> {
+  const insert = 'INSERT INTO runbook.notices (id, content) VALUES ($1, $2) ON CONFLICT DO NOTHING'
+  // A failure that lasts ends the worker: see `repeatUntilBroken`.
+  for (;;) {
+    try {
+      await database.query(insert, [notice.id, JSON.stringify(notice)])
+      return
+    } catch {
+      await sleep(FIRST_RETRY_SECONDS * 1000)
+    }
+  }
+}
+
+/** Sends the notices that are due. A target that fails gets the notice again later, and the others do not. */
+export async function sendDueNotices(
+  database: Database,
+  targets: NoticeTargets,
+  log: (text: string) => void,
+): Promise<void> {
+  if (targets.size === 0) return
+  for (let claimed = await claimNotice(database); claimed; claimed = await claimNotice(database)) {
+    const { notice, tries, sentTo } = claimed
+    const problems: string[] = []
+    for (const [name, send] of targets) {
+      if (sentTo.includes(name)) continue
+      try {
+        await send(notice)
+        sentTo.push(name)
+      } catch (error) {
+        problems.push((error as Error).message)
+      }
+    }
+    const problem = problems.length === 0 ? null : problems.join('; ')
+    const waitSeconds =
+      problem === null || tries >= MAX_TRIES
+        ? null
+        : Math.min(FIRST_RETRY_SECONDS * 2 ** (tries - 1), LONGEST_RETRY_SECONDS)
+    if (problem !== null)
+      log(
+        `"${notice.subject}" could not be sent: ${problem}; ${waitSeconds === null ? 'giving up' : `next try in ${waitSeconds} s`}\n`,
+      )
+    // The row stays without its content, so that a stage that runs again does not post the notice twice.
+    await database.query(
+      `UPDATE runbook.notices SET sent_to = $2, problem = $3, due_at = now() + $4::integer * interval '1 second',
+         content = CASE WHEN $4::integer IS NOT NULL THEN content END WHERE id = $1`,
+      [notice.id, sentTo, problem, waitSeconds],
+    )
+  }
+}
+
+async function claimNotice(database: Database) {
+  const { rows } = await database.query(
+    `UPDATE runbook.notices SET tries = tries + 1, due_at = now() + interval '${CLAIM_SECONDS} seconds' WHERE id = (
+       SELECT id FROM runbook.notices WHERE due_at <= now() ORDER BY created_at LIMIT 1 FOR UPDATE SKIP LOCKED
+     ) RETURNING content, tries, sent_to`,
+  )
+  const [row] = rows
+  return (
+    row && {
+      notice: JSON.parse(String(row['content'])) as Notice,
+      tries: Number(row['tries']),
+      sentTo: row['sent_to'] as string[],
+    }
+  )
+}
+
+/** Returns the distinct reasons for which notices of the last two days have not reached a target. */
+export async function listDeliveryProblems(database: Database): Promise<readonly string[]> {
+  const rows = await readRows(
+    database,
+    "SELECT DISTINCT problem FROM runbook.notices WHERE problem IS NOT NULL AND created_at > now() - interval '2 days'",
+  )
+  return rows.map(row => String(row['problem']))
+}

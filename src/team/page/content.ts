@@ -1,0 +1,249 @@
+import { readAllDrills } from '../../drills/folder.ts'
+import { describeDrillResult } from '../../drills/report/content.ts'
+import { buildSavedDrillReport } from '../../drills/reports.ts'
+import { readSavedPlan } from '../../plan/saved.ts'
+import { noPaint, pluralize } from '../../views/layout.ts'
+import { describeSpareMembers, formatMembersUp } from '../../views/quorumText.ts'
+import { renderPlan } from '../../workflow/review/planFile.ts'
+import { listRunIds, loadRun } from '../../workflow/runs/runFolder.ts'
+import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import { isMajorityLost } from '../../plan/quorum.ts'
+import type { ChangeDetails, ScheduleStatus, TeamClient } from '../requests.ts'
+import { describeStage, listSigners } from '../statusTexts.ts'
+
+/** The content of the team's page, as plain text. */
+export interface TeamPage {
+  readonly at: string
+  readonly warnings: readonly string[]
+  readonly sections: readonly {
+    readonly title: string
+    readonly ifEmpty: string
+    readonly entries: readonly Entry[]
+  }[]
+}
+
+export interface Entry {
+  readonly anchor: string
+  readonly title: string
+  readonly state: string
+  readonly tone: 'good' | 'warn' | 'bad' | 'plain'
+  readonly facts: readonly (readonly [label: string, value: string])[]
+  /** Preformatted texts, such as the plan. */
+  readonly texts: readonly { readonly title: string; readonly text: string; readonly isOpen?: boolean }[]
+}
+
+export interface PageFolders {
+  readonly runsDir: string
+  readonly drillsDir: string
+}
+
+const MAX_ENTRIES = 20
+const MAX_CHANGES = 50
+
+/** Reads the team's database, and the runs and drills of a folder. Asks no host. */
+export async function readTeamPage(
+  client: TeamClient,
+  folders: PageFolders,
+  nowMs: number,
+): Promise<TeamPage> {
+  const [changes, schedules, warnings] = await Promise.all([
+    client.list(MAX_CHANGES),
+    client.schedules(),
+    client.warnings().then(found => [...found]),
+  ])
+  const open = changes.filter(({ stage }) => stage !== 'over')
+  const ended = changes
+    .filter(({ stage }) => stage === 'over')
+    .reverse()
+    .slice(0, MAX_ENTRIES)
+  const runs = [...(await Promise.all(ended.map(describeChange))), ...describeRuns(folders.runsDir)]
+  const drills = describeDrills(folders.drillsDir, text => void warnings.push(text.trim()))
+  const clusters = schedules.filter(({ does }) => does === 'drift').map(describeCluster)
+  return {
+    at: formatTime(new Date(nowMs).toISOString()),
+    warnings,
+    sections: [
+      {
+        title: 'Clusters',
+        ifEmpty: 'No cluster is watched: team.yml has no drift schedule.',
+        entries: clusters,
+      },
+      {
+        title: 'Open changes',
+        ifEmpty: 'No change waits.',
+        entries: await Promise.all(open.map(describeChange)),
+      },
+      { title: 'Runs', ifEmpty: 'Nothing has run yet.', entries: runs },
+      { title: 'Drills', ifEmpty: 'No drill was carried out here yet.', entries: drills },
+      { title: 'Schedules', ifEmpty: 'There are no schedules.', entries: schedules.map(describeSchedule) },
+    ],
+  }
+}
+
+function describeCluster({
+  name,
+  file,
+  code,
+  cluster,
+  endedAt,
+  said = '',
+  wrong = [],
+}: ScheduleStatus): Entry {
+  const groups = Object.entries(cluster?.groups ?? {})
+  const isDegraded = groups.some(([, { up, members }]) => up < members)
+  const [state, tone] = ((): readonly [string, Entry['tone']] => {
+    if (code === undefined) return ['not checked yet', 'plain']
+    if (code === exits.unreachable) return ['a host does not answer', 'bad']
+    if (groups.some(([, margin]) => margin.members > 0 && isMajorityLost(margin)))
+      return ['a group has no majority', 'bad']
+    if (code === exits.changes) return [`drift: ${pluralize(wrong.length, 'step')} would run`, 'warn']
+    if (code !== exits.ok) return [`the check failed with exit code ${code}`, 'bad']
+    return isDegraded ? ['members are down', 'warn'] : ['matches its playbook', 'good']
+  })()
+  return {
+    anchor: `cluster-${name}`,
+    title: cluster?.name ?? file,
+    state,
+    tone,
+    facts: [
+      ['Playbook', file],
+      ['Checked', formatTime(endedAt)],
+      ...groups.map(
+        ([group, margin]) =>
+          [group, `${formatMembersUp(margin)} up, ${describeSpareMembers(margin)}`] as const,
+      ),
+    ],
+    texts:
+      code === exits.ok
+        ? []
+        : [
+            cluster?.plan === undefined
+              ? { title: 'Output', text: said }
+              : { title: 'Plan', text: cluster.plan },
+          ],
+  }
+}
+
+async function describeChange(change: ChangeDetails): Promise<Entry> {
+  const { id, stage, code, plan, digest = '' } = change
+  const isWaiting = stage === 'to approve'
+  const isFailed = code !== undefined && code !== exits.ok && code !== exits.unanswered
+  const saved = plan === undefined ? undefined : readSavedPlan(plan)
+  const render = async (commands: boolean): Promise<string> =>
+    saved === undefined ? '' : renderPlan(saved, 'text', noPaint, { commands })
+  return {
+    anchor: id,
+    title: `${change.cluster}: ${change.file}`,
+    state: isWaiting
+      ? 'waits for approval'
+      : isFailed
+        ? `failed with exit code ${code}`
+        : describeStage(change),
+    tone: isFailed ? 'bad' : code === exits.ok ? 'good' : isWaiting ? 'warn' : 'plain',
+    facts: [
+      ['Change', id],
+      ['Requested', `${formatTime(change.at)} by ${change.by}`],
+      ['Ended', formatTime(change.endedAt)],
+      ['Approvals', isWaiting ? describeStage(change) : ''],
+      ['Signatures from', listSigners(change).join(', ')],
+      ['To approve', isWaiting ? `runbook team approve ${id} --digest ${digest.slice(0, 12)}` : ''],
+    ],
+    texts: [
+      { title: 'How it ended', text: stage === 'over' ? change.said : '', isOpen: isFailed },
+      { title: 'Plan', text: await render(false), isOpen: isWaiting },
+      { title: 'Plan with every command', text: isWaiting ? await render(true) : '' },
+    ],
+  }
+}
+
+function describeRuns(runsDir: string): readonly Entry[] {
+  return listRunIds(runsDir)
+    .slice(-MAX_ENTRIES)
+    .reverse()
+    .map(id => {
+      const entry = { anchor: `run-${id}`, facts: [['Run', id]] as const }
+      try {
+        const { plan, origin, past } = loadRun(runsDir, id)
+        const last = past.events.at(-1)
+        const state = last?.kind === 'run-ended' ? last.outcome : 'not ended'
+        const results = new Map<string, string>()
+        for (const event of past.events)
+          if (event.kind === 'step-done' || event.kind === 'step-failed')
+            results.set(event.step, event.kind === 'step-done' ? event.how : 'failed')
+        const steps = plan.steps
+          .filter(step => results.get(step.id) !== 'already')
+          .map(step => `${results.get(step.id) ?? 'not done'}: ${step.title}`)
+        return {
+          ...entry,
+          title: `${plan.name}: ${origin.named}`,
+          state,
+          tone: state === 'done' ? 'good' : state === 'not ended' ? 'warn' : 'bad',
+          facts: [...entry.facts, ['Started', `${formatTime(past.events[0]?.at)}, outside team mode`]],
+          texts: [{ title: 'Plan', text: steps.join('\n') }],
+        }
+      } catch (error) {
+        if (!(error instanceof Quit)) throw error
+        return {
+          ...entry,
+          title: id,
+          state: 'unreadable',
+          tone: 'bad',
+          texts: [{ title: 'Reason', text: error.message }],
+        }
+      }
+    })
+}
+
+function describeDrills(drillsDir: string, warn: (text: string) => void): readonly Entry[] {
+  return readAllDrills(drillsDir, warn)
+    .slice(-MAX_ENTRIES)
+    .reverse()
+    .map(saved => {
+      const report = buildSavedDrillReport(saved)
+      const isJudged = report.outcome !== 'not ended' && report.passed !== null
+      return {
+        anchor: `drill-${report.id}`,
+        title: report.name,
+        state: describeDrillResult(report),
+        tone: !isJudged ? 'plain' : report.passed ? 'good' : 'bad',
+        facts: [
+          ['Drill', report.id],
+          ['Mode', report.mode],
+          ['Started', `${formatTime(report.startedAt)} by ${report.by}`],
+        ],
+        texts: [
+          {
+            title: 'Plan',
+            text: report.phases.map(({ outcome, title }) => `${outcome}: ${title}`).join('\n'),
+          },
+        ],
+      }
+    })
+}
+
+function describeSchedule({ name, at, does, file, wrong, said = '', endedAt }: ScheduleStatus): Entry {
+  return {
+    anchor: `schedule-${name}`,
+    title: name,
+    state:
+      wrong === undefined
+        ? 'did not run yet'
+        : wrong.length === 0
+          ? 'all is well'
+          : `${wrong.length} to look at`,
+    tone: wrong === undefined ? 'plain' : wrong.length === 0 ? 'good' : 'warn',
+    facts: [
+      ['Task', `${does} of ${file}`],
+      ['Due (crontab, UTC)', at],
+      ['Last run', formatTime(endedAt)],
+    ],
+    texts: [
+      { title: 'Problems', text: wrong?.join('\n') ?? '' },
+      { title: 'Output', text: said },
+    ],
+  }
+}
+
+function formatTime(time: string | undefined): string {
+  return time === undefined || time === '' ? '' : `${time.slice(0, 16).replace('T', ' ')} UTC`
+}

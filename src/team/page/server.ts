@@ -1,0 +1,58 @@
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import { Quit } from '../../workflow/terminal/exit.ts'
+import { CONTENT_POLICY } from './html.ts'
+
+/** Requests within this time share one reading of the database. */
+const CACHE_MS = 5000
+
+/**
+ * Serves one page on the loopback address. It has no login of its own.
+ * @param publicUrl the address under which a proxy offers the page
+ * @throws Quit if the port cannot be used
+ */
+export async function servePage(
+  port: number,
+  publicUrl: string | undefined,
+  render: () => Promise<string>,
+  log: (text: string) => void,
+): Promise<Server> {
+  // Other names are refused, because a web site could point its own name at this address (DNS rebinding).
+  const hostNames = ['127.0.0.1', 'localhost', publicUrl === undefined ? undefined : toHostName(publicUrl)]
+  let cached: { readonly page: Promise<string>; readonly untilMs: number } | undefined
+  const server = createServer((request, response) => {
+    const answer = (status: number, body: string, type = 'text/plain'): void =>
+      void response
+        .writeHead(status, {
+          'Content-Type': `${type}; charset=utf-8`,
+          'Content-Security-Policy': `${CONTENT_POLICY}; frame-ancestors 'none'`,
+          'X-Content-Type-Options': 'nosniff',
+          'Cache-Control': 'no-store',
+          Allow: 'GET, HEAD',
+        })
+        .end(body)
+    if (!hostNames.includes(toHostName(`http://${request.headers.host ?? ''}`)))
+      return answer(421, 'This host name is not that of `link` in team.yml.\n')
+    if (request.method !== 'GET' && request.method !== 'HEAD') return answer(405, 'This page only reads.\n')
+    if (request.url?.split('?')[0] !== '/') return answer(404, 'The page is at /.\n')
+    if (cached === undefined || performance.now() > cached.untilMs)
+      cached = { page: render(), untilMs: performance.now() + CACHE_MS }
+    cached.page.then(
+      page => answer(200, page, 'text/html'),
+      (error: unknown) => {
+        log(`the page cannot be made: ${(error as Error).message}\n`)
+        answer(503, 'The page cannot be made now. The log of `runbook team page` says why.\n')
+      },
+    )
+  })
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: unknown) => {
+    throw new Quit(
+      'usage',
+      `port ${port} cannot be used: ${(error as Error).message}`,
+      'choose another with --listen',
+    )
+  })
+  return server
+}
+
+const toHostName = (url: string): string => (URL.canParse(url) ? new URL(url).hostname : '')

@@ -1,0 +1,74 @@
+import type { Io } from '../workflow/terminal/io.ts'
+import { findLastDueTime, parseCron } from './cron.ts'
+import type { Database, Dbos } from './dbos.ts'
+import { getScheduleQueue, workflowNames } from './names.ts'
+import { describeScheduleNews, type Notice } from './noticeTexts.ts'
+import { haveProblemsChanged, runScheduledTask, type ScheduleResult } from './scheduledTask.ts'
+import type { Schedule } from './settings.ts'
+import { readTimetable } from './timetable.ts'
+
+type ScheduleWorkflow = (at: Date, schedule: Schedule) => Promise<ScheduleResult>
+
+/** Creates the workflow for one occurrence of a schedule. Posts a notice if the problems differ from the last run. */
+export function createScheduleWorkflow(
+  { DBOS }: Dbos,
+  post: (notice: Notice) => Promise<void>,
+  io: Io,
+): ScheduleWorkflow {
+  return async (_, schedule) => {
+    const id = DBOS.workflowID ?? ''
+    const result = await DBOS.runStep(() => runScheduledTask(schedule, id, io), { name: workflowNames.look })
+    const [last] = await DBOS.listWorkflows({
+      queueName: getScheduleQueue(schedule.name),
+      status: 'SUCCESS',
+      sortDesc: true,
+      limit: 1,
+      loadOutput: true,
+    })
+    if (!haveProblemsChanged(result, last?.output as ScheduleResult | undefined)) return result
+    await DBOS.runStep(
+      () => {
+        io.err(
+          `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
+        )
+        return post(describeScheduleNews(id, schedule, result))
+      },
+      { name: workflowNames.tell },
+    )
+    return result
+  }
+}
+
+/**
+ * Creates a function that starts each schedule's last due time, unless an earlier run of it is unfinished. So of the times
+ * that were missed, for whatever reason, only the newest runs. The workflow's id names the time, so it runs once however
+ * many workers start it.
+ */
+export function createScheduleStarter(
+  { DBOS }: Dbos,
+  database: Database,
+  workflow: ScheduleWorkflow,
+): () => Promise<void> {
+  /** For each version of a schedule, the time before which nothing is due. */
+  const idleUntilMs = new Map<string, number>()
+  return async () => {
+    for (const stored of (await readTimetable(database))?.schedules ?? []) {
+      const { name, at, does, file, sinceMs } = stored
+      const [key, nowMs] = [JSON.stringify(stored), Date.now()]
+      if (nowMs < (idleUntilMs.get(key) ?? 0)) continue
+      const queueName = getScheduleQueue(name)
+      if (!idleUntilMs.has(key)) await DBOS.registerQueue(queueName, { globalConcurrency: 1 })
+      idleUntilMs.set(key, 0)
+      const next = parseCron(at)
+      const dueMs = findLastDueTime(next, sinceMs, nowMs)
+      if (dueMs !== undefined) {
+        const unfinished = await DBOS.listWorkflows({ queueName, status: ['ENQUEUED', 'PENDING'], limit: 1 })
+        if (unfinished.length > 0) continue
+        const due = new Date(dueMs)
+        const workflowID = `sched-${name}-${due.toISOString()}`
+        await DBOS.startWorkflow(workflow, { workflowID, queueName })(due, { name, at, does, file })
+      }
+      idleUntilMs.set(key, next(nowMs))
+    }
+  }
+}

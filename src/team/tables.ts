@@ -1,0 +1,43 @@
+import type { Database } from './dbos.ts'
+
+/** Creates the tables that team mode has beside those of DBOS. Call only while holding the setup lock. */
+export async function createTables(database: Database): Promise<void> {
+  await database.query(`
+    CREATE SCHEMA IF NOT EXISTS runbook;
+    CREATE TABLE IF NOT EXISTS runbook.timetable (
+      id integer PRIMARY KEY CHECK (id = 1),
+      content text NOT NULL
+    );
+    CREATE TABLE IF NOT EXISTS runbook.notices (
+      id text PRIMARY KEY,
+      content text,
+      created_at timestamptz NOT NULL DEFAULT now(),
+      due_at timestamptz DEFAULT now(),
+      tries integer NOT NULL DEFAULT 0,
+      sent_to text[] NOT NULL DEFAULT '{}',
+      problem text
+    );
+    CREATE INDEX IF NOT EXISTS notices_due ON runbook.notices (due_at) WHERE due_at IS NOT NULL`)
+}
+
+/** True for PostgreSQL's errors about a missing database, schema or table. @see https://postgresql.org/docs/current/errcodes-appendix.html */
+export function isMissingTable(error: unknown): boolean {
+  return ['3D000', '3F000', '42P01'].includes(getErrorCode(error))
+}
+
+/** True for errors that waiting does not mend: the login is refused, a right is missing, or the tables are gone. */
+export function isPermanentFailure(error: unknown): boolean {
+  return isMissingTable(error) || ['28000', '28P01', '42501'].includes(getErrorCode(error))
+}
+
+const getErrorCode = (error: unknown): string => (error as { readonly code?: string }).code ?? ''
+
+/** Reads from a table of `createTables`. A database that only older versions have used has no rows. */
+export async function readRows(database: Database, query: string) {
+  try {
+    return (await database.query(query)).rows
+  } catch (error) {
+    if (isMissingTable(error)) return []
+    throw error
+  }
+}
