@@ -16,6 +16,7 @@ import { type ExpressionLanguage, createLanguageWithFacts, createLanguage } from
 import { type StepInstance, expandLoops, selectLanguage, mentionsItem } from './language/loops.ts'
 import { splitIntoBatches } from './placing/batches.ts'
 import { evaluateWholeAction } from './language/actionFromValue.ts'
+import { omitNullKeys } from './language/omittedKeys.ts'
 import { applyFailureLimits } from './placing/mayFail.ts'
 import { affectsSelection, partitionBySelection } from './placing/only.ts'
 import { StepError, UndecidedError } from './errors.ts'
@@ -267,12 +268,12 @@ function buildHostStep(
     if (applies === undefined) openConditions.push(when.trim())
   }
   const context: HostContext = { ...at, read }
-  const [action = evaluateWholeAction(spec, read)] = spec.actions
+  const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
   const draft =
     ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
       tryDecide(
-        () => draftStep(action, context, [action.kind]),
+        () => draftIfDecided(action, context, openConditions.length > 0),
         error => {
           // Add the query to the goal, because the first round of fact gathering does not include it.
           if (error.ask !== undefined && (DECIDING_FACTS.has(error.ask.fact) || spec.whole))
@@ -286,6 +287,21 @@ function buildHostStep(
   if (openConditions.length === 0) return [step]
   const given = { condition: openConditions.join(' && '), ask: ask ?? askMachine(host) }
   return [{ ...step, requires: [buildDecidedCheck(host, slug, null), ...step.requires], given }]
+}
+
+/** While a condition is undecided, a value that is missing may belong to another kind of host, so it is no error yet. */
+function draftIfDecided(
+  action: ActionSpec,
+  context: HostContext,
+  isConditionOpen: boolean,
+): StepDraft | undefined {
+  try {
+    return draftStep(action, context, [action.kind])
+  } catch (error) {
+    if (isConditionOpen && error instanceof StepError && error.message.includes(' gives nothing on '))
+      return undefined
+    throw error
+  }
 }
 
 /** Returns undefined if the computation needs a fact that is not known yet. */

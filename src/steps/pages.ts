@@ -168,6 +168,13 @@ export const playbookStepPages: readonly RulePage[] = [
     fix: 'Say in the name of the step what tells the items apart, as in `Account ${{ item.name }}`.',
   },
   {
+    code: 'RB0962',
+    severity: 'error',
+    title: 'The playbook refuses this value or this host',
+    why: 'An expression called `refuse` or `oneOf`. `runbook import` writes these where it translated a task only for some values, or not at all, so that another value stops the plan instead of being ignored.',
+    fix: 'Change the value, or write the step that this case needs and remove the call.',
+  },
+  {
     code: 'RB0930',
     severity: 'error',
     title: 'Variables refer to each other in a cycle',

@@ -90,14 +90,14 @@ it('translates a playbook with its roles, templates and inventory, and says what
   const said = await run('site', { inventory: 'inventory.ini' })
   expect(said.code).toBe(10)
   expect(said.out).toMatch(
-    /^site\.yml:\d+: Migrate: not carried over: 'check' is what an earlier task found/m,
+    /^site\.yml:\d+: Migrate: not carried over: 'check.stdout' is what an earlier task found/m,
   )
   expect(said.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
   expect(said.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
   const text = readFileSync(join(folder, 'site/runbook.yml'), 'utf8')
   await expect(text).toMatchFileSnapshot(join(findPackageRoot(), 'test/fixtures/ansible/site/runbook.yml'))
   const template = readFileSync(join(folder, 'site/templates/site.conf.liquid'), 'utf8')
-  expect(template).toContain('listen {{ vars.http_port }};')
+  expect(template).toContain('listen {{ vars.http_port | text }};')
   expect(`${said.out}${said.err}${text}${template}`).not.toMatch(/hunter2|ANSIBLE_VAULT/)
 })
 

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { parseIniInventory } from '../../src/import/ansible/ini.ts'
 import { expandHostPattern } from '../../src/import/ansible/inventory.ts'
-import { parseAnsibleYaml } from '../../src/import/ansible/yamlValues.ts'
+import { parseAnsibleYaml, UNSAFE } from '../../src/import/ansible/yamlValues.ts'
 import type { ImportResult } from '../../src/import/launchpad.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { importInventoryFile, isInventory } from '../../src/cli/verbs/importInventory.ts'
@@ -94,9 +94,15 @@ it.each([
   expect('message' in read && read.message).toContain(message)
 })
 
+it('reads the values of a group as Python literals', () => {
+  const read = parseIniInventory("[web:vars]\na=\"x y\"\nb='it\\'s' # note\nc=80 # port\nd=a # b\ne=2.0\n")
+  const values = 'message' in read ? [] : [...(read.groups.get('web')?.vars.values() ?? [])]
+  expect(values.map(({ value }) => value)).toEqual(['x y', "it's", 80, 'a # b', '2.0'])
+})
+
 it('reads YAML as Ansible does', () => {
   expect(parseAnsibleYaml('a: yes\nb: 0644\nc: !unsafe "{{ x }}"\nd: 2024-01-02\n')).toMatchObject({
-    value: { a: true, b: 420, c: '{{ x }}', d: '2024-01-02' },
+    value: { a: true, b: 420, c: `${UNSAFE}{{ x }}`, d: '2024-01-02' },
   })
 })
 

@@ -9,6 +9,7 @@ import { loadDrill } from '../../drills/file/read.ts'
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { getPublicRepository } from '../../playbook/images.ts'
 import { readText } from '../../playbook/read.ts'
+import { loadStepTools } from '../../steps/language/interpreters.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { checkPlaybook } from '../../workflow/reach/load.ts'
 import { writeOutputFile } from '../../workflow/review/planFile.ts'
@@ -46,6 +47,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   if (args.inventory !== undefined && !isAnsiblePlaybook(text))
     throw new Quit('usage', `--inventory only applies to an Ansible playbook, and ${args.file} is not one`)
   const from = `Translated from ${basename(args.file)} by runbook import. Lines with TODO say what has to be seen to.`
+  await loadStepTools()
   const plays = isAnsiblePlaybook(text) ? importAnsiblePlaybook(text, { ...args, out, from }, io) : undefined
   const imported =
     plays ??
@@ -65,6 +67,8 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   if (plays !== undefined && 'templates' in plays)
     writeTemplates(plays.templates, dirname(resolve(io.cwd, out)), io)
   printImportReport(args.file, imported.said, io, plays && 'values and tasks')
+  if (plays !== undefined && 'tasks' in plays)
+    io.out(`${plays.tasks.translated} of ${plays.tasks.translated + plays.tasks.left} tasks are translated\n`)
   const found = await checkPlaybook(resolve(io.cwd, out))
   // Skip RB0901, since steps that need rewriting were already listed in the import report.
   const diagnostics = found.diagnostics.filter(({ code }) => plays === undefined || code !== 'RB0901')

@@ -38,7 +38,7 @@ export function importAnsiblePlaybook(
   const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, io)
   const imported = importPlays(text, {
     name: playbookNameFromPath(path),
-    head: [options.from],
+    head: [options.from, ...listIgnoredSettings(folder)],
     beside: createAnsibleFileLookup(folder, to),
     ...(hosts && { hosts }),
   })
@@ -55,15 +55,27 @@ export function importAnsiblePlaybook(
   return imported
 }
 
+/** Names the settings of `ansible.cfg` that change what tasks do, and that the import does not follow. */
+function listIgnoredSettings(folder: string): readonly string[] {
+  return ['ansible_managed', 'hash_behaviour', 'jinja2_native', 'private_role_vars', 'become_user']
+    .filter(name => readSetting(folder, name) !== undefined)
+    .map(name => `TODO '${name}' in ansible.cfg is not followed: the steps do what Ansible does without it.`)
+}
+
 function existsWithOtherContent(path: string, text: string): boolean {
   return existsSync(path) && decodeText(readFileSync(path)) !== text
 }
 
-/** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is an executable or a folder. */
-function findDefaultInventory(folder: string, io: Io): string | undefined {
+/** Reads a setting from `ansible.cfg` next to the playbook. */
+function readSetting(folder: string, name: string): string | undefined {
   const settings = join(folder, 'ansible.cfg')
   const text = existsSync(settings) ? decodeText(readFileSync(settings)) : ''
-  const [, name] = /^[ \t]*inventory[ \t]*=[ \t]*([^\s,]+)[ \t]*$/m.exec(text) ?? []
+  return new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S.*?)[ \\t]*$`, 'm').exec(text)?.[1]
+}
+
+/** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is an executable or a folder. */
+function findDefaultInventory(folder: string, io: Io): string | undefined {
+  const name = readSetting(folder, 'inventory')
   const path = name === undefined ? undefined : resolve(folder, name)
   if (path === undefined || !existsSync(path)) return undefined
   const stat = statSync(path)
@@ -96,7 +108,10 @@ export function writeTemplates(templates: ReadonlyMap<string, string>, folder: s
 /** Creates a file lookup with Ansible's search order: the role first, then the playbook's folder. */
 function createAnsibleFileLookup(folder: string, to: string): PlaybookFiles {
   const pathOf = (path: string): string => relative(to, path) || '.'
-  const roleAt = (role: string): string => join(folder, 'roles', role)
+  const roleFolders = ['roles', ...(readSetting(folder, 'roles_path')?.split(':') ?? []), '.']
+  const roleAt = (role: string): string =>
+    roleFolders.map(roles => resolve(folder, roles, role)).find(path => existsSync(path)) ??
+    resolve(folder, role)
   const found = (path: string): FoundFile | undefined => {
     if (!existsSync(path)) return undefined
     const stat = statSync(path)
@@ -115,11 +130,11 @@ function createAnsibleFileLookup(folder: string, to: string): PlaybookFiles {
         .map(found)
         .find(match => match !== undefined)
     },
-    part(role, part) {
-      const path = ['main.yml', 'main.yaml', 'main']
-        .map(name => join(roleAt(role), part, name))
+    part(role, part, file = 'main') {
+      const path = ['.yml', '.yaml', '']
+        .map(ending => join(roleAt(role), part, `${file}${ending}`))
         .find(candidate => existsSync(candidate))
-      return path === undefined || !/^[\w.-]+$/.test(role) ? undefined : pathOf(path)
+      return path === undefined ? undefined : pathOf(path)
     },
     read(path) {
       const text = readText(resolve(to, path))

@@ -1,22 +1,42 @@
 import type { Json } from '../../plan/step.ts'
-import { isObject } from '../../plan/check.ts'
-import { translateJinja } from './cel.ts'
-import { type NameResolver, requireDefined, stringifyValue } from './celValue.ts'
-import { splitJinjaString, convertString } from './strings.ts'
+import { type CelValue, createCall, fromPlaybookValue, requireWhole, stringifyValue } from './celValue.ts'
+import type { VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
+import { convertString, translateWhole } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-const TRUE = ['yes', 'on', '1', 'true', 't', 'y', '1.0']
-const FALSE = ['no', 'off', '0', 'false', 'f', 'n', '0.0']
+const TRUE = /^(yes|on|1|true|t|y|1\.0)$/i
+const FALSE = /^(no|off|0|false|f|n|0\.0)$/i
+
+const ESCAPES: { readonly [char: string]: string } = { n: '\n', r: '\r', t: '\t' }
+
+/** Thrown when a variable decides what kind of step a task becomes. The task is then converted once for each value. */
+export class OpenChoice extends Error {
+  readonly key: string
+  readonly cel: string
+  /** Values that get a step even if no host has them today. */
+  readonly usual: readonly Json[]
+
+  constructor(key: string, cel: string, usual: readonly Json[]) {
+    super(`'${key}' depends on a variable`)
+    this.key = key
+    this.cel = cel
+    this.usual = usual
+  }
+}
 
 /** The arguments of an Ansible module call. Reading a key consumes it, and `end` rejects any key that was not read. */
 export class ModuleArgs {
   readonly #values: Map<string, Json>
-  readonly #names: NameResolver
+  readonly #scope: Scope
+  readonly #decided: ReadonlyMap<string, Json>
 
-  constructor(values: { readonly [key: string]: Json }, names: NameResolver) {
+  /** @param decided values for the keys that have thrown `OpenChoice` */
+  constructor(values: VariableMap, scope: Scope, decided: ReadonlyMap<string, Json> = new Map()) {
     // Treat a null value like a missing key.
     this.#values = new Map(Object.entries(values).filter(([, value]) => value !== null))
-    this.#names = names
+    this.#scope = scope
+    this.#decided = decided
   }
 
   /** Consumes a key and its aliases, and returns the raw value of the first one that is present. */
@@ -27,12 +47,22 @@ export class ModuleArgs {
     return value
   }
 
-  text(...keys: readonly string[]): string | undefined {
+  /** Reads a text for a key that runbook leaves out where its expression gives null, as it does for `omit`. */
+  optionalText(...keys: readonly string[]): string | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
-    if (typeof value === 'string') return convertString(value, this.#names)
-    if (typeof value === 'number') return String(value)
-    throw new UnsupportedError(`'${keys[0] ?? ''}' is not a string`)
+    if (typeof value === 'object') throw new UnsupportedError(`'${keys[0] ?? ''}' is not a string`)
+    if (typeof value !== 'string') return value === true ? 'True' : value === false ? 'False' : String(value)
+    const text = convertString(value, this.#scope)
+    return text === '${{ null }}' ? undefined : text
+  }
+
+  text(...keys: readonly string[]): string | undefined {
+    const [key = ''] = keys
+    const whole = this.#peekWhole(keys)
+    const text = this.optionalText(...keys)
+    if (whole?.mayBeOmitted !== true || text === undefined) return text
+    return this.#decide(key, `dyn(${whole.cel}) != null`, []) === true ? text : undefined
   }
 
   requireText(...keys: readonly string[]): string {
@@ -41,59 +71,70 @@ export class ModuleArgs {
     return value
   }
 
-  /** Reads a boolean. Throws if the value is not the same constant on every host. */
-  flag(...keys: readonly string[]): boolean | undefined {
-    let value = this.take(...keys)
-    if (value === undefined) return undefined
-    if (typeof value === 'string' && value.includes('{{')) {
-      const [firstPart, ...otherParts] = splitJinjaString(value)
-      const translated =
-        typeof firstPart === 'object' && otherParts.length === 0
-          ? translateJinja(firstPart.expression, this.#names)
-          : undefined
-      if (translated?.isOmitted) return undefined
-      const all = new Set(translated && requireDefined(translated).values)
-      value = all.size === 1 ? ([...all][0] ?? null) : null
-    }
-    const word = stringifyValue(value).toLowerCase()
-    if (TRUE.includes(word)) return true
-    if (FALSE.includes(word)) return false
-    throw new UnsupportedError(`'${keys[0] ?? ''}' must be the same true or false value on every host`)
+  /** Reads a text that the converter has to know, such as a state or the name of a template. */
+  choice(
+    keys: string | readonly string[],
+    usual: readonly string[] = [],
+    prepare?: (raw: string) => string,
+  ): string | undefined {
+    const [key = '', ...aliases] = [keys].flat()
+    const raw = this.#values.get(key)
+    if (prepare !== undefined && typeof raw === 'string') this.#values.set(key, prepare(raw))
+    const text = this.optionalText(key, ...aliases)
+    if (text?.includes('${{') !== true) return text
+    const value = this.#decide(key, fromPlaybookValue(text).cel, usual)
+    return value === null ? undefined : stringifyValue(value)
   }
 
-  /** Reads a list or a comma-separated string. An expression stays a single item, even if it yields a list. */
+  /** @param isOpen true if both values get a step, and not only those that hosts have today */
+  flag(keys: string | readonly string[], isOpen = false): boolean | undefined {
+    const [key = '', ...aliases] = [keys].flat()
+    const whole = this.#peekWhole([key, ...aliases])
+    const word = this.optionalText(key, ...aliases)
+    if (word === undefined) return undefined
+    if (TRUE.test(word) || FALSE.test(word)) return TRUE.test(word)
+    if (!word.includes('${{')) throw new UnsupportedError(`'${key}' is neither true nor false`)
+    const value = whole ?? fromPlaybookValue(word)
+    const isYes = this.#scope.kindOf(value) === 'truth' ? value.cel : createCall('isYes', [value]).cel
+    const cel = value.mayBeOmitted ? `dyn(${value.cel}) == null ? null : dyn(isYes(${value.cel}))` : isYes
+    return (this.#decide(key, cel, isOpen ? [true, false] : []) as boolean | null) ?? undefined
+  }
+
+  /** Reads a list or a comma-separated string. An item that is one expression may give a list. */
   list(...keys: readonly string[]): readonly string[] | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
-    const items = Array.isArray(value) ? (value as readonly Json[]) : splitCommaList(stringifyValue(value))
-    return items.flatMap(item => {
-      if (typeof item !== 'string') return [stringifyValue(item)]
-      const [firstPart, ...otherParts] = splitJinjaString(item)
-      if (typeof firstPart !== 'object' || otherParts.length > 0)
-        return convertString(item, this.#names) ?? []
-      const translated = translateJinja(firstPart.expression, this.#names)
-      return translated.isOmitted ? [] : `\${{ ${requireDefined(translated).cel} }}`
-    })
+    if (Array.isArray(value))
+      return (value as readonly Json[]).map(item => this.#convertItem(stringifyValue(item), false))
+    const text = stringifyValue(value)
+    const whole = translateWhole(text, this.#scope)
+    if (whole?.mayBeOmitted && this.#decide(keys[0] ?? '', `dyn(${whole.cel}) != null`, []) === false)
+      return undefined
+    const items = text.match(/(?:\{\{[^]*?\}\}|\{%[^]*%\}|[^,])+/g) ?? []
+    return items.map(item => this.#convertItem(item.trim(), true)).filter(item => item !== '')
   }
 
-  /** True if every argument has the form `key: "{{ item.key }}"` with a key from `keys`. Then consumes all arguments. */
-  areAllLoopItemFields(keys: readonly string[]): boolean {
-    const all = [...this.#values]
-    const isOfItem = ([key, value]: readonly [string, Json]): boolean => {
-      const [, name = '', member] =
-        /^\s*\{\{\s*(\w+)\.(\w+)\s*(?:\|\s*default\(\s*omit\s*\)\s*)?\}\}\s*$/.exec(stringifyValue(value)) ??
-        []
-      return member === key && keys.includes(key) && this.#names(name).cel === 'item'
-    }
-    if (all.length < 2 || !all.every(isOfItem)) return false
-    const [, first] = all[0] ?? []
-    const [, name = ''] = /(\w+)\./.exec(stringifyValue(first)) ?? []
-    const items = this.#names(name).values ?? []
-    const coversAllKeys = items.every(
-      item => isObject(item) && Object.keys(item).every(key => this.#values.has(key)),
-    )
-    if (items.length > 0 && coversAllKeys) this.#values.clear()
-    return items.length > 0 && coversAllKeys
+  #convertItem(text: string, splitsCommas: boolean): string {
+    const whole = translateWhole(text, this.#scope)
+    const kind = whole && this.#scope.kindOf(whole)
+    if (whole === undefined) return convertString(text, this.#scope)
+    const { cel } = requireWhole(whole)
+    const isPlain =
+      kind === 'text' && this.#scope.listValues(cel).every(value => /^[^,]+$/.test(stringifyValue(value)))
+    if (kind === 'list' || isPlain || !splitsCommas) return `\${{ ${cel} }}`
+    const parts = `toText(${cel}).split(",").map(part, part.trim()).filter(part, part != "")`
+    return `\${{ ${kind === 'text' ? parts : `kindOf(${cel}) == "list" ? dyn(${cel}) : ${parts}`} }}`
+  }
+
+  #peekWhole(keys: readonly string[]): CelValue | undefined {
+    const value = this.#values.get(keys.find(alias => this.#values.has(alias)) ?? '')
+    return typeof value === 'string' ? translateWhole(value, this.#scope) : undefined
+  }
+
+  #decide(key: string, cel: string, usual: readonly Json[]): Json {
+    const value = this.#decided.get(key)
+    if (value === undefined) throw new OpenChoice(key, cel, usual)
+    return value
   }
 
   /** Consumes keys that have no effect on the converted step. */
@@ -102,17 +143,11 @@ export class ModuleArgs {
   }
 
   /** Accepts these keys only with the given values, and throws for any other value. */
-  requireDefaults(defaults: { readonly [key: string]: Json }): void {
+  requireDefaults(defaults: { readonly [key: string]: string | number | boolean }): void {
     for (const [key, value] of Object.entries(defaults)) {
-      const actual = this.#values.has(key)
-        ? typeof value === 'boolean'
-          ? this.flag(key)
-          : this.take(key)
-        : undefined
-      if (actual !== undefined && stringifyValue(actual) !== stringifyValue(value))
-        throw new UnsupportedError(
-          `'${key}: ${isObject(actual) ? '…' : stringifyValue(actual)}' has no runbook equivalent`,
-        )
+      const actual = typeof value === 'boolean' ? this.flag(key) : this.choice(key)
+      if (actual !== undefined && String(actual) !== String(value))
+        throw new UnsupportedError(`'${key}: ${actual}' has no runbook equivalent`)
     }
   }
 
@@ -123,15 +158,6 @@ export class ModuleArgs {
   }
 }
 
-function splitCommaList(text: string): readonly string[] {
-  return text.includes('{{')
-    ? [text]
-    : text
-        .split(',')
-        .map(item => item.trim())
-        .filter(item => item !== '')
-}
-
 /** Extracts Ansible's `key=value key="a value"` pairs from a line. The remaining text is returned as `rest`. */
 export function parseKeyValuePairs(
   text: string,
@@ -139,11 +165,12 @@ export function parseKeyValuePairs(
 ): { readonly pairs: { readonly [key: string]: string }; readonly rest: string } {
   const pairs: { [key: string]: string } = {}
   const rest = text.replaceAll(
-    /(?<=^|\s)(\w+)=((?:\{\{[^]*?\}\}|"(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*'|\\[^]|[^\s'"])*)(?=\s|$)/g,
+    /(?<=^|\s)([\w-]+)=((?:\{\{[^]*?\}\}|\{%[^]*?%\}|"(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*'|\\[^]|[^\s'"\\])*)(?=\s|$)/g,
     (whole, key: string, value: string) => {
       if (!isKey(key)) return whole
       const [, quoted] = /^(?:"([^]*)"|'[^]*')$/.exec(value) ?? []
-      pairs[key] = quoted ?? (/^'[^]*'$/.test(value) ? value.slice(1, -1) : value)
+      const bare = quoted ?? (/^'[^]*'$/.test(value) ? value.slice(1, -1) : value)
+      pairs[key] = bare.replaceAll(/\\([\\'"nrt])/g, (_, char: string) => ESCAPES[char] ?? char)
       return ''
     },
   )

@@ -1,122 +1,162 @@
 import type { Json } from '../../plan/step.ts'
+import { splitExpressions } from '../../steps/language/reader.ts'
+import { isObject } from '../../plan/check.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** A Jinja expression translated to CEL, with what is known about its value at import time. */
+export type ValueKind = 'text' | 'number' | 'float' | 'truth' | 'list' | 'map'
+
+/** A Jinja expression translated to CEL, the expression language of runbook playbooks. */
 export interface CelValue {
   /** The CEL source, such as 'vars.port'. */
   readonly cel: string
   readonly needsParentheses?: true
-  /** Possible values across all hosts and loop items. Undefined if they are unknown. */
-  readonly values?: readonly Json[]
-  /** Set if the variable is undefined on some or on all hosts or loop items. */
-  readonly missing?: 'some' | 'all'
+  /** Set if the expression gives this kind of value, whatever the variables hold. */
+  readonly kind?: ValueKind
+  /** The value, if it is the same everywhere and depends on no variable. */
+  readonly constant?: Json
+  /** For a value that may be undefined: the CEL condition under which it is defined. */
+  readonly definedIf?: string
+  /** For a value that may be undefined: the CEL optional, such as 'item.?port'. */
+  readonly optional?: string
+  /** A shorter form for use as a condition, such as `a || b` for Jinja's `a or b`. */
+  readonly condition?: string
+  /** True if the value may be Ansible's `omit`. The CEL expression then gives null. */
+  readonly mayBeOmitted?: true
+  /** True for a list of Python's tuples. CEL has lists in their place, which a loop can take apart but which print differently. */
+  readonly hasTuples?: true
   /** True if the expression reads a secret from the environment. */
   readonly isSecret?: true
-  /** For an undefined variable: records that the user must supply a value. */
-  readonly ask?: () => void
-  /** For the OS family or distribution: builds the CEL test for one of Ansible's names, such as 'Debian'. */
-  readonly testMachineType?: (value: string) => string | undefined
-  /** True for Ansible's `omit`, which leaves a module argument unset. */
-  readonly isOmitted?: true
+  /** For a value that exists only member by member, such as the result of a task. */
+  readonly member?: (key: CelValue) => CelValue
+  /** For a variable that nothing defines: told whether the variable is read, or only tested. */
+  readonly onUse?: (use: 'read' | 'test') => void
 }
-
-/** Resolves an Ansible variable name in the current scope. Throws if the variable cannot be translated. */
-export type NameResolver = (name: string) => CelValue
-
-export type ValueKind = 'text' | 'number' | 'truth' | 'list' | 'map' | 'nothing' | 'open' | 'mixed'
 
 export function stringifyValue(value: Json | undefined): string {
   return typeof value === 'string' ? value : value === undefined ? '' : JSON.stringify(value)
 }
 
-/** Returns the kind shared by all possible values: 'open' if unknown, 'mixed' if they differ. */
-export function inferKind({ values }: CelValue): ValueKind {
-  if (values === undefined) return 'open'
-  const [first = 'open', ...others] = new Set(values.map(getJsonKind))
-  return others.length === 0 ? first : others.includes('open') || first === 'open' ? 'open' : 'mixed'
-}
-
-function getJsonKind(value: Json): ValueKind {
-  if (value === null) return 'nothing'
-  // A string that consists of a single expression can evaluate to any type.
-  if (typeof value === 'string') return /^\s*\$?\{\{(?:(?!\}\})[^])*\}\}\s*$/.test(value) ? 'open' : 'text'
-  if (typeof value === 'number') return 'number'
-  if (typeof value === 'boolean') return 'truth'
-  return Array.isArray(value) ? 'list' : 'map'
+export function getJsonKind(value: Json): ValueKind | undefined {
+  if (value === null) return undefined
+  if (typeof value === 'number') return Number.isInteger(value) ? 'number' : 'float'
+  if (typeof value === 'object') return Array.isArray(value) ? 'list' : 'map'
+  return typeof value === 'string' ? 'text' : 'truth'
 }
 
 export function createLiteral(value: Json): CelValue {
+  const kind = getJsonKind(value)
   return {
-    cel: toCelLiteral(value),
-    values: [value],
-    ...(typeof value === 'number' && value < 0 && COMPOUND),
+    cel: printStructure(value, text => JSON.stringify(text)),
+    constant: value,
+    ...(kind !== undefined && { kind }),
+    ...(typeof value === 'number' && value < 0 && { needsParentheses: true }),
   }
 }
 
-export const COMPOUND = { needsParentheses: true } as const
+/** Creates a value from CEL source that has an operator at its top level. */
+export function createCompound(cel: string, kind?: ValueKind): CelValue {
+  return { cel, needsParentheses: true, ...(kind !== undefined && { kind }) }
+}
 
-function toCelLiteral(value: Json): string {
-  if (Array.isArray(value)) return `[${value.map(item => toCelLiteral(item as Json)).join(', ')}]`
-  if (typeof value === 'object' && value !== null)
-    return `{${Object.entries(value)
-      .map(([key, item]) => `${JSON.stringify(key)}: ${toCelLiteral(item)}`)
-      .join(', ')}}`
-  return JSON.stringify(value)
+export function createCall(name: string, args: readonly (CelValue | string)[], kind?: ValueKind): CelValue {
+  const sources = args.map(arg => (typeof arg === 'string' ? arg : arg.cel))
+  return { cel: `${name}(${sources.join(', ')})`, ...(kind !== undefined && { kind }) }
+}
+
+/** Creates `condition ? yes : no`. CEL wants both branches to have one type, which `dyn` provides. */
+export function createChoice(condition: string, yes: CelValue, no: CelValue): CelValue {
+  if (condition === 'true' || yes.cel === no.cel) return yes
+  if (condition === 'false') return no
+  const kind = yes.kind === no.kind ? yes.kind : undefined
+  const isUniform = kind !== undefined && kind !== 'list' && kind !== 'map'
+  const first = isUniform || no.cel.startsWith('refuse(') ? asOperand(yes) : `dyn(${yes.cel})`
+  return {
+    ...createCompound(`${asTerm(condition, /\?/)} ? ${first} : ${no.cel}`, kind),
+    ...((yes.mayBeOmitted ?? no.mayBeOmitted) && { mayBeOmitted: true }),
+  }
+}
+
+function printStructure(value: Json, printText: (text: string) => string): string {
+  if (typeof value === 'string') return printText(value)
+  if (Array.isArray(value))
+    return `[${value.map(item => printStructure(item as Json, printText)).join(', ')}]`
+  if (!isObject(value)) return JSON.stringify(value)
+  const members = Object.entries(value).map(
+    ([key, item]) => `${JSON.stringify(key)}: ${printStructure(item, printText)}`,
+  )
+  return `{${members.join(', ')}}`
+}
+
+/** Turns a playbook value, whose texts may hold `${{ … }}`, into one CEL expression. */
+export function fromPlaybookValue(value: Json): CelValue {
+  if (!JSON.stringify(value).includes('${{')) return createLiteral(value)
+  if (typeof value !== 'string')
+    return {
+      cel: printStructure(value, text => fromPlaybookValue(text).cel),
+      kind: Array.isArray(value) ? 'list' : 'map',
+    }
+  const pieces = splitExpressions(value, [])
+  const [only] = pieces
+  if (pieces.length === 1 && typeof only === 'object')
+    return /^[\w.]+$/.test(only.expression) ? { cel: only.expression } : createCompound(only.expression)
+  const texts = pieces.map(piece =>
+    typeof piece === 'string' ? JSON.stringify(piece) : `string(${piece.expression})`,
+  )
+  return createCompound(texts.join(' + '), 'text')
 }
 
 export function asOperand({ cel, needsParentheses }: CelValue): string {
   return needsParentheses ? `(${cel})` : cel
 }
 
-/** Adds parentheses where an operand of `&&` or `||` needs them. Comparisons need none. */
-export function asLogicalTerm(cel: string): string {
-  return /&&|\|\||\?/.test(cel) ? `(${cel})` : cel
-}
-
-/** Applies Python's truthiness rules: false, 0 and empty values are false. */
-export function toBoolean(value: CelValue): CelValue {
-  requirePlainValue(value)
-  const truth = (cel: string): CelValue => ({ cel, ...COMPOUND, values: [true, false] })
-  switch (inferKind(value)) {
-    case 'truth':
-    case 'open':
-      return value
-    case 'text':
-      return truth(`${asOperand(value)} != ""`)
-    case 'number':
-      return truth(`${asOperand(value)} != 0`)
-    case 'list':
-    case 'map':
-      return truth(`size(${value.cel}) > 0`)
-    default:
-      throw new UnsupportedError(`whether '${value.cel}' is true depends on the host`)
+/** Adds parentheses if the source has one of these operators outside of brackets and strings. */
+function asTerm(cel: string, operators: RegExp): string {
+  let outline = cel.replaceAll(/"(?:[^"\\]|\\.)*"|[.[]\?/g, found => (found === '[?' ? '[' : ''))
+  for (let before = ''; before !== outline;) {
+    before = outline
+    outline = outline.replaceAll(/[([][^()[\]]*[)\]]/g, '')
   }
+  return operators.test(outline) ? `(${cel})` : cel
 }
 
-/** Converts a value for use in a string the way Python prints it, so a boolean becomes `True` or `False`. */
-export function toPrintable(value: CelValue): CelValue {
-  requirePlainValue(value)
-  const kind = inferKind(value)
-  if (kind === 'truth')
-    return { cel: `${asOperand(value)} ? "True" : "False"`, ...COMPOUND, values: ['True'] }
-  if (kind === 'text' || kind === 'number' || kind === 'open') return value
-  throw new UnsupportedError(
-    `'${value.cel}' is ${kind === 'mixed' ? 'not the same everywhere' : `a ${kind}`} in a text`,
-  )
+/** Joins CEL conditions that must all hold. */
+export function allOf(conditions: readonly string[]): string {
+  return joinConditions(conditions, '&&', 'true', 'false')
 }
 
-export function requireDefined(value: CelValue): CelValue {
-  if (value.isOmitted) throw new UnsupportedError("'omit' must be the whole value")
-  if (value.ask !== undefined) value.ask()
-  else if (value.missing !== undefined)
-    throw new UnsupportedError(`'${value.cel}' is not defined on every host`)
+export function anyOf(conditions: readonly string[]): string {
+  return joinConditions(conditions, '||', 'false', 'true')
+}
+
+function joinConditions(all: readonly string[], operator: string, neutral: string, decisive: string): string {
+  if (all.includes(decisive)) return decisive
+  const terms = [...new Set(all)].filter(condition => condition !== neutral)
+  if (terms.length < 2) return terms[0] ?? neutral
+  return terms.map(term => asTerm(term, operator === '&&' ? /\|\||\?/ : /\?/)).join(` ${operator} `)
+}
+
+export function negate(condition: string): string {
+  if (condition === 'true' || condition === 'false') return String(condition === 'false')
+  return `!${asTerm(condition, / |^!/)}`
+}
+
+export function createCondition(cel: string): CelValue {
+  if (cel === 'true' || cel === 'false') return createLiteral(cel === 'true')
+  return asTerm(cel, / /) === cel ? { cel, kind: 'truth' } : createCompound(cel, 'truth')
+}
+
+/** Marks the value as read. @throws UnsupportedError unless an expression can compute with it */
+export function requireValue(value: CelValue): CelValue {
+  if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
+  if (value.isSecret) throw new UnsupportedError('an expression computes with a secret')
+  return requireWhole(value)
+}
+
+/** Like `requireValue`, but accepts a secret and `omit`, which can be passed on. */
+export function requireWhole(value: CelValue): CelValue {
+  if (value.cel === '')
+    throw new UnsupportedError('facts and results of tasks can only be read member by member')
+  if (value.hasTuples) throw new UnsupportedError("the pairs of 'items()' or 'dictsort' outside of a 'for'")
+  value.onUse?.('read')
   return value
-}
-
-function requirePlainValue(value: CelValue): void {
-  requireDefined(value)
-  if (value.testMachineType !== undefined)
-    throw new UnsupportedError(
-      'the OS family or distribution can only be compared, because runbook uses different names for them',
-    )
 }

@@ -1,9 +1,10 @@
 import type { Json } from '../../plan/step.ts'
+import { type Token, tokenize } from './tokens.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 /** Syntax tree of a Jinja expression. */
 export type Expression =
-  | { readonly is: 'value'; readonly value: string | number | boolean | null }
+  | { readonly is: 'value'; readonly value: string | number | boolean | null; readonly isFloat?: true }
   | { readonly is: 'name'; readonly name: string }
   | { readonly is: 'list'; readonly items: readonly Expression[] }
   | { readonly is: 'map'; readonly entries: readonly (readonly [Expression, Expression])[] }
@@ -18,54 +19,22 @@ export type Expression =
       readonly left: Expression
       readonly right: Expression
     }
-  | { readonly is: 'choice'; readonly when: Expression; readonly yes: Expression; readonly no: Expression }
+  | { readonly is: 'slice'; readonly of: Expression; readonly from: Expression; readonly to: Expression }
+  | { readonly is: 'choice'; readonly when: Expression; readonly yes: Expression; readonly no?: Expression }
 
-interface CallArguments {
+export interface CallArguments {
   readonly given: readonly Expression[]
   readonly named: { readonly [name: string]: Expression }
-}
-
-const TOKEN =
-  /\s*(?:("(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*')|(\d+(?:\.\d+)?)|([A-Za-z_]\w*)|(==|!=|<=|>=|\/\/|\*\*|[-+*/%~<>|()[\]{}.,:=]))/y
-
-interface Token {
-  readonly kind: 'text' | 'number' | 'name' | 'sign' | 'end'
-  readonly text: string
 }
 
 /** Limits that keep the recursive parser from overflowing the stack. Real expressions are far smaller. */
 const MAX_LENGTH = 2_000
 const MAX_DEPTH = 50
 
-export function parseJinjaExpression(source: string): Expression {
+/** @param keepsBackslashes true inside `{{ }}` of a YAML value, where Ansible takes backslashes in strings literally */
+export function parseJinjaExpression(source: string, keepsBackslashes = false): Expression {
   if (source.length > MAX_LENGTH) throw new UnsupportedError(`an expression of ${source.length} characters`)
-  const tokens: Token[] = []
-  TOKEN.lastIndex = 0
-  const end = source.trimEnd().length
-  while (TOKEN.lastIndex < end) {
-    const from = TOKEN.lastIndex
-    const [, text, number, name, sign] = TOKEN.exec(source) ?? []
-    if (text !== undefined) tokens.push({ kind: 'text', text: unescapeString(text.slice(1, -1)) })
-    else if (number !== undefined) tokens.push({ kind: 'number', text: number })
-    else if (name !== undefined) tokens.push({ kind: 'name', text: name })
-    else if (sign !== undefined) tokens.push({ kind: 'sign', text: sign })
-    else throw new UnsupportedError(`'${source.slice(from).trim()}' is not a valid expression`)
-  }
-  return new Parser(tokens, source.trim()).whole()
-}
-
-function unescapeString(text: string): string {
-  return text.replace(/\\([^])/g, (whole, char: string) => ESCAPES[char] ?? whole)
-}
-
-const ESCAPES: { readonly [char: string]: string } = {
-  n: '\n',
-  t: '\t',
-  r: '\r',
-  '\\': '\\',
-  "'": "'",
-  '"': '"',
-  '\n': '',
+  return new Parser(tokenize(source, keepsBackslashes), source.trim()).whole()
 }
 
 const CONSTANTS: { readonly [word: string]: Json } = {
@@ -121,8 +90,7 @@ class Parser {
     let node = yes
     if (this.#take('if') !== undefined) {
       const when = this.#binary(0)
-      this.#expect('else')
-      node = { is: 'choice', when, yes, no: this.#choice() }
+      node = { is: 'choice', when, yes, ...(this.#take('else') !== undefined && { no: this.#choice() }) }
     }
     this.#depth -= 1
     return node
@@ -152,8 +120,36 @@ class Parser {
   }
 
   #unary(): Expression {
-    if (this.#take('-') !== undefined) return { is: 'negative', of: this.#unary() }
+    const isNegative = this.#take('-') !== undefined
     let node = this.#primary()
+    // A minus sign binds more tightly than a filter, and less tightly than a member.
+    if (isNegative) node = { is: 'negative', of: this.#postfix(node, false) }
+    return this.#postfix(node, true)
+  }
+
+  #subscript(of: Expression): Expression {
+    const from = this.#peek(':') ? NONE : this.#choice()
+    if (this.#take(':') === undefined) return { is: 'member', of, at: from }
+    return { is: 'slice', of, from, to: this.#peek(']') ? NONE : this.#choice() }
+  }
+
+  #peek(sign: string): boolean {
+    return this.#next.kind === 'sign' && this.#next.text === sign
+  }
+
+  /** Parses the arguments of a test. A single argument needs no parentheses, as in `is divisibleby 3`. */
+  #testArguments(): CallArguments {
+    if (this.#take('(') !== undefined) return this.#arguments()
+    const { kind, text } = this.#next
+    const isArgument =
+      kind === 'name'
+        ? !/^(and|or|else|if|is|in|not)$/.test(text)
+        : kind !== 'end' && (kind !== 'sign' || text === '[')
+    return isArgument ? { given: [this.#postfix(this.#primary(), false)], named: {} } : NO_ARGUMENTS
+  }
+
+  #postfix(first: Expression, takesFilters: boolean): Expression {
+    let node = first
     for (;;) {
       if (this.#take('.') !== undefined) {
         const { kind, text } = this.#next
@@ -162,19 +158,19 @@ class Parser {
         const value = kind === 'number' ? Number(text) : text
         node = { is: 'member', of: node, at: { is: 'value', value } }
       } else if (this.#take('[') !== undefined) {
-        node = { is: 'member', of: node, at: this.#choice() }
+        node = this.#subscript(node)
         this.#expect(']')
       } else if (this.#take('(') !== undefined) {
         node = { is: 'call', of: node, ...this.#arguments() }
-      } else if (this.#take('|') !== undefined) {
+      } else if (!takesFilters) return node
+      else if (this.#take('|') !== undefined) {
         const name = this.#word()
         const given = this.#take('(') === undefined ? NO_ARGUMENTS : this.#arguments()
         node = { is: 'filter', of: node, name, ...given }
       } else if (this.#take('is') !== undefined) {
         const isNot = this.#take('not') !== undefined
         const name = this.#word()
-        const given = this.#take('(') === undefined ? NO_ARGUMENTS : this.#arguments()
-        const test: Expression = { is: 'test', of: node, name, ...given }
+        const test: Expression = { is: 'test', of: node, name, ...this.#testArguments() }
         node = isNot ? { is: 'not', of: test } : test
       } else return node
     }
@@ -189,7 +185,7 @@ class Parser {
       this.#at += 1
       words.push(text)
     } while (this.#take('.') !== undefined)
-    return words.join('.')
+    return words.join('.').replace(/^ansible\.builtin\./, '')
   }
 
   #arguments(): CallArguments {
@@ -207,6 +203,15 @@ class Parser {
     return { given, named }
   }
 
+  #items(end: string): readonly Expression[] {
+    const items: Expression[] = []
+    while (this.#take(end) === undefined) {
+      items.push(this.#choice())
+      if (!this.#peek(end)) this.#expect(',')
+    }
+    return items
+  }
+
   #primary(): Expression {
     const { kind, text } = this.#next
     if (kind === 'end') throw this.#syntaxError()
@@ -217,24 +222,19 @@ class Parser {
       for (; this.#next.kind === 'text'; this.#at++) value += this.#next.text
       return { is: 'value', value }
     }
-    if (kind === 'number') return { is: 'value', value: Number(text) }
+    if (kind === 'number')
+      return { is: 'value', value: Number(text), ...(text.includes('.') && { isFloat: true }) }
     if (kind === 'name')
       return Object.hasOwn(CONSTANTS, text)
         ? { is: 'value', value: CONSTANTS[text] as boolean | null }
         : { is: 'name', name: text }
     if (text === '(') {
       const inner = this.#choice()
+      if (this.#take(',') !== undefined) return { is: 'list', items: [inner, ...this.#items(')')] }
       this.#expect(')')
       return inner
     }
-    if (text === '[') {
-      const items: Expression[] = []
-      while (this.#take(']') === undefined) {
-        items.push(this.#choice())
-        if (this.#next.text !== ']') this.#expect(',')
-      }
-      return { is: 'list', items }
-    }
+    if (text === '[') return { is: 'list', items: this.#items(']') }
     if (text !== '{') throw this.#syntaxError()
     const entries: (readonly [Expression, Expression])[] = []
     while (this.#take('}') === undefined) {
@@ -247,6 +247,7 @@ class Parser {
   }
 }
 
+const NONE: Expression = { is: 'value', value: null }
 const NO_ARGUMENTS: CallArguments = { given: [], named: {} }
 
 const OPERATORS_BY_PRECEDENCE: readonly (readonly string[])[] = [

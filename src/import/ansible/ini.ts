@@ -95,13 +95,21 @@ function parsePythonLiteral(text: string): Json {
   if (text === 'True') return true
   if (text === 'False') return false
   if (text === 'None') return null
-  if (/^[+-]?(0|[1-9][0-9_]*)(\.\d+)?$/.test(text)) return Number(text.replaceAll('_', ''))
-  const [, quoted] = /^(?:'([^'\\]*)'|"([^"\\]*)")$/.exec(text) ?? []
-  if (quoted !== undefined) return quoted
+  // Python prints 2.0 with its fraction, which a number here would lose.
+  if (/^[+-]?(0|[1-9][0-9_]*)(\.\d*[1-9]0*)?$/.test(text)) return Number(text.replaceAll('_', ''))
+  // Python ignores a comment after a literal.
+  const [, quoted] = /^('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")\s*(?:#.*)?$/.exec(text) ?? []
+  if (quoted !== undefined)
+    return quoted.slice(1, -1).replaceAll(/\\([\\'"nt])/g, (_, char: string) => ESCAPES[char] ?? char)
+  const [, uncommented] = /^(True|False|None|[+-]?[\d.]+)\s*#/.exec(text) ?? []
+  if (uncommented !== undefined && typeof parsePythonLiteral(uncommented) !== 'string')
+    return parsePythonLiteral(uncommented)
   // Python lists and dicts can be parsed as YAML flow collections.
   if (!/^(\[.*\]|\{.*\})$/s.test(text)) return text
   const read = parseVarsFile(`x: ${text.replaceAll(/\b(True|False|None)\b/g, word => PYTHON[word] ?? word)}`)
   return 'message' in read ? text : (read.get('x')?.value ?? text)
 }
+
+const ESCAPES: { readonly [char: string]: string } = { n: '\n', t: '\t' }
 
 const PYTHON: { readonly [word: string]: string } = { True: 'true', False: 'false', None: 'null' }

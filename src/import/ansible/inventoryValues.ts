@@ -1,7 +1,7 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import { isSecretName } from '../secrets.ts'
-import { VAULTED } from './yamlValues.ts'
+import { isSecretVariable, SECRET_NOT_COPIED } from './secretValues.ts'
+import { UNSAFE } from './yamlValues.ts'
 
 interface ConvertedValue {
   /** Undefined if no part of the value could be converted. */
@@ -10,17 +10,9 @@ interface ConvertedValue {
   readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
 }
 
-const SECRET_NOT_COPIED = 'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
-
 const BUILTIN_VARIABLES: { readonly [name: string]: string } = {
   inventory_hostname: 'host.name',
   ansible_host: 'host.address',
-}
-
-export function isSecretVariable(name: string, value: Json): boolean {
-  const isTrivial = value === null || value === '' || typeof value === 'boolean'
-  const isFile = typeof value === 'string' && /^(\/[\w.-]+)+\.(key|pem|crt|pub|asc|gpg)$/.test(value)
-  return value === VAULTED || (isSecretName(name) && !isTrivial && !isFile)
 }
 
 /** Converts simple Jinja references in an inventory value to runbook expressions, and drops secrets. */
@@ -49,6 +41,7 @@ export function convertInventoryValue(name: string, value: Json): ConvertedValue
         }),
       )
     if (typeof current !== 'string') return current
+    if (current.startsWith(UNSAFE)) return `\${{ ${JSON.stringify(current.slice(UNSAFE.length))} }}`
     return (
       convertSimpleReferences(current) ??
       drop(`'${current}' uses more Jinja than a plain variable name: rewrite it as a runbook expression`)

@@ -1,213 +1,191 @@
-import type { Json } from '../../plan/step.ts'
-import { isObject } from '../../plan/check.ts'
-import { translateJinja } from './cel.ts'
-import {
-  inferKind,
-  type CelValue,
-  type NameResolver,
-  toPrintable,
-  requireDefined,
-  toBoolean,
-} from './celValue.ts'
-import { type TemplateNode, parseTemplate } from './templateNodes.ts'
+import { toCondition, translateJinja } from './cel.ts'
+import { type CelValue, requireWhole, stringifyValue } from './celValue.ts'
+import { bindLoopNames, translateLoopSource } from './forLoops.ts'
+import type { Scope } from './scope.ts'
+import { parseTemplate, type TemplateNode, type WhitespaceOptions } from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-export interface LiquidTemplate {
-  readonly text: string
-  /** Expressions that Liquid cannot evaluate. The step computes them and passes them in as variables. */
-  readonly variables: { readonly [name: string]: string }
+/** Matches a variable path that means the same in Liquid and CEL. Liquid has members `size`, `first` and `last` of its own. */
+const PATH = /^(?!.*\.(size|first|last)\b)[A-Za-z_]\w*(\.[A-Za-z_]\w*|\[\d+\])*$/
+
+/** Names that mean something in every template, in Liquid or in CEL, or that this translation uses. */
+const RESERVED =
+  `host hosts machine vars roles item facts forloop value holds list empty blank nil null true false and or not contains in
+  as break const continue else for function if import let loop namespace package return var void while int uint double
+  string bool bytes map type optional cel dyn google null_type pair one other member h x`.split(/\s+/)
+
+const MAX_INCLUDE_DEPTH = 10
+
+const LOOP_MEMBERS: { readonly [name: string]: string } = { revindex: 'rindex', revindex0: 'rindex0' }
+
+const LOOP: CelValue = {
+  cel: '',
+  member({ constant }) {
+    const name = stringifyValue(constant)
+    if (!/^((rev)?index0?|length|first|last)$/.test(name)) throw new UnsupportedError(`'loop.${name}'`)
+    return {
+      cel: `forloop.${LOOP_MEMBERS[name] ?? name}`,
+      kind: /first|last/.test(name) ? 'truth' : 'number',
+    }
+  },
 }
 
-/** Converts a Jinja template to a Liquid template that produces the same output. */
-export function convertTemplateToLiquid(
-  source: string,
-  names: NameResolver,
-  trimBlocks = true,
-): LiquidTemplate {
-  const text = source.replaceAll('\r\n', '\n')
-  if (text.startsWith('#jinja2:')) throw new UnsupportedError('a first line with settings for Jinja')
-  const ends = /\n*$/.exec(text)?.[0].length ?? 0
-  const nodes = parseTemplate(ends > 0 ? text.slice(0, -1) : text, trimBlocks)
-  const writer = new LiquidWriter()
-  return { text: writer.all(ensureTrailingNewlines(nodes, ends), names, false), variables: writer.variables }
-}
-
-/**
- * Ansible pads its output to end with as many newlines as the template. This adds the same padding, except to empty
- * output. Throws if the padding depends on a loop's iteration count.
- * @param before number of trailing newlines before these nodes, or undefined if there is no output yet
- */
-function ensureTrailingNewlines(
-  nodes: readonly TemplateNode[],
-  wanted: number,
-  before?: number,
-): readonly TemplateNode[] {
+/** Converts a Jinja template to a Liquid template that gives the same text. `{% let %}` evaluates what Liquid cannot. */
+export function convertTemplateToLiquid(source: string, scope: Scope, defaults: WhitespaceOptions): string {
+  const [header = '', settings] = /^#jinja2:(.*)\n/.exec(source.replaceAll('\r\n', '\n')) ?? []
+  const text = source.replaceAll('\r\n', '\n').slice(header.length)
+  const options = { ...defaults, ...(settings !== undefined && parseHeader(settings)) }
+  const nodes = parseTemplate(text.replace(/\n$/, ''), options)
+  const liquid = new LiquidWriter(options).writeScope(nodes, scope)
+  // Jinja drops the last line end, and Ansible adds line ends until there are as many as in the template.
+  const wanted = /\n*$/.exec(text)?.[0].length ?? 0
   const last = nodes.at(-1)
-  const now = countTrailingNewlines(nodes, before)
-  if ([...now].every(count => count === undefined || count >= wanted)) return nodes
-  const [only, ...more] = now
-  if (more.length === 0) return [...nodes, { is: 'text', text: '\n'.repeat(wanted - (only ?? 0)) }]
-  const [around, ...others] = countTrailingNewlines(nodes.slice(0, -1), before)
-  if (last?.is !== 'if' || others.length > 0)
-    throw new UnsupportedError('the end of the text depends on its values')
-  const branches = last.branches.map(({ when, body }) => ({
-    when,
-    body: ensureTrailingNewlines(body, wanted, around),
-  }))
-  return [
-    ...nodes.slice(0, -1),
-    { is: 'if', branches, otherwise: ensureTrailingNewlines(last.otherwise ?? [], wanted, around) },
-  ]
+  if (wanted === 0) return liquid
+  if (last?.is !== 'text' || !/[^\n]/.test(last.text)) return `${liquid}{% newlines ${wanted} %}`
+  return liquid + '\n'.repeat(Math.max(0, wanted - (/\n*$/.exec(last.text)?.[0].length ?? 0)))
 }
 
-/** Returns every possible number of trailing newlines in the output. */
-function countTrailingNewlines(
-  nodes: readonly TemplateNode[],
-  before: number | undefined,
-): ReadonlySet<number | undefined> {
-  const last = nodes.at(-1)
-  if (last === undefined) return new Set([before])
-  if (last.is === 'print') return new Set([0])
-  const around = countTrailingNewlines(nodes.slice(0, -1), before)
-  if (last.is === 'set') return around
-  if (last.is === 'text') {
-    const count = /\n*$/.exec(last.text)?.[0].length ?? 0
-    return count < last.text.length
-      ? new Set([count])
-      : new Set([...around].map(newlines => (newlines ?? 0) + count))
-  }
-  const bodies =
-    last.is === 'for' ? [last.body, []] : [...last.branches.map(({ body }) => body), last.otherwise ?? []]
-  return new Set(
-    bodies.flatMap(body => [...around].flatMap(newlines => [...countTrailingNewlines(body, newlines)])),
+function parseHeader(settings: string): Partial<WhitespaceOptions> {
+  return Object.fromEntries(
+    settings.split(',').map(setting => {
+      const [, name, value] = /^\s*(trim|lstrip)_blocks\s*:\s*(True|False|"[Tt]rue")\s*$/.exec(setting) ?? []
+      if (name === undefined) throw new UnsupportedError(`the setting '${setting.trim()}' in the first line`)
+      return [`${name}Blocks`, value !== 'False']
+    }),
   )
 }
 
-/** Matches a variable path that is valid in both Liquid and CEL, such as 'vars.port'. */
-const PATH = String.raw`[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\[(?:\d+|"[^"\\]*")\])*`
-const WORD = String.raw`(?:${PATH}|"[^"\\]*"|-?\d+(?:\.\d+)?)`
-const COMPARISON = String.raw`(?:${PATH}|${WORD} (?:==|!=|<|>|<=|>=) ${WORD})`
-const PATH_PATTERN = new RegExp(`^${PATH}$`)
-const AND_CHAIN_PATTERN = new RegExp(`^\\(?${COMPARISON}\\)?(?: && \\(?${COMPARISON}\\)?)*$`)
-const OR_CHAIN_PATTERN = new RegExp(`^\\(?${COMPARISON}\\)?(?: \\|\\| \\(?${COMPARISON}\\)?)*$`)
-const JOIN_CALL_PATTERN = new RegExp(String.raw`^(${PATH})\.join\(("[^"\\]*")\)$`)
-
 class LiquidWriter {
-  readonly variables: { [name: string]: string } = {}
+  readonly #options: WhitespaceOptions
+  readonly #taken = new Set(RESERVED)
+  #depth = 0
 
-  all(nodes: readonly TemplateNode[], around: NameResolver, isInLoop: boolean): string {
-    let names = around
-    return nodes
-      .map(node => {
-        if (node.is !== 'set') return this.#node(node, names, isInLoop)
-        const [{ name, to }, known] = [node, names]
-        if (isInLoop) throw new UnsupportedError("'set' within a statement")
-        const meaning = translateJinja(to, known)
-        names = lookup => (lookup === name ? meaning : known(lookup))
-        return ''
-      })
-      .join('')
+  constructor(options: WhitespaceOptions) {
+    this.#options = options
   }
 
-  #node(node: Exclude<TemplateNode, { is: 'set' }>, names: NameResolver, isInLoop: boolean): string {
-    if (node.is === 'text') return /\{[{%]/.test(node.text) ? `{% raw %}${node.text}{% endraw %}` : node.text
-    if (node.is === 'print') {
-      if (node.expression.trim() === 'ansible_managed') return 'Ansible managed'
-      const translated = toPrintable(translateJinja(node.expression, names))
-      if ((translated.values ?? []).some(value => typeof value === 'string' && value.endsWith('\n')))
-        throw new UnsupportedError(`'${node.expression.trim()}' ends with a line end`)
-      const [, known] = /^(?:"([^"\\{]*)"|\d+)$/.exec(translated.cel) ?? []
-      if (known !== undefined || /^\d+$/.test(translated.cel)) return known ?? translated.cel
-      const [, list, by] = JOIN_CALL_PATTERN.exec(translated.cel) ?? []
-      if (isInLoop && list !== undefined) return `{{ ${list} | join: ${by ?? ''} }}`
-      return `{{ ${PATH_PATTERN.test(translated.cel) ? translated.cel : this.#variable(node.expression, translated, isInLoop)} }}`
-    }
-    return node.is === 'if' ? this.#choice(node, names, isInLoop) : this.#loop(node, names, isInLoop)
-  }
-
-  #choice(
-    { branches, otherwise = [] }: TemplateNode & { is: 'if' },
-    names: NameResolver,
-    isInLoop: boolean,
-  ): string {
+  /**
+   * Writes the template, or the body of a loop. A `set` inside an `if` holds until the end of this scope, so its variable
+   * gets the value from outside first.
+   */
+  writeScope(nodes: readonly TemplateNode[], around: Scope): string {
+    let scope = around
     let text = ''
-    for (const { when, body } of branches) {
-      const translated = toBoolean(translateJinja(when, names))
-      if (translated.cel === 'false') continue
-      if (translated.cel === 'true') {
-        const always = this.#body(body, names, isInLoop)
-        return text === '' ? always : `${text}{% else %}${always}{% endif %}`
+    const variables = new Map<string, string>()
+    for (const name of new Set(nodes.flatMap(node => (node.is === 'if' ? listAssignedNames(node) : [])))) {
+      const variable = this.#allocate(name)
+      const { cel, definedIf, onUse } = around.resolve(name)
+      onUse?.('test')
+      text += writeLet(variable, definedIf === undefined ? cel : `${definedIf} ? dyn(${cel}) : null`)
+      variables.set(name, variable)
+      scope = scope.withLocal(name, {
+        cel: variable,
+        ...(definedIf !== undefined && { definedIf: `${variable} != null` }),
+      })
+    }
+    return text + this.#writeNodes(nodes, scope, variables)
+  }
+
+  #allocate(name: string): string {
+    let variable = name
+    for (let i = 2; this.#taken.has(variable) || /^x\d+$/.test(variable); i++) variable = `${name}_${i}`
+    this.#taken.add(variable)
+    return variable
+  }
+
+  /** @param shared the Liquid variables of the names that are set within conditions */
+  #writeNodes(nodes: readonly TemplateNode[], around: Scope, shared: ReadonlyMap<string, string>): string {
+    let scope = around
+    const parts = nodes.map(node => {
+      switch (node.is) {
+        case 'text':
+          return /\{([{%]|$)/.test(node.text) ? `{% raw %}${node.text}{% endraw %}` : node.text
+        case 'print':
+          return writeOutput(requireWhole(translateJinja(node.expression, scope)))
+        case 'if':
+          return this.#writeChoice(node, scope, shared)
+        case 'for':
+          return this.#writeLoop(node, scope)
+        case 'include':
+          return this.#writeInclude(node.name, scope)
+        case 'set': {
+          const { cel, isSecret } = requireWhole(translateJinja(node.to, scope))
+          const variable = shared.get(node.name) ?? this.#allocate(node.name)
+          if (!shared.has(node.name))
+            scope = scope
+              .bind(variable, cel, false)
+              .withLocal(node.name, { cel: variable, ...(isSecret && { isSecret }) })
+          return writeLet(variable, cel)
+        }
       }
-      text += `{% ${text === '' ? 'if' : 'elsif'} ${this.#condition(when, translated, isInLoop)} %}${this.#body(body, names, isInLoop)}`
-    }
-    const last = this.#body(otherwise, names, isInLoop)
-    if (text === '') return last
-    return `${text}${otherwise.length === 0 ? '' : `{% else %}${last}`}{% endif %}`
+    })
+    return parts.join('')
   }
 
-  /** Rejects `set` inside a block, because Jinja and Liquid scope it differently. */
-  #body(nodes: readonly TemplateNode[], names: NameResolver, isInLoop: boolean): string {
-    if (nodes.some(({ is }) => is === 'set')) throw new UnsupportedError("'set' within a statement")
-    return this.all(nodes, names, isInLoop)
-  }
-
-  #condition(source: string, translated: CelValue, isInLoop: boolean): string {
-    const { cel } = translated
-    const [, not] = /^!(.*)$/.exec(cel) ?? []
-    if (not !== undefined && PATH_PATTERN.test(not)) return `${not} == false`
-    if (AND_CHAIN_PATTERN.test(cel) || OR_CHAIN_PATTERN.test(cel)) return toLiquidCondition(cel)
-    return this.#variable(source, translated, isInLoop)
-  }
-
-  #loop(
-    { names: loopVariables, of, body }: TemplateNode & { is: 'for' },
-    names: NameResolver,
-    isInLoop: boolean,
+  #writeChoice(
+    { branches, otherwise = [] }: TemplateNode & { is: 'if' },
+    scope: Scope,
+    shared: ReadonlyMap<string, string>,
   ): string {
-    const [, map] = /^([^]+)\.items\(\)$/.exec(of) ?? []
-    const list = requireDefined(translateJinja(map ?? of, names))
-    const [first = '', second] = loopVariables
-    if (list.cel === '[]') return ''
-    if (
-      inferKind(list) !== (map === undefined ? 'list' : 'map') ||
-      (second === undefined) !== (map === undefined)
-    )
-      throw new UnsupportedError(`a loop over '${of}'`)
-    const items = (list.values ?? []).flatMap((value): readonly Json[] =>
-      Array.isArray(value) ? (value as readonly Json[]) : isObject(value) ? Object.entries(value) : [],
-    )
-    const name = second === undefined ? first : 'pair'
-    const at = (i: number): readonly Json[] => items.map(item => (item as readonly Json[])[i] ?? null)
-    const inner: NameResolver = lookup => {
-      if (lookup === 'loop') return { cel: 'forloop', values: [SAMPLE_LOOP_OBJECT] }
-      if (second === undefined) return lookup === first ? { cel: first, values: items } : names(lookup)
-      if (lookup === first) return { cel: 'pair[0]', values: at(0) }
-      return lookup === second ? { cel: 'pair[1]', values: at(1) } : names(lookup)
-    }
-    const source = PATH_PATTERN.test(list.cel) ? list.cel : this.#variable(of, list, isInLoop)
-    return `{% for ${name} in ${source} %}${this.#body(body, inner, true)}{% endfor %}`
+    const [first, ...others] = branches
+    if (first === undefined) return this.#writeNodes(otherwise, scope, shared)
+    const condition = toCondition(translateJinja(first.when, scope))
+    if (condition === 'true') return this.#writeNodes(first.body, scope, shared)
+    const uncertain = scope.with({ isCertain: false })
+    const body = condition === 'false' ? '' : this.#writeNodes(first.body, uncertain, shared)
+    const rest = this.#writeChoice({ is: 'if', branches: others, otherwise }, uncertain, shared)
+    if (condition === 'false') return rest
+    return `${writeLet('holds', condition)}{% if holds %}${body}${rest === '' ? '' : `{% else %}${rest}`}{% endif %}`
   }
 
-  /** Moves an expression into a step variable. Not possible inside a loop, whose variables exist only in the template. */
-  #variable(source: string, { cel }: CelValue, isInLoop: boolean): string {
-    if (isInLoop) throw new UnsupportedError(`'${source.trim()}' within a loop`)
-    const words = source
-      .replaceAll(/\W+/g, '_')
-      .replaceAll(/^_+|_+$/g, '')
-      .slice(0, 40)
-    const name = /^(\d|host$|hosts$|machine$|vars$|roles$|item$|facts$|$)/.test(words) ? `v_${words}` : words
-    const value = `\${{ ${cel} }}`
-    if ((this.variables[name] ?? value) !== value) throw new UnsupportedError(`two meanings of '${name}'`)
-    this.variables[name] = value
-    return name
+  #writeLoop(node: TemplateNode & { is: 'for' }, scope: Scope): string {
+    const { cel } = translateLoopSource(node, scope)
+    const before = new Set(this.#taken)
+    const variable = this.#allocate(node.names.join('_'))
+    const inner = bindLoopNames(node.names, { cel: variable }, scope.bind(variable, cel, true))
+    const body = this.writeScope(node.body, inner.withLocal('loop', LOOP))
+    const otherwise = node.otherwise.length === 0 ? '' : `{% else %}${this.writeScope(node.otherwise, scope)}`
+    // The names of this loop are free for the next one.
+    for (const name of this.#taken) if (!before.has(name)) this.#taken.delete(name)
+    const head = PATH.test(cel)
+      ? `{% for ${variable} in ${cel} %}`
+      : `${writeLet('list', cel)}{% for ${variable} in list %}`
+    return `${head}${body}${otherwise}{% endfor %}`
+  }
+
+  #writeInclude(source: string, scope: Scope): string {
+    const { files, role } = scope.fields
+    const { constant: name } = translateJinja(source, scope)
+    const found = typeof name === 'string' ? files.find(name, 'templates', role) : undefined
+    const text = found && files.read(found.path)
+    if (text === undefined || this.#depth > MAX_INCLUDE_DEPTH)
+      throw new UnsupportedError(`'include ${source}' cannot be read`)
+    this.#depth += 1
+    const liquid = this.writeScope(
+      parseTemplate(text.replaceAll('\r\n', '\n').replace(/\n$/, ''), this.#options),
+      scope,
+    )
+    this.#depth -= 1
+    return liquid
   }
 }
 
-/** Dropping parentheses is safe because the condition uses only `&&` or only `||`. */
-function toLiquidCondition(cel: string): string {
-  return cel.replaceAll(/"[^"]*"|[()]|&&|\|\|/g, sign => LIQUID_OPERATORS[sign] ?? sign)
+function listAssignedNames(node: TemplateNode): readonly string[] {
+  if (node.is !== 'if') return node.is === 'set' ? [node.name] : []
+  return [...node.branches.flatMap(({ body }) => body), ...(node.otherwise ?? [])].flatMap(listAssignedNames)
 }
 
-const LIQUID_OPERATORS: { readonly [sign: string]: string } = { '(': '', ')': '', '&&': 'and', '||': 'or' }
+function writeLet(variable: string, cel: string): string {
+  // A '%}' inside a string would end the tag.
+  return `{% let ${variable} = ${cel.replaceAll('%}', String.raw`%\u007d`)} %}`
+}
 
-const SAMPLE_LOOP_OBJECT = { index: 1, index0: 0, first: true, last: true, length: 1 }
+/** The filter `text` prints booleans, lists and maps as Jinja does. */
+function writeOutput({ cel, constant, kind, mayBeOmitted }: CelValue): string {
+  if (mayBeOmitted) throw new UnsupportedError("'omit' in a template")
+  const isPlain = kind === 'text' || kind === 'number'
+  if (isPlain && constant !== undefined && !/[{}]/.test(stringifyValue(constant)))
+    return stringifyValue(constant)
+  if (PATH.test(cel) && constant === undefined) return `{{ ${cel}${isPlain ? '' : ' | text'} }}`
+  return `${writeLet('value', isPlain ? cel : `text(${cel})`)}{{ value }}`
+}

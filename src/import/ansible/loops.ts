@@ -1,100 +1,144 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import { translateExpression } from './cel.ts'
-import { type Expression, parseJinjaExpression } from './expression.ts'
-import { inferKind, type NameResolver, requireDefined } from './celValue.ts'
-import { asMap } from './variables.ts'
-import { splitJinjaString, convertValue } from './strings.ts'
+import { isDeferred } from '../../steps/language/data.ts'
+import {
+  asOperand,
+  type CelValue,
+  createChoice,
+  createLiteral,
+  fromPlaybookValue,
+  stringifyValue,
+} from './celValue.ts'
+import type { VariableMap } from './samples.ts'
+import { listLoopItems, type Scope } from './scope.ts'
+import { convertValue } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
+import { asList, asMap } from './variables.ts'
 
 export interface Loop {
   readonly forEach: Json
-  /** Variable resolver for the loop body, which also knows the loop variable. */
-  readonly names: NameResolver
-  /** An item field with unique values, used in step names if the items have no `name`, `key` or `path`. */
-  readonly labelKey?: string
+  /** The scope of the loop's body, which knows the loop variable. */
+  readonly scope: Scope
+  /** A CEL expression that tells the items apart in step names, where runbook finds none by itself. */
+  readonly label?: string
 }
 
-const SUPPORTED_LOOP_KEYS = ['loop', 'with_items', 'with_list', 'with_dict']
+export function findLoopKey(task: VariableMap): string | undefined {
+  const [key, another] = Object.keys(task).filter(name => name === 'loop' || name.startsWith('with_'))
+  if (another !== undefined) throw new UnsupportedError(`two loops, '${key ?? ''}' and '${another}'`)
+  return key
+}
 
-/** Converts a task's `loop` or `with_*` keyword. Returns undefined if the task has none. */
-export function convertLoop(task: { readonly [key: string]: Json }, names: NameResolver): Loop | undefined {
-  const keys = Object.keys(task).filter(key => key === 'loop' || key.startsWith('with_'))
-  const [key, another] = keys
+/**
+ * Converts a task's `loop` or `with_*` keyword. Returns undefined if the task has none.
+ * @param guard a condition without which the list may be undefined
+ */
+export function convertLoop(task: VariableMap, scope: Scope, guard: () => string): Loop | undefined {
+  const key = findLoopKey(task)
   if (key === undefined) return undefined
-  if (another !== undefined || !SUPPORTED_LOOP_KEYS.includes(key))
-    throw new UnsupportedError(`'${another ?? key}'`)
-  const { loop_var = 'item', label: _, ...more } = asMap(task['loop_control'])
+  const { loop_var: variable = 'item', label, ...more } = asMap(task['loop_control'])
   const [unsupported] = Object.keys(more)
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
-  const { forEach, items } = resolveLoopItems(task[key] ?? null, key, names)
-  const labelKey = findDistinguishingKey(items)
+  const list = convertList(key, task[key] ?? null, scope)
+  const { cel } = fromPlaybookValue(list)
+  const isSafe = scope.fields.store.sampler
+    .sample(
+      cel,
+      scope.fields.store.hosts.map(host => ({ host, locals: {} })),
+    )
+    .every(({ value }) => typeof value === 'object' && value !== null)
+  const condition = isSafe ? 'true' : guard()
+  const forEach =
+    condition === 'true'
+      ? list
+      : `\${{ ${createChoice(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
+  // runbook has one `item`, so an inner loop hides the variable of an outer one.
+  const hidden = [...scope.fields.loopVars.keys()].map(
+    name => [name, 'belongs to an outer loop, which an inner loop cannot see'] as const,
+  )
+  const loopVars = new Map<string, CelValue | string>([
+    ...hidden,
+    [stringifyValue(variable), { cel: 'item' }],
+  ])
+  const itemLabel = chooseLabel(scope.listValues(cel).map(listLoopItems))
   return {
     forEach,
-    names: name => (name === loop_var ? { cel: 'item', ...(items && { values: items }) } : names(name)),
-    ...(labelKey !== undefined && { labelKey }),
+    scope: scope.bind('item', cel, true).with({ loopVars }),
+    ...(itemLabel !== undefined && { label: itemLabel }),
   }
 }
 
-/** Returns the `forEach` value and, if they are known at import time, the items. */
-function resolveLoopItems(
-  source: Json,
-  key: string,
-  names: NameResolver,
-): { readonly forEach: Json; readonly items?: readonly Json[] } {
-  if (typeof source !== 'string') {
-    if (key === 'with_dict' || isObject(source)) {
-      if (!isObject(source) || key === 'loop')
+function convertList(key: string, source: Json, scope: Scope): Json {
+  const converted = convertValue(source, scope, ['item'])
+  const value = fromPlaybookValue(converted)
+  const lists = asList(converted).map(fromPlaybookValue)
+  const wrap = (cel: string): string => `\${{ ${cel} }}`
+  const kind = scope.kindOf(value)
+  switch (key) {
+    case 'loop':
+    case 'with_list':
+      if (kind !== undefined && kind !== 'list')
         throw new UnsupportedError(`'${key}' over a value that is not a list`)
-      return { forEach: convertValue(source, names), items: toKeyValueItems(source) }
+      return converted
+    case 'with_dict':
+      if (kind !== undefined && kind !== 'map')
+        throw new UnsupportedError("'with_dict' over a value that is not a map")
+      return converted
+    case 'with_items':
+    case 'with_flattened': {
+      if (typeof source === 'string' && !source.includes('{{'))
+        throw new UnsupportedError(
+          `'${key}: ${source}' is one item to Ansible, not a variable: write "{{ ${source} }}"`,
+        )
+      const levels = key === 'with_items' ? 1 : 99
+      if (kind !== 'list') return wrap(`flatten(flatten([${value.cel}], 1), ${levels})`)
+      const isFlat = scope.listValues(value.cel).every(items => !asList(items).some(Array.isArray))
+      return isFlat ? converted : wrap(`flatten(${value.cel}, ${levels})`)
     }
-    const list = Array.isArray(source) ? (source as readonly Json[]) : [source]
-    // `with_items` flattens nested lists by one level.
-    const items = key === 'with_items' ? list.flat() : list
-    const isOpen =
-      key === 'with_items' && items.some(item => typeof item === 'string' && /^\s*\{\{/.test(item))
-    if (isOpen) throw new UnsupportedError("'with_items' of lists that are values")
-    return { forEach: convertValue(items, names), items: items }
+    case 'with_nested':
+    case 'with_cartesian': {
+      if (!Array.isArray(source)) break
+      const tuple = `flatten([${lists.map((_, i) => `x${i}`).join(', ')}], 1)`
+      const nested = lists.reduceRight((body, list, i) => `${asOperand(list)}.map(x${i}, ${body})`, tuple)
+      return wrap(`flatten(${nested}, ${lists.length - 1})`)
+    }
+    case 'with_subelements': {
+      const [parents, member, options = createLiteral({})] = lists
+      if (parents === undefined || typeof member?.constant !== 'string' || !/^\w+$/.test(member.constant))
+        break
+      if (typeof asList(source)[0] === 'string' && parents.constant !== undefined) break
+      const skips = /^(true|yes)$/i.test(stringifyValue(asMap(options.constant)['skip_missing']))
+      const children = skips ? `parent.?${member.constant}.orValue([])` : `parent.${member.constant}`
+      return wrap(`flatten(${asOperand(parents)}.map(parent, ${children}.map(child, [parent, child])), 1)`)
+    }
   }
-  const [only, ...more] = splitJinjaString(source)
-  if (typeof only !== 'object' || more.length > 0) throw new UnsupportedError(`'${key}' over a text`)
-  const { inner, isMap } = stripDict2Items(parseJinjaExpression(only.expression))
-  const collection = requireDefined(translateExpression(inner, names))
-  const kind = inferKind(collection)
-  const forEach = `\${{ ${collection.cel} }}`
-  if (kind === 'open') return { forEach }
-  if (kind !== (isMap || key === 'with_dict' ? 'map' : 'list'))
-    throw new UnsupportedError(`'${key}' over a value that is not a list`)
-  const items = (collection.values ?? []).flatMap((value): readonly Json[] =>
-    Array.isArray(value) ? (value as readonly Json[]) : toKeyValueItems(value),
-  )
-  if (key === 'with_items' && items.some(Array.isArray))
-    throw new UnsupportedError("'with_items' of lists in a list")
-  return { forEach, items }
+  throw new UnsupportedError(`'${key}'`)
 }
 
-/** Removes the `dict2items` filter, because runbook loops over maps directly. */
-function stripDict2Items(expression: Expression): { readonly inner: Expression; readonly isMap: boolean } {
-  const isMap =
-    expression.is === 'filter' && expression.name === 'dict2items' && expression.given.length === 0
-  return isMap ? { inner: expression.of, isMap } : { inner: expression, isMap }
-}
-
-function toKeyValueItems(map: Json): readonly Json[] {
-  return Object.entries(asMap(map)).map(([key, value]) => ({ key, value }))
-}
-
-function findDistinguishingKey(items: readonly Json[] = []): string | undefined {
-  const maps = items.filter(item => isObject(item))
-  const [first] = maps
-  if (
-    first === undefined ||
-    maps.every(item => ['name', 'key', 'path'].some(key => Object.hasOwn(item, key)))
-  )
+/** Returns undefined if runbook tells the items apart by itself: by their `name`, `key` or `path`, or as texts. */
+function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
+  const isDistinct = (pick: (item: Json) => Json | undefined): boolean =>
+    lists.every(items => {
+      const labels = items.map(pick).map(label => (typeof label === 'object' ? '' : stringifyValue(label)))
+      const slugs = labels.map(label =>
+        label
+          .toLowerCase()
+          .replaceAll(/[^a-z0-9]+/g, ' ')
+          .trim(),
+      )
+      return (
+        labels.every(label => /^.{1,80}$/.test(label)) &&
+        !slugs.includes('') &&
+        new Set(slugs).size === items.length
+      )
+    })
+  const [first] = lists.flat()
+  if (first === undefined) return 'label(item)'
+  if (isDistinct(item => (isObject(item) ? (item['name'] ?? item['key'] ?? item['path']) : item)))
     return undefined
-  return Object.keys(first).find(key => {
-    const values = maps.map(item => item[key])
-    const areScalars = values.every(value => typeof value === 'string' || typeof value === 'number')
-    return areScalars && new Set(values).size === maps.length
-  })
+  const keys = isDeferred(first) ? [] : Object.keys(asMap(first))
+  const key = keys.find(
+    name => /^[a-z_]\w*$/i.test(name) && name !== 'in' && isDistinct(item => asMap(item)[name]),
+  )
+  return key === undefined ? 'label(item)' : `item.${key}`
 }

@@ -1,4 +1,5 @@
 import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
+import type { VariableMap } from './samples.ts'
 
 /** Variables from the `group_vars` and `host_vars` folders next to the inventory. */
 export interface VarsFiles {
@@ -67,4 +68,19 @@ export function resolveHostVariables(
     varsFiles.hosts.get(host),
   ]
   return new Map(layers.flatMap(layer => [...(layer ?? [])]))
+}
+
+/** Returns the values that Ansible gives each of these hosts. */
+export function listHostVariables(
+  hosts: readonly string[],
+  inventory: Inventory,
+  varsFiles: VarsFiles,
+): ReadonlyMap<string, VariableMap> {
+  const order = computeGroupOrder(inventory)
+  return new Map(
+    hosts.map(host => {
+      const values = [...resolveHostVariables(host, inventory, varsFiles, order)]
+      return [host, Object.fromEntries(values.map(([name, { value }]) => [name, value]))]
+    }),
+  )
 }

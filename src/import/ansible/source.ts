@@ -2,8 +2,10 @@ import { isPair, isScalar, type Node, visit } from 'yaml'
 import type { Json } from '../../plan/step.ts'
 import type { Path } from '../../playbook/placed.ts'
 import type { ParseError } from '../leaves.ts'
+import type { PlaybookFiles } from './task.ts'
+import { UnsupportedError } from './unsupported.ts'
 import { isSecretName } from '../secrets.ts'
-import { redactLiteralSecrets, isVariableReference } from './strings.ts'
+import { isSecretVariable, isVariableReference, redactLiteralSecrets } from './secretValues.ts'
 import { type ParsedYaml, parseAnsibleYaml, VAULTED } from './yamlValues.ts'
 
 /** A parsed YAML file that contains plays or tasks. */
@@ -21,6 +23,14 @@ export interface SourceLocation {
 export function parseSource(text: string, file?: string): Source | ParseError {
   const parsed = parseAnsibleYaml(text, true)
   return 'message' in parsed ? parsed : { ...parsed, text, ...(file !== undefined && { file }) }
+}
+
+export function loadSourceFile(path: string, { read }: PlaybookFiles): Source {
+  const text = read(path)
+  const source = text === undefined ? undefined : parseSource(text, path)
+  if (source === undefined) throw new UnsupportedError(`'${path}' cannot be read`)
+  if ('message' in source) throw new UnsupportedError(`${path}:${source.line}: ${source.message}`)
+  return source
 }
 
 export function valueAt({ source, path }: SourceLocation): Json | undefined {
@@ -66,5 +76,8 @@ export function getRedactedSourceText({ source, path }: SourceLocation): string 
 function isSecretScalar(key: string, value: unknown): boolean {
   if (typeof value !== 'string') return typeof value === 'number' && isSecretName(key)
   if (value === VAULTED || value.includes('PRIVATE KEY-----') || value.includes('$ANSIBLE_VAULT')) return true
-  return isSecretName(key) && value !== '' && !isVariableReference(value)
+  // An expression may hold a literal secret, as in `"{{ 'secret' | password_hash }}"`.
+  return value.includes('{{')
+    ? isSecretName(key) && !isVariableReference(value)
+    : isSecretVariable(key, value)
 }

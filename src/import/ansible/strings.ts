@@ -1,109 +1,161 @@
-import type { Json } from '../../plan/step.ts'
 import { isObject } from '../../plan/check.ts'
-import { isSecretName, redactSecrets } from '../secrets.ts'
-import { translateJinja } from './cel.ts'
-import { type CelValue, type NameResolver, toPrintable, requireDefined } from './celValue.ts'
+import type { Json } from '../../plan/step.ts'
+import { toCondition, toPrintable, translateExpression, translateJinja } from './cel.ts'
+import {
+  type CelValue,
+  createCall,
+  createChoice,
+  createLiteral,
+  requireValue,
+  requireWhole,
+  stringifyValue,
+} from './celValue.ts'
+import { parseJinjaExpression } from './expression.ts'
+import { mapItems } from './filters.ts'
+import { bindLoopNames, translateLoopSource } from './forLoops.ts'
+import { concatenate } from './operators.ts'
+import type { Scope } from './scope.ts'
+import { createSecret, isSecretVariable, redactLiteralSecrets, SECRET_NOT_COPIED } from './secretValues.ts'
+import { parseTemplate, type TemplateNode } from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { VAULTED } from './yamlValues.ts'
+import { UNSAFE, VAULTED } from './yamlValues.ts'
 
-/** A piece of a Jinja string: literal text, or the expression between `{{` and `}}`. */
-export type StringPart = string | { readonly expression: string }
-
-const OPEN = /\{\{[-+]?|\{%|\{#/g
-
-/** Rejects `{% … %}` statements, which are only supported in template files. */
-export function splitJinjaString(text: string): readonly StringPart[] {
-  const parts: StringPart[] = []
-  for (let at = 0; at < text.length;) {
-    OPEN.lastIndex = at
-    const found = OPEN.exec(text)
-    if (found === null) return [...parts, text.slice(at)]
-    if (found[0] === '{%') throw new UnsupportedError('a statement of Jinja in a text')
-    if (found.index > at) parts.push(text.slice(at, found.index))
-    if (found[0] === '{#') {
-      const end = text.indexOf('#}', found.index)
-      if (end < 0) throw new UnsupportedError("a '{#' without '#}'")
-      at = end + 2
-      continue
-    }
-    if (found[0] !== '{{') throw new UnsupportedError(`'${found[0]}' in a text`)
-    const end = findExpressionEnd(text, found.index + 2)
-    parts.push({ expression: text.slice(found.index + 2, end) })
-    at = end + 2
-  }
-  return parts
+/** Converts a Jinja string to a text with `${{ … }}`. The expression gives null where the string gives `omit`. */
+export function convertString(text: string, scope: Scope): string {
+  if (text.includes(VAULTED) || redactLiteralSecrets(text) !== text)
+    throw new UnsupportedError(SECRET_NOT_COPIED)
+  if (text.startsWith(UNSAFE)) return toInterpolation(createLiteral(text.slice(UNSAFE.length)))
+  if (!/\{[{%#]/.test(text)) return text
+  const newlines = /\n*$/.exec(text)?.[0] ?? ''
+  const nodes = parseTemplate(text.replace(/\n$/, ''))
+  const parts = translateNodes(nodes, scope)
+  const last = parts.at(-1)
+  if (parts.length === 1 && last?.mayBeOmitted) return toInterpolation(last)
+  const print = (some: readonly CelValue[]): string =>
+    some.map(part => toInterpolation(toPrintable(part, scope))).join('')
+  // Jinja drops the last line end, and Ansible adds line ends until there are as many as in the string.
+  const solid = parts.findLastIndex(
+    part =>
+      part.isSecret ??
+      (part.constant === undefined
+        ? scope.kindOf(part) === 'number'
+        : /[^\n]/.test(stringifyValue(part.constant))),
+  )
+  const tail = parts.slice(solid + 1)
+  if (newlines === '') return print(parts)
+  if (tail.every(({ constant }) => constant !== undefined))
+    return print(parts).replace(new RegExp(`\\n{0,${newlines.length}}$`), newlines)
+  const head = print(parts.slice(0, solid + 1))
+  const headEnd = /\n*$/.exec(head)?.[0] ?? ''
+  const end = joinValues([...(headEnd === '' ? [] : [createLiteral(headEnd)]), ...tail], scope)
+  return (
+    head.slice(0, head.length - headEnd.length) +
+    toInterpolation(createCall('endLines', [end, String(newlines.length)]))
+  )
 }
 
-/** Returns the offset of the closing `}}`, skipping any inside string literals. */
-export function findExpressionEnd(text: string, from: number): number {
-  const inner = /(?:'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|(?!\}\})[^'"])*/y
-  inner.lastIndex = from
-  const end = from + (inner.exec(text)?.[0].length ?? 0)
-  if (text.startsWith('}}', end)) return end
-  throw new UnsupportedError("a '{{' without '}}'")
-}
-
-/** Converts Jinja expressions in a string to `${{ … }}`. Returns undefined if the string is just `omit`. */
-export function convertString(text: string, names: NameResolver): string | undefined {
-  rejectLiteralSecret(text)
-  const parts = splitJinjaString(text)
-  const [firstPart, ...otherParts] = parts
-  if (typeof firstPart === 'object' && otherParts.length === 0) {
-    const translated = translateJinja(firstPart.expression, names)
-    if (translated.isOmitted) return undefined
-    return toInterpolation(toPrintable(translated))
-  }
-  return parts
-    .map(part =>
-      typeof part === 'string' ? part : toInterpolation(toPrintable(translateJinja(part.expression, names))),
-    )
-    .join('')
+/** Translates a string that is one `{{ … }}` and nothing else, which keeps the type of its value. */
+export function translateWhole(text: string, scope: Scope): CelValue | undefined {
+  if (!/^\{\{[^]*\}\}\n?$/.test(text)) return undefined
+  const [only, ...others] = parseTemplate(text.replace(/\n$/, ''))
+  if (only?.is !== 'print' || others.length > 0) return undefined
+  if (redactLiteralSecrets(text) !== text) throw new UnsupportedError(SECRET_NOT_COPIED)
+  const node = parseJinjaExpression(only.expression, true)
+  const value = translateExpression(node, scope)
+  if (value.cel === '' || value.isSecret || value.mayBeOmitted) return value
+  const kind = scope.kindOf(value)
+  if (text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth') return undefined
+  // Ansible turns a number into a text, unless the expression is just the name of a variable.
+  return node.is !== 'name' && (kind === 'number' || kind === 'float')
+    ? createCall('text', [requireWhole(value)], 'text')
+    : value
 }
 
 /** Inlines constants and wraps anything else in `${{ … }}`. */
-function toInterpolation({ cel }: CelValue): string {
-  if (/^"(?:[^"\\]|\\.)*"$/.test(cel)) return JSON.parse(cel) as string
-  return /^\d+$/.test(cel) ? cel : `\${{ ${cel} }}`
+function toInterpolation({ cel, constant }: CelValue): string {
+  const isPlain = typeof constant === 'number' || (typeof constant === 'string' && !/\{\{/.test(constant))
+  return isPlain ? String(constant) : `\${{ ${cel} }}`
 }
 
-/** Converts all strings in a value. A string that is a single expression keeps the type of that expression. */
-export function convertValue(value: Json, names: NameResolver, key = ''): Json {
-  if (value === VAULTED || (isSecretName(key) && typeof value === 'string' && !isVariableReference(value)))
-    throw new UnsupportedError(SECRET_NOT_COPIED)
+/**
+ * Converts all strings in a value. A secret inside a list or map is read from the environment instead.
+ * @param path names that lead to the value, from which the environment variable is named
+ */
+export function convertValue(value: Json, scope: Scope, path: readonly string[]): Json {
+  if (isSecretVariable(path.at(-1) ?? '', value)) return toInterpolation(createSecret(...path))
   if (typeof value === 'string') {
-    const [firstPart, ...otherParts] = value.includes('{') ? splitJinjaString(value) : [value]
-    if (typeof firstPart !== 'object' || otherParts.length > 0) return convertString(value, names) ?? ''
-    const translated = requireDefined(translateJinja(firstPart.expression, names))
-    if (translated.testMachineType !== undefined) return convertString(value, names) ?? ''
-    return `\${{ ${translated.cel} }}`
+    const whole = translateWhole(value, scope)
+    if (whole === undefined) return convertString(value, scope)
+    return typeof whole.constant === 'string' ? toInterpolation(whole) : `\${{ ${requireWhole(whole).cel} }}`
   }
-  if (Array.isArray(value)) return value.map(item => convertValue(item as Json, names))
+  if (Array.isArray(value))
+    return value.map((item, i) => convertValue(item as Json, scope, [...path, String(i)]))
   if (!isObject(value)) return value
   return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => [name, convertValue(item, names, name)]),
+    Object.entries(value).map(([key, item]) => {
+      if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' holds an expression`)
+      return [key, convertValue(item, scope, [...path, key])]
+    }),
   )
 }
 
-const SECRET_NOT_COPIED = 'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
-
-const REFERENCE = /["']?\{\{\s*[A-Za-z_][\w.]*(?:\s*\|\s*\w+)*\s*\}\}["']?/g
-
-/** True if the text only refers to variables and contains no literal value. */
-export function isVariableReference(text: string): boolean {
-  return text.replace(REFERENCE, '').trim() === ''
+function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly CelValue[] {
+  let scope = around
+  return nodes.flatMap((node): readonly CelValue[] => {
+    switch (node.is) {
+      case 'text':
+        return [createLiteral(node.text)]
+      case 'print':
+        return [translateExpression(parseJinjaExpression(node.expression, true), scope)]
+      case 'set':
+        scope = scope.withLocal(node.name, translateJinja(node.to, scope))
+        return []
+      case 'if':
+        return [translateBranches(node, scope)]
+      case 'for': {
+        if (node.otherwise.length > 0) throw new UnsupportedError("'else' of a loop in a text")
+        const texts = mapItems(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
+          const loop = {
+            cel: '',
+            member: () => {
+              throw new UnsupportedError("'loop' in a text")
+            },
+          }
+          return joinNodes(node.body, bindLoopNames(node.names, item, inner).withLocal('loop', loop)).cel
+        })
+        return [{ cel: `${texts.cel}.join("")`, kind: 'text' }]
+      }
+      default:
+        throw new UnsupportedError(`the statement '${node.is}' in a text`)
+    }
+  })
 }
 
-/** Hides secret values in a text, but keeps references to variables. */
-export function redactLiteralSecrets(text: string): string {
-  const references: string[] = []
-  const marked = text.replace(REFERENCE, found => `\u0001${references.push(found) - 1}\u0001`)
-  return redactSecrets(marked, value => /^(?:\u0001\d+\u0001)+$/.test(value)).replaceAll(
-    /\u0001(\d+)\u0001/g,
-    (_, at: string) => references[Number(at)] ?? '',
+function translateBranches(
+  { branches, otherwise = [] }: TemplateNode & { is: 'if' },
+  around: Scope,
+): CelValue {
+  const scope = around.with({ isCertain: false })
+  const [first, ...others] = branches
+  if ([first?.body ?? [], otherwise].flat().some(({ is }) => is === 'set'))
+    throw new UnsupportedError("'set' within a condition in a text")
+  if (first === undefined) return joinNodes(otherwise, scope)
+  const condition = toCondition(translateJinja(first.when, scope), scope)
+  return createChoice(
+    condition,
+    joinNodes(first.body, scope),
+    translateBranches({ is: 'if', branches: others, otherwise }, scope),
   )
 }
 
-function rejectLiteralSecret(text: string): void {
-  if (text.includes(VAULTED) || redactLiteralSecrets(text) !== text)
-    throw new UnsupportedError(SECRET_NOT_COPIED)
+function joinNodes(nodes: readonly TemplateNode[], scope: Scope): CelValue {
+  return joinValues(translateNodes(nodes, scope), scope)
+}
+
+function joinValues(parts: readonly CelValue[], scope: Scope): CelValue {
+  const isText = (part: CelValue): boolean =>
+    (/^vars\.\w+$/.test(part.cel) ? scope.kindOf(part) : part.kind) === 'text'
+  return concatenate(
+    parts.map(requireValue).map(part => (isText(part) ? part : createCall('text', [part], 'text'))),
+  )
 }

@@ -1,371 +1,286 @@
-import type { Json } from '../../plan/step.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { reportCopied, reportDropped, type ImportReportEntry } from '../outcome.ts'
-import { redactSecrets } from '../secrets.ts'
+import { reportChanged, reportCopied, reportDropped } from '../outcome.ts'
+import { translateCondition } from './cel.ts'
+import { allOf, anyOf, negate, stringifyValue } from './celValue.ts'
 import {
-  type InheritedContext,
-  parseModuleArgs,
-  resolveBecome,
+  type Candidates,
+  findTaskFile,
+  includeVariables,
+  isFirstFound,
+  listCandidates,
+  setFacts,
+  withCondition,
+} from './includes.ts'
+import {
   hasNeverTag,
-  convertConditions,
-  convertEnvironment,
-  convertKeywords,
-  MODULES,
-  getModuleName,
-  rejectUnsupportedKeywords,
-  stripCollectionPrefix,
-  toConstantStrings,
+  type InheritedContext,
+  inheritKeywords,
+  type ModuleCall,
+  parseModuleCall,
+  withTaskVariables,
 } from './keywords.ts'
-import { supportsOnChange, parseChangeTrigger } from './changes.ts'
-import { asMap, type VariableMap, type PlaybookVariables, withLocalVariables } from './variables.ts'
-import { parseKeyValuePairs } from './args.ts'
+import { convertLoop, findLoopKey } from './loops.ts'
 import {
-  childLocation,
-  getRedactedSourceText,
-  type Source,
-  parseSource,
-  type SourceLocation,
-  valueAt,
-} from './source.ts'
-import type { PlaybookFiles, TaskContext } from './task.ts'
-import { convertString } from './strings.ts'
-import { stringifyValue } from './celValue.ts'
+  type Conversion,
+  convertModuleCall,
+  splitChangeTrigger,
+  type TaskAtHand,
+  translateKnownTerms,
+} from './moduleCall.ts'
+import { getTaskTitle, refuseTask } from './refusals.ts'
+import { enterRole, listRoleCalls } from './roles.ts'
+import type { VariableMap } from './samples.ts'
+import { childLocation, loadSourceFile, type SourceLocation, valueAt } from './source.ts'
+import { refuseWhere } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
-
-/** The reason why a task could not be converted, and its original YAML. */
-export interface UnconvertedTask {
-  readonly why: string
-  readonly original: string
-}
-
-interface Handler {
-  readonly spot: SourceLocation
-  readonly around: InheritedContext
-}
+import { asList, asMap } from './variables.ts'
 
 /** Stops cycles of files that include each other. */
 const MAX_INCLUDE_DEPTH = 20
 
 /** Converts the tasks of one Ansible playbook to runbook steps. */
 export class TaskConverter {
-  /** Placeholder steps that the user has to rewrite by hand. */
-  readonly open = new Map<OwnStep, UnconvertedTask>()
-  readonly said: ImportReportEntry[] = []
-  /** Maps each behaviour difference from Ansible to the names of the affected steps. */
-  readonly assumed = new Map<string, string[]>()
-  readonly handlers: Handler[] = []
-  readonly #vars: PlaybookVariables
-  readonly #write: TaskContext['write']
-  readonly #taken = new Set<string>()
-  readonly #atBoot = new Map<string, boolean>()
-  /** Step names by the `register` variable of their task. */
-  readonly #found = new Map<string, string>()
-  /** Steps since the last handler flush, with the handlers that they notify. */
-  #causes: { readonly step: string; readonly topics: readonly string[] }[] = []
+  /** Roles that the current play has run, with their parameters. Ansible runs such a role only once. */
+  readonly doneRoles = new Set<string>()
+  readonly #conversion: Conversion
   #depth = 0
 
-  constructor(vars: PlaybookVariables, write: TaskContext['write']) {
-    this.#vars = vars
-    this.#write = write
-  }
-
-  /** Scans tasks in advance for run-time variables (`register`, `set_fact`) and for services enabled at boot. */
-  find(value: Json): void {
-    if (typeof value !== 'object' || value === null) return
-    for (const [key, child] of Object.entries<Json>(value)) {
-      if (key === 'register' && typeof child === 'string') this.#vars.found.add(child)
-      else if (/^(service|systemd(_service)?)$/.test(stripCollectionPrefix(key))) {
-        const { name, enabled } = typeof child === 'string' ? parseKeyValuePairs(child).pairs : asMap(child)
-        if (typeof name === 'string' && enabled !== undefined)
-          this.#atBoot.set(name, /^(yes|true|on|1)$/i.test(stringifyValue(enabled)))
-      } else if (stripCollectionPrefix(key) === 'set_fact')
-        for (const name of Object.keys(
-          typeof child === 'string' ? parseKeyValuePairs(child).pairs : asMap(child),
-        ))
-          this.#vars.found.add(name)
-      else this.find(child)
-    }
+  constructor(conversion: Conversion) {
+    this.#conversion = conversion
   }
 
   /** Converts the list of tasks at this location. */
-  steps(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
+  convertList(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
     const tasks = valueAt(location)
     if (tasks === undefined || tasks === null) return []
-    if (!Array.isArray(tasks)) return [this.refused('Tasks', 'this is not a list of tasks', location)]
-    return tasks.flatMap((_, i) => this.#step(childLocation(location, i), inherited))
+    if (!Array.isArray(tasks))
+      return [this.#conversion.report.refuse('Tasks', 'this is not a list of tasks', location)]
+    return tasks.flatMap((_, i) => this.convertTask(childLocation(location, i), inherited))
   }
 
-  /** Creates a placeholder for a task that cannot be converted. It has no action, so `runbook validate` rejects it. */
-  refused(name: string, why: string, location: SourceLocation): OwnStep {
-    const step = { name: this.named(name) }
-    this.open.set(step, { why, original: getRedactedSourceText(location) })
-    this.#report(location, step.name, reportDropped(why))
-    return step
+  /** Converts the handlers that were notified since the last flush. */
+  flushHandlers(): readonly OwnStep[] {
+    return this.#conversion.handlers.flush((location, inherited) => this.convertTask(location, inherited))
   }
 
-  /** Converts the handlers that were notified since the last flush, in definition order. */
-  flush(): readonly OwnStep[] {
-    // Like Ansible, run the handlers of roles first.
-    const all = [...this.handlers].sort(
-      (a, b) => Number(b.around.role !== undefined) - Number(a.around.role !== undefined),
-    )
-    const converted = all.flatMap(({ spot: location, around: inherited }) => {
-      const task = asMap(valueAt(location))
-      const topics = [task['name'], ...[task['listen'] ?? []].flat()].map(String)
-      const causes = this.#causes.filter(cause => cause.topics.some(topic => topics.includes(topic)))
-      if (causes.length === 0) return []
-      return this.#step(location, inherited).map(step => {
-        const after = { ...step, onChange: [...new Set(causes.map(cause => cause.step))] }
-        const open = this.open.get(step)
-        if (open === undefined) return after
-        // An unconverted handler stays a placeholder, so list its triggers in the explanation instead.
-        this.open.set(step, {
-          ...open,
-          why: `${open.why}; it follows ${after.onChange.map(cause => `'${cause}'`).join(', ')}`,
-        })
-        return step
-      })
-    })
-    this.#causes = []
-    return converted
-  }
-
-  #report(
-    { source, path }: SourceLocation,
-    at: string,
-    outcome: Pick<ImportReportEntry, 'became' | 'text'>,
-  ): void {
-    const { file } = source
-    this.said.push({ line: source.lineOf(path), at, ...outcome, ...(file !== undefined && { file }) })
-  }
-
-  /** Returns a unique step name, appending a number if necessary. */
-  named(wanted: string): string {
-    const name = /[\p{L}\p{N}]/u.test(wanted) ? wanted : 'Step'
-    for (let i = 1; ; i++) {
-      const candidate = i === 1 ? name : `${name} (${i})`
-      const key = candidate.toLowerCase().replaceAll(/[^\p{L}\p{N}]+/gu, '-')
-      if (this.#taken.has(key)) continue
-      this.#taken.add(key)
-      return candidate
-    }
-  }
-
-  #step(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
-    return this.task(location, asMap(valueAt(location)), inherited)
-  }
-
-  /** @param values the task as written, or an equivalent task built from a `roles` entry */
-  task(location: SourceLocation, values: VariableMap, inherited: InheritedContext): readonly OwnStep[] {
-    if (hasNeverTag(values)) {
-      this.#report(location, getTaskTitle(values), reportDropped("its tag 'never' keeps it from running"))
+  /** @param task the task as written, or an equivalent task built from a `roles` entry */
+  convertTask(
+    location: SourceLocation,
+    inherited: InheritedContext,
+    task = asMap(valueAt(location)),
+  ): readonly OwnStep[] {
+    const { report } = this.#conversion
+    const { store } = inherited.scope.fields
+    const title = getTaskTitle(task)
+    if (hasNeverTag(task)) {
+      report.add(location, title, reportDropped("its tag 'never' keeps it from running"))
       return []
     }
-    const asked = new Set(this.#vars.asked)
+    const outerDifferences = store.differences
+    const needed = new Map(store.undefined)
+    store.differences = []
+    let around = 'true'
     try {
-      if (values['block'] !== undefined) return this.#block(location, values, inherited)
-      const module = stripCollectionPrefix(getModuleName(values))
-      if (/^(include|import)_(tasks|role)$/.test(module)) return this.#included(location, values, inherited)
-      if (module === 'meta') return this.#meta(values[getModuleName(values)])
-      return this.#convertModuleCall(location, values, inherited)
+      around = allOf(inherited.when.map(translate => translate(inherited.scope)))
+      const steps = this.#convertByKind({ location, task, title, around }, inherited)
+      for (const text of store.differences) report.addDifference(location, title, text)
+      return steps
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
-      this.#vars.asked = asked
-      const step = this.refused(getTaskTitle(values), error.message, location)
-      const topics = [...inherited.notify, ...[values['notify'] ?? []].flat().map(String)]
-      if (topics.length > 0) this.#causes.push({ step: step.name ?? '', topics })
-      return [step]
+      // A variable that only this task needs must not be asked for.
+      for (const [name, use] of store.undefined)
+        if (use === 'needed') store.undefined.set(name, needed.get(name) ?? 'optional')
+      return refuseTask({ location, task, title, around }, error.message, inherited, this.#conversion)
+    } finally {
+      store.differences = outerDifferences
     }
   }
 
-  #meta(what: Json | undefined): readonly OwnStep[] {
-    if (what !== 'flush_handlers') throw new UnsupportedError(`'meta: ${stringifyValue(what)}'`)
-    return this.flush()
+  #convertByKind(at: TaskAtHand, inherited: InheritedContext): readonly OwnStep[] {
+    const { location, task, title, around } = at
+    if (task['block'] !== undefined) return this.#convertBlock(at, inherited)
+    const call = parseModuleCall(task)
+    if (/^(include|(include|import)_(tasks|role))$/.test(call.module))
+      return this.#convertInclude(at, call, inherited)
+    if (call.module === 'meta') return this.#convertMeta(at, call, inherited)
+    if (call.module !== 'set_fact' && call.module !== 'include_vars')
+      return convertModuleCall(at, call, inherited, this.#conversion)
+    if ((findLoopKey(task) !== undefined && !isFirstFound(task)) || inherited.scope.fields.loopVars.size > 0)
+      throw new UnsupportedError(`'${call.module}' in a loop`)
+    if (inherited.causes !== undefined) throw new UnsupportedError(`'${call.module}' in a handler`)
+    const { scope } = inheritKeywords(task, { ...inherited, scope: withTaskVariables(task, inherited.scope) })
+    const onHosts = allOf([inherited.onHosts, around])
+    const when =
+      call.module === 'set_fact' ? 'false' : allOf([onHosts, translateCondition(task['when'], scope)])
+    if (call.module === 'set_fact') setFacts(task, call.args, onHosts, scope.where(onHosts))
+    const candidates =
+      when === 'false' ? undefined : includeVariables(task, call.args, when, scope.where(when))
+    this.#conversion.report.add(location, title, reportCopied('vars'))
+    this.#conversion.report.count(location, true)
+    return candidates === undefined ? [] : this.#requireCandidate(title, when, candidates)
   }
 
-  #convertModuleCall(
-    location: SourceLocation,
-    given: VariableMap,
-    inherited: InheritedContext,
-  ): readonly OwnStep[] {
-    const trigger = parseChangeTrigger(given['when'] ?? [], this.#found)
-    const task = trigger === undefined ? given : { ...given, when: trigger.rest }
-    const module = getModuleName(task)
-    const { site, loop, when, notify, retries, hosts } = convertKeywords(
-      task,
-      inherited,
-      stripCollectionPrefix(module),
+  /** Returns a step that refuses a host for which none of the files is meant, as Ansible does. */
+  #requireCandidate(title: string, when: string, { files, isRequired }: Candidates): readonly OwnStep[] {
+    const noFile = allOf([when, negate(anyOf(files.map(file => file.when)))])
+    if (!isRequired || noFile === 'false') return []
+    const name = this.#conversion.report.takeName(
+      `${title.replaceAll(/\bitem\b/g, 'entry')} (file must exist)`,
     )
-    const title = getTaskTitle(task)
-    const unneeded = (why: string): readonly OwnStep[] => {
-      this.#report(location, title, reportDropped(why))
+    return [{ name, ...refuseWhere(noFile, '"no file was imported for this host"') }]
+  }
+
+  #convertMeta(
+    { location, task, title, around }: TaskAtHand,
+    { args }: ModuleCall,
+    { scope }: InheritedContext,
+  ): readonly OwnStep[] {
+    const action = stringifyValue(args['_raw_params'])
+    if (/^(noop|reset_connection|refresh_inventory|clear_host_errors)$/.test(action)) {
+      this.#conversion.report.add(location, title, reportChanged('no step is needed: it changes no host'))
       return []
     }
-    if (when === 'false') return unneeded('its condition never holds')
-    const convert = MODULES[stripCollectionPrefix(module)]
-    if (convert === undefined) throw new UnsupportedError(`the module '${module}'`)
-    const args = parseModuleArgs(task, module, site.names)
-    const assumed: string[] = []
-    const { beside, role } = inherited
-    const converted = convert(args, {
-      ...site,
-      ...(role !== undefined && { role }),
-      beside,
-      isHandler: inherited.isHandler || trigger !== undefined,
-      atBoot: this.#atBoot,
-      write: this.#write,
-      assume: text => void assumed.push(text),
-    })
-    if ('unneeded' in converted) return unneeded(`not needed: ${converted.unneeded}`)
-    args.end()
-    if (trigger !== undefined && !supportsOnChange(converted))
-      throw new UnsupportedError('only restarts and commands can be triggered by a change')
-    const name = this.named(loop?.labelKey === undefined ? title : `${title} \${{ item.${loop.labelKey} }}`)
-    for (const text of assumed) this.assumed.set(text, [...(this.assumed.get(text) ?? []), name])
-    if (notify.length > 0) this.#causes.push({ step: name, topics: notify })
-    if (typeof task['register'] === 'string' && task['changed_when'] !== false)
-      this.#found.set(task['register'], name)
-    this.#report(location, name, reportCopied(`steps.${name}`))
+    if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
+    if (around !== 'true' || task['when'] !== undefined)
+      scope.remark('handlers run at this place also where the condition of the task does not hold')
+    return this.flushHandlers()
+  }
+
+  /** Flattens a block: each task inside inherits the block's keywords. */
+  #convertBlock({ location, task, title }: TaskAtHand, outer: InheritedContext): readonly OwnStep[] {
+    const inherited = this.#enter(task, outer, false)
+    const steps = this.convertList(childLocation(location, 'block'), inherited)
+    if (task['rescue'] !== undefined) {
+      inherited.scope.remark("a failure stops the run here, so 'rescue' is left out")
+      this.#conversion.report.add(childLocation(location, 'rescue'), title, reportDropped("'rescue'"))
+      this.#conversion.report.count(childLocation(location, 'rescue'), false)
+    }
+    if (task['always'] !== undefined)
+      inherited.scope.remark("a failure stops the run here before the tasks under 'always'")
+    return [...steps, ...this.convertList(childLocation(location, 'always'), inherited)]
+  }
+
+  /** Builds the context that tasks inherit from a block or an include. */
+  #enter(task: VariableMap, outer: InheritedContext, isDynamic: boolean): InheritedContext {
+    if (task['run_once'] === true) throw new UnsupportedError("'run_once' around other tasks")
+    const { causes, rest } = splitChangeTrigger(task['when'], this.#conversion)
+    if (causes === undefined) return withCondition(task, inheritKeywords(task, outer), isDynamic)
+    if (outer.causes !== undefined) throw new UnsupportedError('tasks that follow two changes')
+    return {
+      ...withCondition(
+        { ...task, when: causes.length === 0 ? false : rest },
+        inheritKeywords(task, outer),
+        isDynamic,
+      ),
+      causes,
+    }
+  }
+
+  #convertInclude(at: TaskAtHand, { module, args }: ModuleCall, outer: InheritedContext): readonly OwnStep[] {
+    const { location, task, title, around } = at
+    const { report } = this.#conversion
+    const taskScope = withTaskVariables(task, outer.scope)
+    const loop = isFirstFound(task)
+      ? undefined
+      : convertLoop(task, taskScope, () =>
+          allOf([around, translateKnownTerms(asList(task['when']), taskScope)]),
+        )
+    const { apply, ...own } = args
+    const entered = this.#enter(
+      { ...task, ...asMap(apply) },
+      { ...outer, scope: loop?.scope ?? outer.scope },
+      !module.startsWith('import'),
+    )
+    const params = {
+      ...entered.scope.fields.params,
+      ...(module.startsWith('include') && asMap(task['vars'])),
+    }
+    const inherited = { ...entered, scope: entered.scope.with({ params }) }
+    if (allOf([around, translateKnownTerms(asList(task['when']), taskScope)]) === 'false') {
+      report.add(location, title, reportChanged('no step is needed: its condition holds on no Linux host'))
+      return []
+    }
+    const steps = module.endsWith('role')
+      ? this.#convertRole(location, own, inherited)
+      : this.#convertFiles(at, own, inherited)
+    if (loop === undefined || steps.length === 0) return steps
+    const name = report.takeName(title)
+    const label = loop.label ?? (/\bitem\b/.test(name) ? 'label(item)' : undefined)
     return [
       {
-        name,
-        ...(hosts !== undefined && { hosts: [...hosts] }),
-        ...(when !== undefined && { when }),
-        ...(loop !== undefined && { forEach: loop.forEach }),
-        ...(retries !== undefined && { retries }),
-        ...(trigger !== undefined && { onChange: [...trigger.causes] }),
-        ...converted,
+        name: label === undefined ? name : `${name} \${{ ${label} }}`,
+        forEach: loop.forEach,
+        steps,
       } as OwnStep,
     ]
   }
 
-  /** Flattens a block: each task inside inherits the block's keywords. */
-  #block(location: SourceLocation, block: VariableMap, inherited: InheritedContext): readonly OwnStep[] {
-    for (const key of ['rescue', 'always', 'loop'])
-      if (block[key] !== undefined) throw new UnsupportedError(`a block with '${key}'`)
-    return this.steps(childLocation(location, 'block'), this.#inherit(block, inherited))
+  #convertFiles(
+    { location, task, title }: TaskAtHand,
+    args: VariableMap,
+    inherited: InheritedContext,
+  ): readonly OwnStep[] {
+    const { _raw_params: raw, file = raw, ...others } = args
+    const [unsupported] = Object.keys(others)
+    if (unsupported !== undefined || /\s\w+=/.test(stringifyValue(file).replaceAll(/\{\{.*?\}\}/g, '')))
+      throw new UnsupportedError('an include with more than a file')
+    const around = allOf(inherited.when.map(translate => translate(inherited.scope)))
+    const scope = inherited.scope.where(around)
+    const { files, isRequired } = listCandidates(task, file, scope, name =>
+      findTaskFile(name, location, scope),
+    )
+    const steps = files.flatMap(({ path, when }, i) => {
+      // Names of one pattern exclude each other. Only `first_found` needs the earlier ones ruled out.
+      const condition = allOf([
+        ...(isFirstFound(task) ? files.slice(0, i).map(earlier => negate(earlier.when)) : []),
+        when,
+      ])
+      return condition === 'false'
+        ? []
+        : this.#convertFile(path, { ...inherited, when: [...inherited.when, () => condition] })
+    })
+    return [...this.#requireCandidate(title, around, { files, isRequired }), ...steps]
   }
 
-  /** Builds the context that tasks inherit from a block or an include. */
-  #inherit(task: VariableMap, inherited: InheritedContext): InheritedContext {
-    rejectUnsupportedKeywords(task)
-    if (task['run_once'] === true) throw new UnsupportedError("'run_once' around other tasks")
-    const names = withLocalVariables(asMap(task['vars']), inherited.names)
-    const env = convertEnvironment(task['environment'], names) ?? inherited.env
-    return {
-      ...inherited,
-      names,
-      ...resolveBecome(task, { ...inherited, names }),
-      ...(env !== undefined && { env }),
-      when: [...inherited.when, ...convertConditions(task['when'], names)],
-      notify: [...inherited.notify, ...toConstantStrings(task['notify'], names)],
-    }
+  #convertFile(path: string, inherited: InheritedContext): readonly OwnStep[] {
+    const source = loadSourceFile(path, inherited.scope.fields.files)
+    return this.#descend(path, () => this.convertList({ source, path: [] }, inherited))
   }
 
-  #included(location: SourceLocation, task: VariableMap, inherited: InheritedContext): readonly OwnStep[] {
-    const module = getModuleName(task)
-    if (task['loop'] !== undefined || Object.keys(task).some(key => key.startsWith('with_')))
-      throw new UnsupportedError('a loop around other tasks')
-    const given = task[module] ?? null
-    const args = typeof given === 'string' ? { file: given } : asMap(given)
-    const inner = this.#inherit(task, inherited)
-    if (module.endsWith('role')) {
-      const { name, ...more } = args
-      const [unsupported] = Object.keys(more)
-      if (typeof name !== 'string' || unsupported !== undefined)
-        throw new UnsupportedError(`'${module}' with '${unsupported ?? 'no name'}'`)
-      return this.#role(name, location, inner, asMap(task['vars']))
-    }
-    const file = typeof args['file'] === 'string' ? convertString(args['file'], inner.names) : undefined
-    if (file === undefined || file.includes('${{') || Object.keys(args).length > 1)
-      throw new UnsupportedError(`'${module}' with more than a file`)
-    const found = inherited.beside.find(file, 'tasks', inherited.role)
-    if (found === undefined) throw new UnsupportedError(`there is no '${file}'`)
-    return this.#read(found.path, inner)
-  }
-
-  #read(path: string, inherited: InheritedContext): readonly OwnStep[] {
-    const source = loadSourceFile(path, inherited.beside)
-    this.find(source.value)
-    if (this.#depth > MAX_INCLUDE_DEPTH) throw new UnsupportedError(`'${path}' includes itself`)
+  #descend(name: string, convert: () => readonly OwnStep[]): readonly OwnStep[] {
+    if (this.#depth > MAX_INCLUDE_DEPTH) throw new UnsupportedError(`'${name}' includes itself`)
     this.#depth += 1
     try {
-      return this.steps({ source, path: [] }, inherited)
+      return convert()
     } finally {
       this.#depth -= 1
     }
   }
 
-  /**
-   * Converts a role to a group of steps.
-   * @param params role parameters, which override the role's own variables
-   */
-  #role(
-    name: string,
-    location: SourceLocation,
-    inherited: InheritedContext,
-    params: VariableMap,
-  ): readonly OwnStep[] {
-    const { beside } = inherited
-    const read = (part: 'defaults' | 'vars' | 'meta'): VariableMap => {
-      const path = beside.part(name, part)
-      return path === undefined ? {} : asMap(loadSourceFile(path, beside).value)
-    }
-    const tasks = beside.part(name, 'tasks')
-    const handlers = beside.part(name, 'handlers')
-    if (tasks === undefined && handlers === undefined)
-      throw new UnsupportedError(`the role '${name}' was not found next to the playbook`)
-    if ([read('meta')['dependencies'] ?? []].flat().length > 0)
-      throw new UnsupportedError(`the role '${name}' depends on other roles`)
-    const roleVars = {
-      ...this.#vars.declare(read('defaults'), true),
-      ...this.#vars.declare(read('vars'), false),
-      ...params,
-    }
-    const inner: InheritedContext = {
-      ...inherited,
-      role: name,
-      names: withLocalVariables(roleVars, inherited.names),
-    }
-    if (handlers !== undefined) this.handle({ source: loadSourceFile(handlers, beside), path: [] }, inner)
-    const steps = tasks === undefined ? [] : this.#read(tasks, inner)
-    if (steps.length === 0) return []
-    this.#report(location, name, reportCopied(`steps.${name}`))
-    return [{ name: this.named(name), steps: [...steps] }]
+  /** Converts a role to a group of steps, after the roles that it depends on. */
+  #convertRole(location: SourceLocation, args: VariableMap, outer: InheritedContext): readonly OwnStep[] {
+    const { name, tasks_from: from = 'main', once, ...others } = args
+    const [unsupported] = Object.keys(others)
+    if (typeof name !== 'string' || unsupported !== undefined)
+      throw new UnsupportedError(`a role with '${unsupported ?? 'no name'}'`)
+    const { inherited, tasks, meta } = enterRole(name, stringifyValue(from), outer, this.#conversion.handlers)
+    const key = canonicalJson([name, once ?? null])
+    if (
+      once !== undefined &&
+      this.doneRoles.has(key) &&
+      asMap(meta && valueAt(meta))['allow_duplicates'] !== true
+    )
+      return []
+    this.doneRoles.add(key)
+    const dependencies = this.#descend(name, () =>
+      listRoleCalls(meta && childLocation(meta, 'dependencies')).flatMap(call =>
+        this.convertTask(call.location, inherited, call.task),
+      ),
+    )
+    const steps = tasks === undefined ? [] : this.#convertFile(tasks, inherited)
+    if (steps.length === 0) return dependencies
+    this.#conversion.report.add(location, name, reportCopied(`steps.${name}`))
+    return [...dependencies, { name: this.#conversion.report.takeName(name), steps: [...steps] }]
   }
-
-  /** Registers the list of handlers at this location. */
-  handle(location: SourceLocation, inherited: InheritedContext): void {
-    const all = valueAt(location)
-    if (!Array.isArray(all)) return
-    const inner = { ...inherited, isHandler: true, when: [], notify: [] }
-    this.handlers.push(...all.map((_, i) => ({ spot: childLocation(location, i), around: inner })))
-  }
-}
-
-export function loadSourceFile(path: string, { read }: PlaybookFiles): Source {
-  const text = read(path)
-  const source = text === undefined ? undefined : parseSource(text, path)
-  if (source === undefined) throw new UnsupportedError(`'${path}' cannot be read`)
-  if ('message' in source) throw new UnsupportedError(`${path}:${source.line}: ${source.message}`)
-  return source
-}
-
-/** Returns the task's name, or else a title made of its module and first string argument. */
-function getTaskTitle(task: VariableMap): string {
-  const name = task['name']
-  if (typeof name === 'string' && name.trim() !== '') return name.replaceAll(/\{\{\s*|\s*\}\}/g, '').trim()
-  const module =
-    Object.keys(task).find(key => Object.hasOwn(MODULES, stripCollectionPrefix(key))) ??
-    Object.keys(task)[0] ??
-    'Step'
-  const args = task[module]
-  const subject =
-    typeof args === 'string' ? args : Object.values(asMap(args)).find(value => typeof value === 'string')
-  const title = redactSecrets(`${stripCollectionPrefix(module)} ${subject ?? ''}`)
-  return title
-    .replaceAll(/\{\{|\}\}/g, ' ')
-    .replaceAll(/\s+/g, ' ')
-    .trim()
-    .slice(0, 60)
 }

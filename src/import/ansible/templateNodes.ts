@@ -1,4 +1,3 @@
-import { findExpressionEnd } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 /** A node of a Jinja template, with whitespace control already applied. */
@@ -15,7 +14,9 @@ export type TemplateNode =
       readonly names: readonly string[]
       readonly of: string
       readonly body: readonly TemplateNode[]
+      readonly otherwise: readonly TemplateNode[]
     }
+  | { readonly is: 'include'; readonly name: string }
   | { readonly is: 'set'; readonly name: string; readonly to: string }
 
 type Token =
@@ -23,8 +24,28 @@ type Token =
   | { readonly print: string }
   | { readonly tag: string; readonly rest: string }
 
-/** With `trimBlocks` (Ansible's default), the newline right after a statement or comment is dropped. */
-function tokenizeTemplate(source: string, trimBlocks: boolean): readonly Token[] {
+export interface WhitespaceOptions {
+  /** Drops the newline right after a statement or comment. This is Ansible's default. */
+  readonly trimBlocks: boolean
+  /** Drops the blanks between the start of a line and a statement or comment. */
+  readonly lstripBlocks: boolean
+}
+
+export const DEFAULT_WHITESPACE: WhitespaceOptions = { trimBlocks: true, lstripBlocks: false }
+
+/** Returns the offset of the closing `}}`, skipping any inside string literals and maps. */
+function findExpressionEnd(text: string, from: number): number {
+  const token = /'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|[{}]/g
+  token.lastIndex = from
+  let depth = 0
+  for (let found = token.exec(text); found !== null; found = token.exec(text)) {
+    if (depth === 0 && text.startsWith('}}', found.index)) return found.index
+    depth += Number(found[0] === '{') - Number(found[0] === '}')
+  }
+  throw new UnsupportedError("a '{{' without '}}'")
+}
+
+function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: WhitespaceOptions): readonly Token[] {
   const tokens: Token[] = []
   let position = 0
   let isStripped = false
@@ -47,7 +68,18 @@ function tokenizeTemplate(source: string, trimBlocks: boolean): readonly Token[]
       break
     }
     const before = source.slice(position, open.index)
-    add(open[2] === '-' ? before.trimEnd() : before)
+    const indent = /(?<=^|\n)[ \t]*$/.exec(source.slice(Math.max(0, position - 1), open.index))
+    const isIndented =
+      lstripBlocks &&
+      open[1] !== '{' &&
+      open[2] === '' &&
+      indent !== null &&
+      indent[0].length <= before.length
+    add(
+      open[2] === '-'
+        ? before.trimEnd()
+        : before.slice(0, before.length - (isIndented ? indent[0].length : 0)),
+    )
     const from = open.index + open[0].length
     if (open[1] === '{') {
       const end = findExpressionEnd(source, from)
@@ -78,8 +110,8 @@ function tokenizeTemplate(source: string, trimBlocks: boolean): readonly Token[]
   return tokens
 }
 
-export function parseTemplate(source: string, trimBlocks: boolean): readonly TemplateNode[] {
-  const tokens = tokenizeTemplate(source, trimBlocks)
+export function parseTemplate(source: string, options = DEFAULT_WHITESPACE): readonly TemplateNode[] {
+  const tokens = tokenizeTemplate(source, options)
   let position = 0
   /** Parses nodes up to one of the given end tags and returns that tag. */
   const parseBody = (nodes: TemplateNode[], ends: readonly string[]): string => {
@@ -94,6 +126,10 @@ export function parseTemplate(source: string, trimBlocks: boolean): readonly Tem
       else if (ends.includes(token.tag)) {
         position -= 1
         return token.tag
+      } else if (token.tag === 'block') {
+        // Without `extends`, a block only prints its body.
+        parseBody(nodes, ['endblock'])
+        position += 1
       } else nodes.push(parseStatement(token.tag, token.rest))
     }
   }
@@ -118,13 +154,18 @@ export function parseTemplate(source: string, trimBlocks: boolean): readonly Tem
       }
     }
     if (tag === 'for') {
-      const [, names = '', of = ''] = /^(\w+(?:\s*,\s*\w+)?)\s+in\s+([^]+)$/.exec(rest) ?? []
-      if (of === '' || /\s(if|recursive)\b/.test(of)) throw new UnsupportedError(`'for ${rest}'`)
-      const inner: TemplateNode[] = []
-      parseBody(inner, ['endfor'])
-      consumeTagArguments()
-      return { is: 'for', names: names.split(/\s*,\s*/), of, body: inner }
+      const [, names = '', of = ''] = /^\(?(\w+(?:\s*,\s*\w+)*)\)?\s+in\s+([^]+)$/.exec(rest) ?? []
+      if (of === '') throw new UnsupportedError(`'for ${rest}'`)
+      const body: TemplateNode[] = []
+      const otherwise: TemplateNode[] = []
+      if (parseBody(body, ['else', 'endfor']) === 'else') {
+        position += 1
+        parseBody(otherwise, ['endfor'])
+      }
+      position += 1
+      return { is: 'for', names: names.split(/\s*,\s*/), of, body, otherwise }
     }
+    if (tag === 'include') return { is: 'include', name: rest }
     const [, name, to] = tag === 'set' ? (/^(\w+)\s*=\s*([^]+)$/.exec(rest) ?? []) : []
     if (name !== undefined && to !== undefined) return { is: 'set', name, to }
     throw new UnsupportedError(`the statement '${tag}'`)

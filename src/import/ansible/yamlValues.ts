@@ -9,9 +9,12 @@ import type { InventoryValues } from './inventory.ts'
 /** Placeholder for a vault-encrypted value, which is reported but never copied. */
 export const VAULTED = '\0vault'
 
+/** Prefix of a text that is marked `!unsafe`, whose braces are not Jinja. */
+export const UNSAFE = '\0unsafe'
+
 const ansibleTags: ScalarTag[] = [
   { tag: '!vault', resolve: () => VAULTED },
-  { tag: '!unsafe', resolve: text => text },
+  { tag: '!unsafe', resolve: text => (/\{[{%#]/.test(text) ? UNSAFE + text : text) },
 ]
 
 const STRING_TAG = 'tag:yaml.org,2002:str'

@@ -1,7 +1,15 @@
 import type { ASTNode, Environment } from '@marcbachmann/cel-js'
 import { getOrCompute } from '../../plan/cached.ts'
 import { suggestName } from '../../plan/nearest.ts'
-import { findCommonType, type DataMap, DeferredValue, abbreviateSource, toCel, inferCelType } from './data.ts'
+import {
+  findCommonType,
+  type Data,
+  type DataMap,
+  DeferredValue,
+  abbreviateSource,
+  toCel,
+  inferCelType,
+} from './data.ts'
 import { StepError, UndecidedError } from '../errors.ts'
 import {
   resolveLateReference,
@@ -10,6 +18,7 @@ import {
   snapshotInputs,
 } from './deferredExpressions.ts'
 import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
+import { registerFunctions } from './functions.ts'
 import { getStepTool } from './interpreters.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
@@ -21,7 +30,7 @@ export interface ExpressionLanguage {
   /** Returns the names under `vars` that the expression reads. */
   reads(source: string): readonly string[]
   /** @throws StepError, or UndecidedError if the expression needs a fact that is not known yet */
-  evaluate(source: string, scope: Scope): unknown
+  evaluate(source: string, scope: Scope, lookUpLocal?: (name: string) => Data | undefined): unknown
   /** Returns the expression with its inputs if it must be evaluated at run time, else undefined. Throws like `evaluate`. */
   later(source: string, scope: Scope): DeferredCondition | undefined
 }
@@ -47,10 +56,24 @@ export function getUntypedLanguage(): ExpressionLanguage {
   return (untypedLanguage ??= buildLanguage({}))
 }
 
+let templateLanguage: ExpressionLanguage | undefined
+
+/** Evaluates an expression of a template. Besides the scope, the expression sees the variables of the template. */
+export function evaluateInTemplate(
+  source: string,
+  scope: Scope,
+  lookUp: (name: string) => Data | undefined,
+): unknown {
+  templateLanguage ??= buildLanguage({ hasLocals: true }, true)
+  return templateLanguage.evaluate(source, scope, lookUp)
+}
+
 /** The types of `vars` and `facts`. If `vars` is absent, both accept any member. */
 interface Declarations {
   readonly vars?: CelTypes
   readonly facts?: CelTypes
+  /** True if any other name may be a variable of a template. */
+  readonly hasLocals?: true
 }
 
 function buildLanguage(declarations: Declarations, hasItem = false): ExpressionLanguage {
@@ -89,13 +112,21 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
       return (looped ??= hasItem ? this : buildLanguage(declarations, true))
     },
     reads: source => parsed(source).reads,
-    evaluate(source, scope) {
+    evaluate(source, scope, lookUpLocal) {
       const expression = parseAndCheckInputs(source, scope)
-      const { run, type, asks } = expression
+      const { run, type, asks, names } = expression
       const late = findLateInputs(expression, scope)
       if (late.size > 0) return resolveLateReference(source, late)
       try {
-        return run(toCelContext(scope))
+        const context = toCelContext(scope)
+        if (lookUpLocal === undefined) return run(context)
+        const locals = [...names]
+          .filter(name => !Object.hasOwn(context, name))
+          .flatMap(name => {
+            const value = lookUpLocal(name)
+            return value === undefined ? [] : [[name, toCel(value)] as const]
+          })
+        return run({ ...context, ...Object.fromEntries(locals) })
       } catch (error) {
         if (error instanceof StepError) throw error
         if (asks.length > 0 && scope.facts === undefined)
@@ -160,7 +191,7 @@ function parseExpression(
     walkAst(expression.ast, node => {
       if (node.op === 'id') names.add(node.args)
       if (node.op === 'id' && node.args === 'facts') mentions += 1
-      const [of, name] = node.op === '.' || node.op === '[]' ? node.args : []
+      const [of, name] = node.op === '.' || node.op === '.?' || node.op === '[]' ? node.args : []
       if (of?.op === 'id' && of.args === 'facts')
         asks.push(typeof name === 'string' ? name : literalText(name))
       if (of?.op === 'id' && of.args === 'vars')
@@ -226,10 +257,12 @@ function inferVariableTypes(varSets: readonly DataMap[]): CelTypes {
 
 type CelTypes = { readonly [name: string]: string }
 
-function createCelEnvironment({ vars, facts }: Declarations, hasItem: boolean): Environment {
+function createCelEnvironment({ vars, facts, hasLocals }: Declarations, hasItem: boolean): Environment {
   const { Environment } = getStepTool('cel')
   const environment = new Environment({
     enableOptionalTypes: true,
+    homogeneousAggregateLiterals: false,
+    unlistedVariablesAreDyn: hasLocals === true,
     limits: { maxAstNodes: 500, maxDepth: 40, maxListElements: 200, maxMapEntries: 50 },
   })
     .registerType('Secret', { ctor: DeferredValue, fields: {} })
@@ -247,6 +280,7 @@ function createCelEnvironment({ vars, facts }: Declarations, hasItem: boolean): 
     .registerVariable({ name: 'machine', schema: { ...MACHINE_TYPES } })
     .registerVariable('hosts', 'list<map<string, dyn>>')
     .registerVariable('roles', 'map<string, list<string>>')
+  registerFunctions(environment)
   if (hasItem) environment.registerVariable('item', 'dyn')
   if (vars === undefined) environment.registerVariable('facts', 'map<string, dyn>')
   else if (facts !== undefined) environment.registerVariable({ name: 'facts', schema: facts })

@@ -27,7 +27,7 @@ export async function loadToolsFor({ steps = [], vars, hostVars }: Topology): Pr
   await loadInterpreters(
     specs.some(hasExpression) || JSON.stringify([vars, hostVars]).includes('${{'),
     specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template')),
-    JSON.stringify([steps, vars, hostVars]).includes('matches') || specs.some(hasEditAction),
+    /matches|Match/.test(JSON.stringify([steps, vars, hostVars])) || specs.some(hasEditAction),
   )
 }
 
@@ -48,7 +48,11 @@ function hasEditAction({ actions, whole = [] }: StepSpec): boolean {
 }
 
 function hasExpression({ when, forEach, whole, uses, actions }: StepSpec): boolean {
-  return when !== undefined || whole !== undefined || JSON.stringify([forEach, uses, actions]).includes('${{')
+  return (
+    when !== undefined ||
+    whole !== undefined ||
+    /\$\{\{|\{%-?\s*let\b|\|\s*text\b/.test(JSON.stringify([forEach, uses, actions]))
+  )
 }
 
 /** True once one of the load functions has been called. */

@@ -2,6 +2,7 @@ import type { Liquid, Template } from 'liquidjs'
 import type { Value } from '../../plan/step.ts'
 import {
   type Data,
+  fromCel,
   isKnownOnlyAtRunTime,
   isList,
   type DataMap,
@@ -10,7 +11,9 @@ import {
 } from './data.ts'
 import { StepError, UndecidedError } from '../errors.ts'
 import type { Scope } from './scope.ts'
+import { evaluateInTemplate } from './expression.ts'
 import { getStepTool } from './interpreters.ts'
+import { EVALUATOR, registerTags, type TagEvaluator } from './templateTags.ts'
 
 const MAX_TEMPLATE_BYTES = 4_000_000
 const MAX_RENDER_MS = 2_000
@@ -119,6 +122,7 @@ function getLiquidEngine(): Liquid {
       )
     })
   }
+  registerTags(created)
   engine = created
   return created
 }
@@ -174,6 +178,10 @@ export function renderTemplate(
     if (new RegExp(`\\bvars\\b.*\\b${name}\\b`).test(template)) throw error
   for (const [name, error] of Object.hasOwn(variables, 'facts') ? [] : (failedFacts ?? []))
     if (new RegExp(`\\bfacts\\b.*\\b${name}\\b`).test(template)) throw error
+  const evaluate: TagEvaluator = (source, lookUp) => {
+    const result = evaluateInTemplate(source, scope, name => toData(lookUp(name), secrets))
+    return hideSecrets(fromCel(result, source, path))
+  }
   try {
     const templates = getLiquidEngine().parse(template)
     allowMissingWithDefault(templates)
@@ -185,12 +193,22 @@ export function renderTemplate(
         vars,
         ...(facts !== undefined && { facts }),
         ...own,
+        [EVALUATOR]: evaluate,
         ...(machine !== undefined && { machine }),
       }) as string,
       secrets,
     )
   } catch (error) {
-    if (error instanceof UndecidedError) throw error
+    const cause = error instanceof getStepTool('liquid').LiquidError ? error.originalError : error
+    if (cause instanceof UndecidedError) throw cause
+    if (cause instanceof StepError)
+      throw new StepError(
+        cause.code,
+        path,
+        `template '${file}': ${firstLine(error)}`,
+        cause.help,
+        cause.where,
+      )
     if (error instanceof getStepTool('liquid').LiquidError && error.originalError instanceof UnprintableError)
       throw new StepError(
         'RB0908',
@@ -205,6 +223,21 @@ export function renderTemplate(
       'variables and filters must exist; what may be missing has a default, as in {{ port | default: 80 }}',
     )
   }
+}
+
+/** Converts a variable of a template back to data. Liquid's `forloop` becomes a map of its counters. */
+function toData(value: unknown, secrets: readonly DeferredValue[]): Data | undefined {
+  if (value instanceof SecretPlaceholder) return secrets[Number(SecretPlaceholder.mark(value).slice(1, -1))]
+  if (typeof value !== 'object' || value === null) return value as Data | undefined
+  if (Array.isArray(value)) return value.map(item => toData(item, secrets) ?? null)
+  if ('index0' in value && typeof value.index0 === 'function' && 'length' in value) {
+    const [at, length] = [(value as { index0(): number }).index0(), Number(value.length)]
+    const counters = { index: at + 1, index0: at, rindex: length - at, rindex0: length - at - 1 }
+    return { ...counters, length, first: at === 0, last: at === length - 1 }
+  }
+  return Object.fromEntries(
+    Object.entries(value).map(([name, item]) => [name, toData(item, secrets) ?? null]),
+  )
 }
 
 function hasSecret(value: Data): boolean {

@@ -1,0 +1,61 @@
+import type { Remark } from '../../playbook/draft.ts'
+import type { OwnStep, Playbook } from '../../playbook/schema.gen.ts'
+import type { ImportReport } from './report.ts'
+import type { PlaybookVariables } from './variables.ts'
+
+/** Adds the steps to the playbook, with the variables and facts that they use, and the remarks for the user. */
+export function completePlaybook(
+  base: Playbook,
+  steps: readonly OwnStep[],
+  store: PlaybookVariables,
+  report: ImportReport,
+  templates: readonly string[],
+): { readonly playbook: Playbook; readonly remarks: Remark[] } {
+  const facts = store.facts.selectUsed(steps, [
+    ...templates,
+    JSON.stringify(store.selectUsed([JSON.stringify(steps), ...templates])),
+  ])
+  const vars = store.selectUsed([JSON.stringify([steps, facts]), ...templates])
+  const todo = (path: Remark['path'], text: string): Remark => ({ path, text, todo: true })
+  const asked = Object.keys(vars).filter(name => vars[name] === null)
+  const secrets = [JSON.stringify([steps, vars]), ...templates].flatMap(text =>
+    [...text.matchAll(/secret\(\\?"env:(\w+)/g)].map(([, name]) => name),
+  )
+  const remarks = [
+    ...asked.map(name =>
+      todo(['vars', name], `nobody sets it: write it here, or give it with --set ${name}=…`),
+    ),
+    ...(secrets.length > 0
+      ? [todo(['steps'], `secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)]
+      : []),
+    ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
+    ...remarkPlaceholders(steps, ['steps'], report),
+  ]
+  // A step may only name declared variables. An optional one is read in a way that fails where it is missing.
+  const optional = new Set([...store.undefined.keys()].filter(name => !asked.includes(name)))
+  const readOptional = <T>(value: T): T =>
+    JSON.parse(
+      JSON.stringify(value).replaceAll(/(?<!has\(|\.)\bvars\.(\w+)/g, (whole, name: string) =>
+        optional.has(name) ? `vars.?${name}.value()` : whole,
+      ),
+    ) as T
+  const playbook = {
+    ...base,
+    ...(Object.keys(vars).length > 0 && { vars }),
+    ...(Object.keys(facts).length > 0 && { facts: readOptional(facts) }),
+    steps: readOptional(steps),
+  } as Playbook
+  return { playbook, remarks }
+}
+
+function remarkPlaceholders(
+  steps: readonly OwnStep[],
+  path: Remark['path'],
+  report: ImportReport,
+): readonly Remark[] {
+  return steps.flatMap((step, i): readonly Remark[] => {
+    const task = report.placeholders.get(step)
+    if (task === undefined) return remarkPlaceholders(step.steps ?? [], [...path, i, 'steps'], report)
+    return [{ path: [...path, i], text: `not translated: ${task.why}`, original: task.original, todo: true }]
+  })
+}

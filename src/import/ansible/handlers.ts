@@ -1,0 +1,131 @@
+import type { Json } from '../../plan/step.ts'
+import type { OwnStep } from '../../playbook/schema.gen.ts'
+import { fromPlaybookValue, stringifyValue } from './celValue.ts'
+import { type InheritedContext, inheritKeywords, parseModuleCall } from './keywords.ts'
+import { findTaskFile, withCondition } from './includes.ts'
+import type { ImportReport } from './report.ts'
+import type { Scope } from './scope.ts'
+import { childLocation, loadSourceFile, type SourceLocation, valueAt } from './source.ts'
+import { convertString } from './strings.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { asList, asMap } from './variables.ts'
+
+interface Handler {
+  readonly location: SourceLocation
+  readonly inherited: InheritedContext
+}
+
+/** A step that notifies a handler or a topic. */
+export interface Notification {
+  readonly topic: string
+  readonly step: string
+  readonly location: SourceLocation
+}
+
+const MAX_IMPORT_DEPTH = 10
+
+/** The handlers of a play, and the notifications since they last ran. */
+export class Handlers {
+  pending: Notification[] = []
+  /** Placeholders for files of handlers that could not be read. */
+  #refused: OwnStep[] = []
+  readonly #all: Handler[] = []
+  readonly #report: ImportReport
+
+  constructor(report: ImportReport) {
+    this.#report = report
+  }
+
+  /** Registers a list of handlers, with those in its blocks and imported files. */
+  register(location: SourceLocation, inherited: InheritedContext, depth = 0): void {
+    for (const [i, value] of asList(valueAt(location)).entries()) {
+      const here = childLocation(location, i)
+      const task = asMap(value)
+      const imported = Object.keys(task).find(key =>
+        /^(ansible\.builtin\.)?(import_tasks|include)$/.test(key),
+      )
+      try {
+        if (task['block'] === undefined && imported === undefined) {
+          if (!this.#all.some(other => isSamePlace(other.location, here)))
+            this.#all.push({ location: here, inherited })
+          continue
+        }
+        const inner = withCondition(task, inheritKeywords(task, inherited), false)
+        if (imported === undefined) this.register(childLocation(here, 'block'), inner, depth)
+        else {
+          const { _raw_params: raw, file = raw } = parseModuleCall(task).args
+          const path = findTaskFile(stringifyValue(file), here, inherited.scope, 'handlers')
+          if (depth > MAX_IMPORT_DEPTH) throw new UnsupportedError(`'${path}' includes itself`)
+          this.register(
+            { source: loadSourceFile(path, inherited.scope.fields.files), path: [] },
+            inner,
+            depth + 1,
+          )
+        }
+      } catch (error) {
+        if (!(error instanceof UnsupportedError)) throw error
+        this.#refused.push(this.#report.refuse('Handlers', error.message, here))
+      }
+    }
+  }
+
+  /** Converts the handlers that were notified since the last flush, in definition order. Those of roles come first. */
+  flush(
+    convert: (location: SourceLocation, inherited: InheritedContext) => readonly OwnStep[],
+  ): readonly OwnStep[] {
+    const isOfRole = ({ inherited }: Handler): number => Number(inherited.scope.fields.role !== undefined)
+    const handlers = this.#all.toSorted((a, b) => isOfRole(b) - isOfRole(a))
+    const names = handlers.map(listNames)
+    const answered = new Set<Notification>()
+    const steps = handlers.flatMap(({ location, inherited }, i) => {
+      const topics = asList(asMap(valueAt(location))['listen']).map(stringifyValue)
+      // Of several handlers with one name, only the last one runs.
+      const heard = this.pending.filter(
+        ({ topic }) => topics.includes(topic) || names.findLastIndex(some => some.includes(topic)) === i,
+      )
+      for (const notification of heard) answered.add(notification)
+      if (heard.length === 0) return []
+      return convert(location, { ...inherited, causes: [...new Set(heard.map(({ step }) => step))] })
+    })
+    const unanswered = this.pending.filter(notification => !answered.has(notification))
+    for (const { topic, step, location } of unanswered)
+      this.#report.addDifference(
+        location,
+        step,
+        `no handler that comes later is called '${topic}', so nothing follows the change`,
+      )
+    const refused = this.#refused
+    this.pending = []
+    this.#refused = []
+    return [...refused, ...steps]
+  }
+}
+
+function isSamePlace(a: SourceLocation, b: SourceLocation): boolean {
+  return a.source.file === b.source.file && a.path.join() === b.path.join()
+}
+
+function listNames({ location, inherited: { scope } }: Handler): readonly string[] {
+  try {
+    const names = resolveTopics(asList(asMap(valueAt(location))['name']), scope)
+    const { role } = scope.fields
+    return role === undefined ? names : names.flatMap(name => [name, `${role} : ${name}`])
+  } catch (error) {
+    // Ansible skips a handler whose name it cannot work out. A step that notifies it gets a remark.
+    if (error instanceof UnsupportedError) return []
+    throw error
+  }
+}
+
+/** Returns the names under `notify`. A name with a variable counts with every value that it has today. */
+export function resolveTopics(names: readonly Json[], scope: Scope): readonly string[] {
+  return names.flatMap(name => {
+    const text = stringifyValue(name)
+    if (!text.includes('{{')) return [text]
+    const values = scope.listValues(fromPlaybookValue(convertString(text, scope)).cel).map(stringifyValue)
+    const dependsOnItem = scope.fields.loopVars.size > 0 && values.length > 1
+    if (values.length === 0 || dependsOnItem)
+      throw new UnsupportedError(`the name of the handler '${text}' is not known yet`)
+    return values
+  })
+}

@@ -1,0 +1,208 @@
+import type { ModuleArgs } from '../args.ts'
+import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { requireRootUser } from '../privileges.ts'
+import { convertString } from '../strings.ts'
+import {
+  type ConvertedStep,
+  definedMembers,
+  type ModuleConverter,
+  type ModuleTable,
+  runUnless,
+  shellScript,
+  type TaskContext,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+
+const STATES = ['present', 'absent']
+
+function isAbsent(args: ModuleArgs): boolean {
+  const state = args.choice('state', STATES) ?? 'present'
+  if (!STATES.includes(state)) throw new UnsupportedError(`'state: ${state}'`)
+  return state === 'absent'
+}
+
+function readId(args: ModuleArgs, key: string): number | string | undefined {
+  const id = args.optionalText(key)
+  return id !== undefined && /^\d+$/.test(id) ? Number(id) : id
+}
+
+/** Arguments: name, options of useradd. Like the step `user`, this uses an existing group of the same name. */
+const ADD_USER_SCRIPT =
+  'name=$1; shift; if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi; exec useradd "$@" "$name"'
+
+/** Arguments: name, groups. */
+const SET_GROUPS_SCRIPT = 'name=$1; shift; IFS=,; exec usermod --groups "$*" "$name"'
+const HAS_GROUPS_SCRIPT = `name=$1; shift; [ "$(getent group | awk -F: -v name="$name" 'index("," $4 ",", "," name ",") { print $1 }' | sort)" = "$(printf '%s\\n' "$@" | sort -u)" ]`
+
+const convertUser: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ non_unique: false, local: false })
+  const name = args.requireText('name', 'user')
+  if (isAbsent(args)) {
+    const options = [
+      ...(args.flag('force') === true ? ['--force'] : []),
+      ...(args.flag('remove') === true ? ['--remove'] : []),
+    ]
+    args.ignore(
+      ...'groups append shell uid comment home group system password update_password create_home createhome move_home generate_ssh_key'.split(
+        ' ',
+      ),
+    )
+    if (options.length === 0) return { user: { name, state: 'absent' } }
+    return runUnless(task, ['userdel', ...options, name], shellScript('getent passwd "$1"; [ $? = 2 ]', name))
+  }
+  args.ignore('remove', 'force')
+  args.requireDefaults({ move_home: false, generate_ssh_key: false })
+  const groups = args.list('groups')
+  const appends = args.flag('append') === true
+  const system = args.flag('system') === true
+  const hasHome = args.flag(['create_home', 'createhome']) !== false
+  const [group, shell, home, comment] = ['group', 'shell', 'home', 'comment'].map(key =>
+    args.optionalText(key),
+  )
+  const account = definedMembers({
+    uid: readId(args, 'uid'),
+    group,
+    shell,
+    home,
+    comment: comment === '' ? undefined : comment,
+  })
+  if (hasHome) task.scope.remark('an existing account whose home folder is missing does not get one')
+  if (group === undefined || group.includes('null'))
+    task.scope.remark(
+      "if a group has the name of a new account, it becomes the account's group: Ansible takes 'users'",
+    )
+  const added = appends && groups !== undefined && groups.length > 0 ? { groups: [...groups] } : {}
+  const setGroups = (): ConvertedStep =>
+    runUnless(
+      task,
+      shellScript(SET_GROUPS_SCRIPT, name, ...(groups ?? [])),
+      shellScript(HAS_GROUPS_SCRIPT, name, ...(groups ?? [])),
+    )
+  return [
+    // The step `user` makes a home folder for all accounts but those of the system.
+    ...(system === hasHome ? [addUser(name, account, system, task)] : []),
+    { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
+    ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups() }]),
+  ]
+}
+
+function addUser(
+  name: string,
+  { uid, group, home }: { readonly [key in 'uid' | 'group' | 'home']?: string | number },
+  system: boolean,
+  task: TaskContext,
+): ConvertedStep {
+  const options = Object.entries(
+    definedMembers({ '--uid': uid, '--gid': group, '--home-dir': home }),
+  ).flatMap(([option, value]) => {
+    const { cel } = fromPlaybookValue(value)
+    return /\bnull\b/.test(cel)
+      ? [`\${{ dyn(${cel}) == null ? [] : ["${option}", toText(${cel})] }}`]
+      : [option, String(value)]
+  })
+  const kind = system ? ['--system', '--create-home'] : ['--no-create-home']
+  return {
+    purpose: 'create',
+    ...runUnless(task, shellScript(ADD_USER_SCRIPT, name, ...kind, ...options), ['getent', 'passwd', name]),
+  }
+}
+
+function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly password?: string } {
+  const given = args.take('password')
+  const update = args.choice('update_password') ?? 'always'
+  if (given === undefined) return {}
+  const password =
+    stringifyValue(given).includes('{{') || /^[!*]+$/.test(stringifyValue(given))
+      ? convertString(stringifyValue(given), scope)
+      : undefined
+  const values = password === undefined ? ['literal'] : scope.listValues(fromPlaybookValue(password).cel)
+  const texts = values.filter(value => typeof value === 'string')
+  if (
+    password === undefined ||
+    texts.some(text => !/^[!*]+$/.test(text)) ||
+    (texts.length > 0 && texts.length < values.length)
+  )
+    throw new UnsupportedError("a password is not copied: name where its hash is, as in password: 'env:HASH'")
+  if (texts.length > 0) {
+    scope.remark('a new account has no password, and that of an existing account is not locked')
+    return {}
+  }
+  if (update !== 'always') scope.remark('the password is also set on an existing account')
+  return password === '${{ null }}' ? {} : { password }
+}
+
+const convertGroup: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ local: false, non_unique: false })
+  const name = args.requireText('name')
+  if (isAbsent(args)) {
+    args.ignore('gid', 'system')
+    return { group: { name, state: 'absent' } }
+  }
+  return {
+    group: {
+      name,
+      ...definedMembers({ gid: readId(args, 'gid') }),
+      ...(args.flag('system') === true && { system: true }),
+    },
+  }
+}
+
+/** Sets $file and $keys from the arguments: user, key lines. The commands run as that user, who could turn the path into a link. */
+const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
+
+const convertAuthorizedKey: ModuleConverter = (args, task) => {
+  args.requireDefaults({ manage_dir: true, follow: false, validate_certs: true })
+  const name = args.requireText('user')
+  const key = args.requireText('key')
+  const { cel, constant } = fromPlaybookValue(key)
+  const texts = task.scope.listValues(cel).map(stringifyValue)
+  if (texts.some(text => /^https?:/.test(text))) throw new UnsupportedError('keys from the web')
+  const isKeyLine = (line: string): boolean => line !== '' && !line.startsWith('#')
+  const mayBeSeveral = texts.length === 0 || texts.some(text => text.includes('\n'))
+  const keys =
+    constant === undefined
+      ? [
+          mayBeSeveral
+            ? `\${{ lines(toText(${cel})).filter(line, line.trim() != "" && !line.startsWith("#")) }}`
+            : key,
+        ]
+      : key
+          .split('\n')
+          .map(line => line.trim())
+          .filter(isKeyLine)
+  const edit = (grep: string): ConvertedStep => ({
+    command: {
+      argv: [
+        ...shellScript(
+          `${FIND_KEYS}; kept=$(grep ${grep} -e "$keys" "$file"); printf '%s' "\${kept:+$kept\n}" >"$file"`,
+          name,
+          ...keys,
+        ),
+      ],
+      unless: {
+        argv: [
+          ...shellScript(
+            `${FIND_KEYS}; [ ! -e "$file" ] || [ "$(grep ${grep} -e "$keys" "$file")" = "$(cat "$file")" ]`,
+            name,
+            ...keys,
+          ),
+        ],
+      },
+      user: name,
+    },
+  })
+  const isExclusive = args.flag('exclusive') === true
+  if (isAbsent(args)) return edit('-vF')
+  return [
+    { user: { name, authorizedKeys: keys } },
+    ...(isExclusive ? [{ purpose: 'no other keys', ...edit('-F') }] : []),
+  ]
+}
+
+export const accountModules: ModuleTable = {
+  user: convertUser,
+  group: convertGroup,
+  authorized_key: convertAuthorizedKey,
+}

@@ -1,0 +1,87 @@
+import type { ModuleArgs } from '../args.ts'
+import { translateCondition } from '../cel.ts'
+import { createLiteral, negate, stringifyValue } from '../celValue.ts'
+import { redactLiteralSecrets } from '../secretValues.ts'
+import { definedMembers, type ModuleConverter, type ModuleTable, refuseWhere } from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+
+function readMessage(args: ModuleArgs, fallback: string): string {
+  return createLiteral(
+    redactLiteralSecrets(stringifyValue(args.take('fail_msg', 'msg') ?? fallback))
+      .trim()
+      .slice(0, 500),
+  ).cel
+}
+
+const convertAssert: ModuleConverter = (args, { scope }) => {
+  args.ignore('success_msg', 'quiet')
+  const that = args.take('that')
+  const holds = translateCondition(that, scope.with({ isCertain: false }))
+  const message = readMessage(args, `this does not hold: ${stringifyValue(that)}`)
+  return holds === 'true' ? { unneeded: 'the assertion always holds' } : refuseWhere(negate(holds), message)
+}
+
+function readSeconds(args: ModuleArgs, key: string): { readonly withinSeconds?: number } {
+  const seconds = args.choice(key)
+  return seconds === undefined ? {} : { withinSeconds: Number(seconds) }
+}
+
+const convertWaitFor: ModuleConverter = args => {
+  args.ignore('msg', 'sleep', 'connect_timeout', 'delay')
+  const state = args.choice('state') ?? 'started'
+  const [address, port, path] = [args.text('host'), args.text('port'), args.text('path')]
+  const limit = readSeconds(args, 'timeout')
+  const isWanted = state === 'started' || state === 'present'
+  if (path !== undefined && state !== 'drained')
+    return { waitFor: { command: { argv: ['test', ...(isWanted ? [] : ['!']), '-e', path] }, ...limit } }
+  if (port === undefined || !isWanted)
+    throw new UnsupportedError(isWanted ? "there is no 'port'" : `'state: ${state}'`)
+  const other = /^(127\.0\.0\.1|localhost)$/.test(address ?? '') ? undefined : address
+  return {
+    waitFor: {
+      port: /^\d+$/.test(port) ? Number(port) : port,
+      ...definedMembers({ address: other }),
+      ...limit,
+    },
+  }
+}
+
+const convertUri: ModuleConverter = (args, { scope }) => {
+  args.ignore('timeout', 'return_content')
+  args.requireDefaults({ method: 'GET' })
+  const status = Number(args.choice('status_code') ?? 200)
+  if (!Number.isInteger(status)) throw new UnsupportedError("several values under 'status_code'")
+  const http = {
+    url: args.requireText('url'),
+    status,
+    ...(args.flag('validate_certs') === false && { insecure: true }),
+  }
+  scope.remark(
+    'the address is asked when the plan is made, and until it answers with the status, so it must not change anything',
+  )
+  return { waitFor: { http } }
+}
+
+const convertPause: ModuleConverter = args => {
+  const [seconds, minutes, message] = [args.text('seconds'), args.text('minutes'), args.text('prompt')]
+  if (seconds === undefined && minutes === undefined)
+    return { pause: { message: message ?? 'Go on?', always: true } }
+  return { command: { argv: ['sleep', seconds ?? `${minutes}m`] } }
+}
+
+const skipWithReason =
+  (why: string): ModuleConverter =>
+  () => ({ unneeded: why })
+
+export const checkModules: ModuleTable = {
+  assert: convertAssert,
+  fail: args => refuseWhere('true', readMessage(args, 'the playbook fails here on purpose')),
+  wait_for: convertWaitFor,
+  uri: convertUri,
+  pause: convertPause,
+  debug: skipWithReason('runbook plan shows values'),
+  setup: skipWithReason('hosts are asked anyhow'),
+  gather_facts: skipWithReason('hosts are asked anyhow'),
+  ping: skipWithReason('hosts are asked anyhow'),
+  wait_for_connection: skipWithReason('a step that reboots waits for its host'),
+}

@@ -1,0 +1,188 @@
+import { splitWordsBeforeComment } from '../../shellWords.ts'
+import { type ModuleArgs, parseKeyValuePairs } from '../args.ts'
+import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { stripOwnFolder } from '../includes.ts'
+import { requireRootUser } from '../privileges.ts'
+import { redactLiteralSecrets, SECRET_NOT_COPIED } from '../secretValues.ts'
+import { convertString } from '../strings.ts'
+import {
+  definedMembers,
+  type ModuleConverter,
+  type ModuleTable,
+  shellScript,
+  type TaskContext,
+} from '../task.ts'
+import { MissingFileError, UnsupportedError } from '../unsupported.ts'
+
+const OPTIONS = /^(chdir|creates|removes|executable|warn|stdin|stdin_add_newline|strip_empty_ends)$/
+
+const createCommandConverter =
+  (isShell: boolean): ModuleConverter =>
+  (args, task) => {
+    const { pairs, rest } = parseKeyValuePairs(stringifyValue(args.take('_raw_params')), key =>
+      OPTIONS.test(key),
+    )
+    const readOption = (key: string): string | undefined => {
+      const inline = pairs[key]
+      return inline === undefined ? args.text(key) : convertString(inline, task.scope)
+    }
+    args.ignore('warn', 'strip_empty_ends')
+    const [folder, creates, removes, program, stdin] = [
+      'chdir',
+      'creates',
+      'removes',
+      'executable',
+      'stdin',
+    ].map(readOption)
+    const lineEnd = args.flag('stdin_add_newline') === false ? '' : '\n'
+    const [made, removed] = [creates, removes].map(path => path && resolveMarker(path, folder))
+    const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
+    const script = isShell ? convertString(line, task.scope) : undefined
+    const words = script === undefined ? readArguments(line, args, task) : [program ?? 'sh', '-c', script]
+    if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')
+    const options = definedMembers({
+      stdin: stdin && stdin + lineEnd,
+      env: task.env && { ...task.env },
+      user: task.user,
+    })
+    const argv = [...(folder === undefined ? [] : ['env', `--chdir=${folder}`]), ...words]
+    // A step with `onChange` also runs when its goal does not hold, so a handler has to look for itself.
+    if (task.isHandler && (made ?? removed) !== undefined) {
+      const check = `[ ! -e "$1" ] && { [ -z "$2" ] || [ -e "$2" ]; } || exit 0; shift 2; exec "$@"`
+      return { command: { argv: [...shellScript(check, made ?? '', removed ?? '', ...argv)], ...options } }
+    }
+    if (made !== undefined && removed !== undefined)
+      throw new UnsupportedError("'creates' together with 'removes'")
+    const goal = definedMembers({
+      creates: made,
+      unless: removed === undefined ? undefined : { argv: ['test', '!', '-e', removed] },
+    })
+    const isPlainShell = script !== undefined && folder === undefined && program === undefined
+    return { command: { ...(isPlainShell ? { shell: script } : { argv }), ...goal, ...options } }
+  }
+
+/** Returns the full path under `creates` or `removes`. */
+function resolveMarker(path: string, folder: string | undefined): string {
+  if (/[*?[~]|\$\w/.test(path.replaceAll(/\$\{\{.*?\}\}/g, '')))
+    throw new UnsupportedError("a pattern under 'creates' or 'removes'")
+  if (/^(\/|\$\{\{)/.test(path)) return path
+  if (folder === undefined) throw new UnsupportedError("'creates' or 'removes' from an unknown folder")
+  return `${folder}/${path}`
+}
+
+function readArguments(line: string, args: ModuleArgs, task: TaskContext): readonly string[] {
+  const words = args.list('argv') ?? splitCommandLine(line, task)
+  const texts = task.scope.listValues(fromPlaybookValue(words).cel).flat(2).map(stringifyValue)
+  if ([...texts, ...words].some(word => /^~|\$(\w|\{\w)/.test(word)))
+    throw new UnsupportedError("'$' or '~', which Ansible fills in on the host: write the path")
+  return words
+}
+
+/** Splits a command into arguments. Ansible splits after it has filled in the variables, so one of them may give several words. */
+function splitCommandLine(line: string, { scope }: TaskContext): readonly string[] {
+  if (redactLiteralSecrets(line) !== line) throw new UnsupportedError(SECRET_NOT_COPIED)
+  const expressions: { readonly text: string; readonly isQuoted: boolean }[] = []
+  const marked = line.replaceAll(/\{\{[^]*?\}\}|\{%[^]*%\}/g, (text, at: number) => {
+    const before = line.slice(0, at).replaceAll(/\{\{[^]*?\}\}|#/g, 'x')
+    return `\u0001${expressions.push({ text, isQuoted: splitWordsBeforeComment(`${before}x`) === undefined }) - 1}\u0001`
+  })
+  const words = splitWordsBeforeComment(marked.replaceAll('#', '\u0002'))
+  if (words === undefined) throw new UnsupportedError('a quote that is not closed')
+  return words.map(word => {
+    const parts = [...word.matchAll(/\u0001(\d+)\u0001/g)].flatMap(([, at]) => expressions[Number(at)] ?? [])
+    const text = convertString(
+      word
+        .replaceAll('\u0002', '#')
+        .replaceAll(/\u0001(\d+)\u0001/g, (_, at: string) => expressions[Number(at)]?.text ?? ''),
+      scope,
+    )
+    const valuesOf = (part: (typeof parts)[number]): readonly string[] =>
+      scope
+        .listValues(fromPlaybookValue(convertString(part.text, scope)).cel)
+        .map(value => (typeof value === 'object' ? 'secret' : String(value)))
+    const odd = parts.find(part => valuesOf(part).some(value => /['"\\]/.test(value)))
+    if (odd !== undefined)
+      throw new UnsupportedError(`${odd.text} has quotes, which Ansible reads as part of the command line`)
+    const mayBeSplit = parts.some(
+      part =>
+        !part.isQuoted && (valuesOf(part).length === 0 || valuesOf(part).some(value => /^$|\s/.test(value))),
+    )
+    if (!mayBeSplit) return text
+    if (/\s/.test(word) || parts.some(part => part.isQuoted))
+      throw new UnsupportedError('a variable with blanks stands next to a quoted text')
+    const { cel } = fromPlaybookValue(text)
+    return `\${{ words(${cel.startsWith('text(') ? cel : `toText(${cel})`}) }}`
+  })
+}
+
+/** Runs the script that comes on standard input. Arguments: those of the script. */
+const RUN_SCRIPT =
+  'script=$(mktemp) && trap \'rm -f "$script"\' EXIT && cat >"$script" && chmod 700 "$script" && "$script" "$@"'
+
+const convertScript: ModuleConverter = (args, task) => {
+  const { files, role } = task.scope.fields
+  const { pairs, rest } = parseKeyValuePairs(
+    stringifyValue(args.take('_raw_params', 'cmd')),
+    key => key === 'creates',
+  )
+  const [name = '', ...words] = splitCommandLine(stripOwnFolder(rest), task)
+  const found = files.find(name, 'files', role)
+  const text = found && files.read(found.path)
+  if (text === undefined) throw new MissingFileError(name)
+  if (text.includes('${{') || redactLiteralSecrets(text) !== text || task.isHandler)
+    throw new UnsupportedError(
+      "the script cannot be copied into the playbook: put it on the host with 'file'",
+    )
+  const creates =
+    pairs['creates'] === undefined ? args.text('creates') : convertString(pairs['creates'], task.scope)
+  const options = definedMembers({
+    creates: creates && resolveMarker(creates, undefined),
+    env: task.env && { ...task.env },
+    user: task.user,
+  })
+  return { command: { argv: [...shellScript(RUN_SCRIPT, ...words)], stdin: text, ...options } }
+}
+
+const convertGit: ModuleConverter = (args, task) => {
+  args.ignore('depth', 'accept_hostkey', 'accept_newhostkey', 'single_branch')
+  args.requireDefaults({ update: true, clone: true, bare: false, remote: 'origin', track_submodules: false })
+  if (args.flag('force') === true)
+    task.scope.remark("'force' is left out: changes in the checkout are not thrown away")
+  if (args.flag('recursive') !== false) task.scope.remark('submodules are not checked out')
+  const url = args.requireText('repo', 'name')
+  const path = args.requireText('dest')
+  const version = args.text('version') ?? 'HEAD'
+  // Guess from the name whether this is a tag or a branch. A wrong guess is reported at planning time.
+  const names = task.scope.listValues(fromPlaybookValue(version).cel).map(stringifyValue)
+  const isFixed = names.every(name => /^([0-9a-f]{40}|v?\d+(\.\d+)+[\w.-]*|refs\/tags\/.+)$/.test(name))
+  return {
+    git: {
+      url,
+      path,
+      ...(isFixed ? { version } : { branch: version }),
+      ...definedMembers({ owner: task.user }),
+    },
+  }
+}
+
+const convertReboot: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.ignore('msg', 'test_command', 'connect_timeout', 'post_reboot_delay', 'pre_reboot_delay')
+  const seconds = args.choice('reboot_timeout')
+  if (!task.isHandler)
+    throw new UnsupportedError(
+      "a reboot in every run: 'reboot: {}' reboots where the system asks for it, and 'onChange' after certain steps",
+    )
+  return {
+    reboot: seconds === undefined ? {} : { withinSeconds: Math.min(7200, Math.max(30, Number(seconds))) },
+  }
+}
+
+export const commandModules: ModuleTable = {
+  command: createCommandConverter(false),
+  shell: createCommandConverter(true),
+  raw: createCommandConverter(true),
+  script: convertScript,
+  git: convertGit,
+  reboot: convertReboot,
+}

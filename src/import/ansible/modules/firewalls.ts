@@ -1,0 +1,150 @@
+import type { ModuleArgs } from '../args.ts'
+import { requireRootUser } from '../privileges.ts'
+import {
+  type ConvertedStep,
+  definedMembers,
+  type ModuleConverter,
+  type ModuleTable,
+  runUnless,
+  shellScript,
+  type TaskContext,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+
+const POLICIES: { readonly [policy: string]: string } = { allow: 'ACCEPT', deny: 'DROP', reject: 'REJECT' }
+const CHAINS: { readonly [direction: string]: string } = {
+  incoming: 'INPUT',
+  outgoing: 'OUTPUT',
+  routed: 'FORWARD',
+}
+
+/** The step `firewall` opens ports. Everything else that the module does becomes a command of ufw. */
+const convertUfw: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  const [state, policy, logging, rule] = [['state'], ['default', 'policy'], ['logging'], ['rule']].map(keys =>
+    args.choice(keys),
+  )
+  const direction = args.choice('direction')
+  const hasSetting = (file: string, line: string): readonly string[] => ['grep', '-qx', line, file]
+  const steps: ConvertedStep[] = []
+  if (state !== undefined) {
+    if (state !== 'enabled' && state !== 'disabled') throw new UnsupportedError(`'state: ${state}'`)
+    const isInState = shellScript(
+      `LC_ALL=C ufw status | grep -qx 'Status: ${state === 'enabled' ? 'active' : 'inactive'}'`,
+    )
+    steps.push({
+      purpose: state,
+      risk: 'interrupts',
+      ...runUnless(task, ['ufw', '--force', state.slice(0, -1)], isInState),
+    })
+  }
+  if (policy !== undefined) {
+    const [target, chain] = [POLICIES[policy], CHAINS[direction ?? 'incoming']]
+    if (target === undefined || chain === undefined)
+      throw new UnsupportedError(`'policy: ${policy}' in this direction`)
+    const check = hasSetting('/etc/default/ufw', `DEFAULT_${chain}_POLICY="${target}"`)
+    steps.push({
+      purpose: 'policy',
+      ...runUnless(task, ['ufw', 'default', policy, direction ?? 'incoming'], check),
+    })
+  }
+  if (logging !== undefined) {
+    const level = logging.replace('True', 'on').replace('False', 'off')
+    const check = hasSetting(
+      '/etc/ufw/ufw.conf',
+      level === 'on' ? 'LOGLEVEL=\\(low\\|medium\\|high\\|full\\)' : `LOGLEVEL=${level}`,
+    )
+    steps.push({ purpose: 'logging', ...runUnless(task, ['ufw', 'logging', level], check) })
+  }
+  return rule === undefined ? steps : [...steps, convertUfwRule(rule, direction, args, task)]
+}
+
+function convertUfwRule(
+  rule: string,
+  direction: string | undefined,
+  args: ModuleArgs,
+  task: TaskContext,
+): ConvertedStep {
+  args.requireDefaults({ route: false, log: false })
+  const deletes = args.flag('delete') === true
+  const protocol = args.choice(['proto', 'protocol'])?.replace('any', '') ?? ''
+  const [port, from, to, application, device, comment] = [
+    ['to_port', 'port'],
+    ['from_ip', 'from', 'src'],
+    ['to_ip', 'to', 'dest'],
+    ['name', 'app'],
+    ['interface', 'if'],
+    ['comment'],
+  ].map(keys => args.text(...keys))
+  const isPlain = [direction, to, application, device, comment].every(value => value === undefined)
+  if (
+    rule === 'allow' &&
+    isPlain &&
+    port !== undefined &&
+    !/[,:]/.test(port) &&
+    (protocol === 'tcp' || protocol === 'udp')
+  ) {
+    const source = definedMembers({ from: from === 'any' ? undefined : from })
+    return {
+      firewall: {
+        backend: 'ufw',
+        ports: [`${port}/${protocol}`],
+        ...source,
+        ...(deletes && { state: 'absent' }),
+      },
+    }
+  }
+  const option = (word: string, value: string | undefined): readonly string[] => (value ? [word, value] : [])
+  const words = [
+    ...(deletes ? ['delete'] : []),
+    rule,
+    ...(direction === undefined ? [] : [direction]),
+    ...option('on', device),
+    'from',
+    from ?? 'any',
+    'to',
+    to ?? 'any',
+    ...option('port', port),
+    ...option('proto', protocol),
+    ...option('app', application),
+    ...option('comment', comment),
+  ]
+  // A dry run prints the rules as they would be, or says that there is nothing to do.
+  const isDone = `out=$(LC_ALL=C ufw --dry-run "$@") && { ! echo "$out" | grep -q '^### tuple' || [ "$(echo "$out" | grep '^### tuple' | sort)" = "$(grep -h '^### tuple' /etc/ufw/user.rules /etc/ufw/user6.rules | sort)" ]; }`
+  return runUnless(task, ['ufw', ...words], shellScript(isDone, ...words))
+}
+
+const convertFirewalld: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  const state = args.choice('state', ['enabled', 'disabled'])
+  if (state !== 'enabled' && state !== 'disabled') throw new UnsupportedError(`'state: ${state ?? ''}'`)
+  const isPermanent = args.flag('permanent') === true
+  const isImmediate = args.flag('immediate') === true || !isPermanent
+  const zone = args.text('zone')
+  const [entry, another] = Object.entries(
+    definedMembers({
+      port: args.text('port'),
+      service: args.text('service'),
+      'rich-rule': args.text('rich_rule'),
+    }),
+  )
+  if (entry === undefined || another !== undefined)
+    throw new UnsupportedError("'firewalld' without exactly one of 'port', 'service' and 'rich_rule'")
+  const [kind, value] = entry
+  if (kind === 'port' && zone === undefined && isPermanent && isImmediate)
+    return {
+      firewall: { backend: 'firewalld', ports: [value], ...(state === 'disabled' && { state: 'absent' }) },
+    }
+  const places = [...(isPermanent ? [['--permanent']] : []), ...(isImmediate ? [[]] : [])]
+  return places.map((place, i) => {
+    const command = ['firewall-cmd', ...place, ...(zone === undefined ? [] : [`--zone=${zone}`])]
+    const query = [...command, `--query-${kind}=${value}`]
+    const change = [...command, `--${state === 'enabled' ? 'add' : 'remove'}-${kind}=${value}`]
+    return {
+      ...(i > 0 && { purpose: 'now' }),
+      ...runUnless(task, change, state === 'enabled' ? query : shellScript('"$@"; [ $? = 1 ]', ...query)),
+    }
+  })
+}
+
+export const firewallModules: ModuleTable = { ufw: convertUfw, firewalld: convertFirewalld }

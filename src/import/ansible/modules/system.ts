@@ -1,0 +1,265 @@
+import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { requireRootUser } from '../privileges.ts'
+import {
+  type ConvertedStep,
+  definedMembers,
+  type ModuleConverter,
+  type ModuleTable,
+  runUnless,
+  shellScript,
+  type TaskContext,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+
+const NO_UNIT_IS_STALE = shellScript(
+  'units=$(systemctl show --property=NeedDaemonReload \'*\') && ! echo "$units" | grep -q =yes',
+)
+
+/**
+ * The step `service` settles both whether a unit runs and whether it starts at boot. Ansible leaves alone what the task does
+ * not name, so a task that names only one of the two becomes a command.
+ */
+const convertService: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.ignore('no_block', 'use', 'force', 'sleep', 'pattern')
+  args.requireDefaults({ scope: 'system' })
+  const executes = args.flag('daemon_reexec') === true
+  const reloads = args.flag(['daemon_reload', 'daemon-reload']) === true || executes
+  const name = args.text('name', 'service', 'unit')
+  const state = args.choice('state', task.isHandler ? [] : ['started', 'stopped'])
+  const enabled = args.flag('enabled', true)
+  const masked = args.flag('masked')
+  const reload = reloads
+    ? [runUnless(task, ['systemctl', executes ? 'daemon-reexec' : 'daemon-reload'], NO_UNIT_IS_STALE)]
+    : []
+  if (name === undefined) return reloads ? reload : { unneeded: 'it names no service' }
+  const isMasked = `[ "$(systemctl is-enabled "$1")" ${masked ? '=' : '!='} masked ]`
+  const first = [
+    ...reload.map(step => ({ purpose: 'read unit files', ...step })),
+    ...(masked === undefined
+      ? []
+      : [
+          {
+            purpose: 'mask',
+            ...runUnless(task, ['systemctl', masked ? 'mask' : 'unmask', name], shellScript(isMasked, name)),
+          },
+        ]),
+  ]
+  if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler)
+    return [
+      ...first,
+      {
+        service: {
+          name,
+          ...(state === 'stopped' && { state }),
+          ...(enabled !== (state === 'started') && { enabled }),
+        },
+      },
+    ]
+  const isEnabled = enabled
+    ? 'systemctl is-enabled --quiet "$1"'
+    : '[ "$(systemctl is-enabled "$1")" != enabled ]'
+  const atBoot = runUnless(
+    task,
+    ['systemctl', enabled ? 'enable' : 'disable', name],
+    shellScript(isEnabled, name),
+  )
+  return [
+    ...first,
+    ...(enabled === undefined ? [] : [{ ...(state !== undefined && { purpose: 'at boot' }), ...atBoot }]),
+    ...(state === undefined ? [] : [changeServiceState(name, state, task)]),
+  ]
+}
+
+function changeServiceState(name: string, state: string, task: TaskContext): ConvertedStep {
+  switch (state) {
+    case 'started':
+      return runUnless(task, ['systemctl', 'start', name], ['systemctl', 'is-active', '--quiet', name])
+    case 'stopped':
+      return {
+        risk: 'interrupts',
+        ...runUnless(
+          task,
+          ['systemctl', 'stop', name],
+          shellScript('! systemctl is-active --quiet "$1"', name),
+        ),
+      }
+    case 'restarted':
+      return { risk: 'interrupts', command: { argv: ['systemctl', 'restart', name] } }
+    case 'reloaded':
+      return { command: { argv: ['systemctl', 'reload-or-restart', name] } }
+    default:
+      throw new UnsupportedError(`'state: ${state}'`)
+  }
+}
+
+const convertCron: ModuleConverter = (args, task) => {
+  args.ignore('backup')
+  args.requireDefaults({ disabled: false, env: false })
+  const jobName = args.requireText('name')
+  const file = args.text('cron_file')
+  const state = args.choice('state', ['present', 'absent']) ?? 'present'
+  const user = args.text('user') ?? task.user ?? 'root'
+  const wanted = file ?? jobName
+  const name = wanted.includes('${{')
+    ? `\${{ replaceMatches(toText(${fromPlaybookValue(wanted).cel}).lowerAscii(), "[^a-z0-9_-]+", "-") }}`
+    : wanted
+        .toLowerCase()
+        .replaceAll(/[^a-z0-9_-]+/g, '-')
+        .replaceAll(/^-|-$/g, '')
+  if (name === '' || (file !== undefined && !file.includes('${{') && file !== name))
+    throw new UnsupportedError(`the name '${wanted}'`)
+  const job = args.text('job', 'value')
+  const special = args.text('special_time')
+  const fields = [['minute'], ['hour'], ['day', 'dom'], ['month'], ['weekday', 'dow']].map(
+    keys => args.text(...keys) ?? '*',
+  )
+  task.scope.remark(
+    file === undefined
+      ? "the job has a file in /etc/cron.d instead of a line in the user's crontab: where Ansible has run, take that line out"
+      : "the file in /etc/cron.d holds this job alone, without Ansible's comment: other jobs in it are removed",
+  )
+  if (state === 'absent') return { cron: { name, state } }
+  if (job === undefined) throw new UnsupportedError("there is no 'job'")
+  // Cron treats an unescaped '%' as a newline, whereas runbook passes it on literally.
+  if (task.scope.listValues(fromPlaybookValue(job).cel).some(value => /(?<!\\)%/.test(stringifyValue(value))))
+    throw new UnsupportedError("a '%' in the job, which ends the line there")
+  const schedule = special === undefined ? fields.join(' ') : `@${special}`
+  return {
+    cron: { name, schedule, command: job.replaceAll('\\%', '%').trim(), ...(user !== 'root' && { user }) },
+  }
+}
+
+const convertSysctl: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.ignore('sysctl_set', 'reload', 'sysctl_file', 'ignoreerrors')
+  args.requireDefaults({ state: 'present' })
+  const value = args
+    .requireText('value', 'val')
+    .replace(/^(true|yes|on)$/i, '1')
+    .replace(/^(false|no|off)$/i, '0')
+  task.scope.remark(
+    'the parameter is set at once and gets a file of its own in /etc/sysctl.d, instead of a line in the file that Ansible edits',
+  )
+  return {
+    sysctl: {
+      name: args.requireText('name', 'key').trim(),
+      value: /^\d{1,15}$/.test(value) ? Number(value) : value,
+    },
+  }
+}
+
+const convertMount: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ dump: 0, passno: 0, boot: true, backup: false })
+  const path = args.requireText('path', 'name')
+  const state = args.choice('state')
+  const [source, type, options] = [args.text('src'), args.text('fstype'), args.text('opts')]
+  if (state === 'absent') {
+    task.scope.remark('the empty folder stays after the file system is unmounted')
+    return { mount: { path, state } }
+  }
+  if (state !== 'mounted') throw new UnsupportedError(`'state: ${state ?? ''}'`)
+  if (source === undefined || type === undefined)
+    throw new UnsupportedError("there is no 'src' or no 'fstype'")
+  return { mount: { path, source, type, ...definedMembers({ options }) } }
+}
+
+const createSystemConverter =
+  (key: 'hostname' | 'timezone'): ModuleConverter =>
+  (args, task) => {
+    requireRootUser(task)
+    args.ignore('use')
+    return { system: { [key]: args.requireText('name') } }
+  }
+
+const convertModprobe: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ state: 'present', params: '' })
+  task.scope.remark('the kernel module is also loaded at every boot')
+  return { system: { modules: [args.requireText('name')] } }
+}
+
+const convertAlternatives: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ state: 'selected' })
+  const [name, path, link, priority = '50'] = [
+    args.requireText('name'),
+    args.requireText('path'),
+    args.text('link'),
+    args.text('priority'),
+  ]
+  const select = `update-alternatives --list "$1" 2>/dev/null | grep -qxF -e "$2" || update-alternatives --install "\${3:-$(update-alternatives --query "$1" | sed -n 's/^Link: //p')}" "$1" "$2" "$4"
+update-alternatives --set "$1" "$2"`
+  const isSelected =
+    'now=$(update-alternatives --query "$1") && echo "$now" | grep -qxF -e "Value: $2" && echo "$now" | grep -qx "Status: manual"'
+  task.scope.remark('an alternative that is installed already keeps its priority')
+  return runUnless(
+    task,
+    shellScript(select, name, path, link ?? '', priority),
+    shellScript(isSelected, name, path),
+  )
+}
+
+const convertSeBoolean: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  const name = args.requireText('name')
+  const value = args.flag('state', true) === true ? 'on' : 'off'
+  const isPersistent = args.flag('persistent') === true
+  if (isPersistent)
+    task.scope.remark('a boolean that has the value now is not stored again for the next boot')
+  return runUnless(
+    task,
+    ['setsebool', ...(isPersistent ? ['-P'] : []), name, value],
+    shellScript('[ "$(getsebool "$1")" = "$1 --> $2" ]', name, value),
+  )
+}
+
+/** Debian's way: the locale is enabled in /etc/locale.gen, and then generated. */
+const convertLocaleGen: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ state: 'present' })
+  const name = args.requireText('name')
+  const isGenerated = shellScript(
+    'plain() { tr -d - | tr A-Z a-z; }; locale -a | plain | grep -qxF -e "$(echo "$1" | plain)"',
+    name,
+  )
+  return runUnless(
+    task,
+    shellScript('sed -i "s/^# *\\($1 .*\\)/\\1/" /etc/locale.gen && locale-gen', name),
+    isGenerated,
+  )
+}
+
+const convertApacheModule: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  const name = args.requireText('name')
+  const isWanted = args.choice('state', ['present', 'absent']) !== 'absent'
+  const check = ['test', ...(isWanted ? [] : ['!']), '-e', `/etc/apache2/mods-enabled/${name}.load`]
+  return runUnless(
+    task,
+    [
+      isWanted ? 'a2enmod' : 'a2dismod',
+      '-q',
+      ...(args.flag('force') === true && !isWanted ? ['-f'] : []),
+      name,
+    ],
+    check,
+  )
+}
+
+export const systemModules: ModuleTable = {
+  service: convertService,
+  systemd: convertService,
+  systemd_service: convertService,
+  cron: convertCron,
+  sysctl: convertSysctl,
+  mount: convertMount,
+  hostname: createSystemConverter('hostname'),
+  timezone: createSystemConverter('timezone'),
+  modprobe: convertModprobe,
+  alternatives: convertAlternatives,
+  seboolean: convertSeBoolean,
+  locale_gen: convertLocaleGen,
+  apache2_module: convertApacheModule,
+}

@@ -1,0 +1,146 @@
+import { ModuleArgs, OpenChoice } from './args.ts'
+import { byMember, requireName } from './builtins.ts'
+import { translateCondition } from './cel.ts'
+import { type CelValue, createLiteral, stringifyValue } from './celValue.ts'
+import type { InheritedContext, ModuleCall } from './keywords.ts'
+import { findLoopKey } from './loops.ts'
+import { MODULES } from './modules/index.ts'
+import { isReadOnly, readCommand, readFileContent, readStat, type ResultContext } from './results.ts'
+import type { VariableMap } from './samples.ts'
+import { type ConvertedStep, shellScript, type TaskContext } from './task.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { convertVariants } from './variants.ts'
+
+/** The highest exit code that a step can accept. Higher ones mean a time limit, a missing program or a signal. */
+const MAX_EXIT_CODE = 123
+
+const FALSE = /^(false|no)$/i
+
+function isCommandModule({ module }: ModuleCall): boolean {
+  return /^(command|shell|raw|script)$/.test(module)
+}
+
+/** Turns a task that only reads, and registers its result, into facts. Returns false for any other task. */
+export function registerReading(
+  task: VariableMap,
+  call: ModuleCall,
+  context: TaskContext,
+  result: ResultContext,
+  inherited: InheritedContext,
+): boolean {
+  const isFileReading = call.module === 'stat' || call.module === 'slurp'
+  if (typeof task['register'] !== 'string' || !(isFileReading || isCommandModule(call))) return false
+  const isSimple =
+    findLoopKey(task) === undefined &&
+    context.scope.fields.loopVars.size === 0 &&
+    !context.isHandler &&
+    task['until'] === undefined
+  if (!isSimple && isFileReading) throw new UnsupportedError(`'${call.module}' in a loop or a handler`)
+  const value = isFileReading
+    ? readPath(call, result)
+    : isSimple
+      ? readOutput(task, call, context, result, inherited)
+      : undefined
+  if (value !== undefined) context.scope.fields.store.assigned.set(task['register'], value)
+  return value !== undefined
+}
+
+function readPath({ module, args: values }: ModuleCall, result: ResultContext): CelValue {
+  const args = new ModuleArgs(values, result.scope)
+  try {
+    args.ignore('get_checksum', 'get_md5', 'get_mime', 'get_attributes', 'checksum_algorithm')
+    const path = args.requireText('path', 'dest', 'name', 'src')
+    if (path.startsWith('~')) throw new UnsupportedError("a path that begins with '~'")
+    const follows = args.flag('follow') ?? false
+    args.end()
+    return module === 'stat' ? readStat(result, path, follows) : readFileContent(result, path)
+  } catch (error) {
+    throw error instanceof OpenChoice ? new UnsupportedError(error.message) : error
+  }
+}
+
+function readOutput(
+  task: VariableMap,
+  call: ModuleCall,
+  context: TaskContext,
+  result: ResultContext,
+  { ignoresErrors, notify }: InheritedContext,
+): CelValue | undefined {
+  const convert = MODULES[call.module]
+  const [variant, ...others] = convert === undefined ? [] : convertVariants(convert, call.args, context)
+  const command = variant?.steps[0]?.command
+  if (typeof command !== 'object' || others.length > 0 || notify.length > 0) return undefined
+  const { argv, shell = '', user, ...rest } = command
+  const line = argv === undefined ? shell : argv[1] === '-c' ? (argv[2] ?? '') : argv.join(' ')
+  if (Object.keys(rest).length > 0 || !isReadOnly(line)) return undefined
+  const neverFails = FALSE.test(stringifyValue(task['failed_when']))
+  const mayFail = ignoresErrors === true || task['failed_when'] !== undefined
+  if (ignoresErrors !== true && !neverFails)
+    context.scope.remark(
+      'the command only reads and became a fact, so its failure does not stop the run by itself',
+    )
+  const asUser = user === undefined ? [] : ['runuser', '-u', user, '--']
+  const value = readCommand(result, [...asUser, ...(argv ?? ['sh', '-c', shell])], mayFail)
+  if (task['failed_when'] === undefined) return value
+  return byMember(key => {
+    if (key.constant !== 'failed') return value.member?.(key) ?? value
+    if (neverFails) return createLiteral(false)
+    throw new UnsupportedError("whether a task with 'failed_when' has failed")
+  })
+}
+
+/** Applies `ignore_errors`, `failed_when` and `changed_when` to a step. */
+export function applyFailureRules(
+  step: ConvertedStep,
+  task: VariableMap,
+  call: ModuleCall,
+  { ignoresErrors, scope }: InheritedContext,
+  notifies: boolean,
+): ConvertedStep {
+  const { failed_when: failedWhen, changed_when: changedWhen } = task
+  const neverFails = ignoresErrors === true || FALSE.test(stringifyValue(failedWhen))
+  const { command } = step
+  if (changedWhen !== undefined && !FALSE.test(stringifyValue(changedWhen))) {
+    const isAlways = stringifyValue(changedWhen) === 'true' && isCommandModule(call)
+    if (!isAlways && notifies)
+      throw new UnsupportedError(
+        "'changed_when' decides whether handlers run: a 'goal' says what is so afterwards",
+      )
+    if (!isAlways)
+      scope.remark("'changed_when' is left out: a command without a goal counts as a change in every run")
+  } else if (changedWhen !== undefined && isCommandModule(call))
+    scope.remark("'changed_when' is left out: a command without a goal counts as a change in every run")
+  if (!neverFails && failedWhen === undefined) return step
+  if (!isCommandModule(call) || typeof command !== 'object') {
+    if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
+    scope.remark('Ansible ignores a failure of this task, and here it stops the run')
+    return step
+  }
+  if (!neverFails) return { ...step, command: { ...command, exits: listGoodExits(task, scope) } }
+  const { argv, shell = '', ...rest } = command
+  return {
+    ...step,
+    command: { argv: [...shellScript('"$@" || :', ...(argv ?? ['sh', '-c', shell]))], ...rest },
+  }
+}
+
+/** Works out which exit codes `failed_when` accepts. @throws UnsupportedError if it asks for more than the exit code */
+function listGoodExits(
+  { failed_when: condition, register }: VariableMap,
+  scope: InheritedContext['scope'],
+): number[] {
+  const unsupported = new UnsupportedError(
+    "'failed_when' asks for more than the exit code: a 'goal' says what is so afterwards",
+  )
+  const result = byMember(key => {
+    if (requireName(key) !== 'rc') throw unsupported
+    return { cel: 'rc', kind: 'number' }
+  })
+  const cel = translateCondition(condition, scope.withLocal(stringifyValue(register), result))
+  if (/\b(vars|item|facts|machine|host)\b/.test(cel)) throw unsupported
+  const codes = Array.from({ length: MAX_EXIT_CODE + 1 }, (_, code) => code)
+  const one = scope.with({ situations: scope.fields.situations.slice(0, 1) })
+  const exits = codes.filter(code => one.bind('rc', String(code), false).sample(cel)[0]?.value === false)
+  if (exits.length === 0) throw unsupported
+  return exits
+}

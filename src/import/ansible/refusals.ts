@@ -1,0 +1,97 @@
+import type { OwnStep } from '../../playbook/schema.gen.ts'
+import { reportChanged } from '../outcome.ts'
+import { parseKeyValuePairs } from './args.ts'
+import { allOf, stringifyValue } from './celValue.ts'
+import { type InheritedContext, isKeyword, withTaskVariables } from './keywords.ts'
+import { type Conversion, splitChangeTrigger, type TaskAtHand, translateKnownTerms } from './moduleCall.ts'
+import type { VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
+import { isSecretVariable, redactLiteralSecrets } from './secretValues.ts'
+import { translateWhole } from './strings.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { asList, asMap } from './variables.ts'
+
+/** Creates the placeholder of a task that cannot be converted, and marks what the task would have set as unknown. */
+export function refuseTask(
+  { location, task, title, around }: TaskAtHand,
+  why: string,
+  inherited: InheritedContext,
+  conversion: Conversion,
+): readonly OwnStep[] {
+  const scope = withTaskVariables(task, inherited.scope)
+  const trigger = splitChangeTrigger(task['when'], conversion)
+  const early = (condition: string): string => (/\bfacts\.(?!ansible_)/.test(condition) ? 'true' : condition)
+  const when = allOf([
+    early(around),
+    early(trigger.possible),
+    translateKnownTerms(trigger.rest, scope),
+    findLoopCondition(task, scope),
+  ])
+  if (when === 'false') {
+    conversion.report.add(
+      location,
+      title,
+      reportChanged('no step is needed: its condition holds on no Linux host'),
+    )
+    return []
+  }
+  const causes = trigger.causes ?? inherited.causes ?? []
+  const reason =
+    causes.length === 0 ? why : `${why}; it follows ${causes.map(cause => `'${cause}'`).join(', ')}`
+  const step = conversion.report.refuse(title, reason, location, scope.mayBeFalse(when) ? when : undefined)
+  const name = step.name ?? ''
+  const topics = task['notify'] === undefined ? inherited.notify : asList(task['notify'])
+  conversion.handlers.pending.push(
+    ...topics.map(topic => ({ topic: stringifyValue(topic), step: name, location })),
+  )
+  const { register } = task
+  if (typeof register === 'string') conversion.registered.set(register, { steps: [name], when })
+  const facts = Object.entries(task).flatMap(([key, value]) =>
+    key.endsWith('set_fact')
+      ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
+      : [],
+  )
+  // Where the placeholder has a condition, a variable keeps its earlier value on all hosts that can be planned.
+  for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
+    scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
+  return [step]
+}
+
+/** Returns the condition that the task's list has items, if the list is one variable. */
+function findLoopCondition(task: VariableMap, scope: Scope): string {
+  try {
+    const list = translateWhole(
+      stringifyValue(task['loop'] ?? task['with_items'] ?? task['with_dict']),
+      scope.with({ isCertain: false }),
+    )
+    return list === undefined || !/^vars\.\w+$/.test(list.cel)
+      ? 'true'
+      : allOf([list.definedIf ?? 'true', `truthy(${list.cel})`])
+  } catch (error) {
+    if (error instanceof UnsupportedError) return 'true'
+    throw error
+  }
+}
+
+/** Returns the task's name, or else a title made of its module and first string argument. */
+export function getTaskTitle(task: VariableMap): string {
+  const name = task['name']
+  if (typeof name === 'string' && name.trim() !== '')
+    return name
+      .replaceAll(/\{\{\s*|\s*\}\}/g, '')
+      .replaceAll(/\s+/g, ' ')
+      .trim()
+  const module = Object.keys(task).find(key => !isKeyword(key) && !key.startsWith('with_')) ?? 'Step'
+  const args = task[module]
+  const [, subject] =
+    typeof args === 'string'
+      ? ['', args]
+      : (Object.entries(asMap(args)).find(
+          ([key, value]) => typeof value === 'string' && key !== 'content' && !isSecretVariable(key, value),
+        ) ?? [])
+  return redactLiteralSecrets(`${module.replace(/^.*\./, '')} ${stringifyValue(subject)}`)
+    .replaceAll(/\{\{|\}\}/g, ' ')
+    .replaceAll(/\s+/g, ' ')
+    .trim()
+    .slice(0, 60)
+}

@@ -1,0 +1,70 @@
+import type { OwnStep } from '../../playbook/schema.gen.ts'
+import { type ImportReportEntry, type Outcome, reportChanged, reportDropped } from '../outcome.ts'
+import { getRedactedSourceText, type SourceLocation } from './source.ts'
+import { refuseWhere } from './task.ts'
+
+/** The reason why a task could not be converted, and its original YAML. */
+export interface UnconvertedTask {
+  readonly why: string
+  readonly original: string
+}
+
+/** Names the steps of an import, and records what became of each task. */
+export class ImportReport {
+  readonly entries: ImportReportEntry[] = []
+  /** Placeholder steps that the user has to rewrite by hand. */
+  readonly placeholders = new Map<OwnStep, UnconvertedTask>()
+  /** Maps each difference from Ansible to the names of the affected steps. */
+  readonly differences = new Map<string, string[]>()
+  /** Whether each task was translated, by its place. A task that is used twice counts once. */
+  readonly tasks = new Map<string, boolean>()
+  readonly #taken = new Set<string>()
+
+  add({ source, path }: SourceLocation, at: string, outcome: Outcome): void {
+    const { file } = source
+    this.entries.push({ line: source.lineOf(path), at, ...outcome, ...(file !== undefined && { file }) })
+  }
+
+  count({ source, path }: SourceLocation, isTranslated: boolean): void {
+    const place = JSON.stringify([source.file, path])
+    this.tasks.set(place, isTranslated && (this.tasks.get(place) ?? true))
+  }
+
+  addDifference(location: SourceLocation, name: string, text: string): void {
+    const names = this.differences.get(text) ?? []
+    if (names.includes(name)) return
+    this.differences.set(text, [...names, name])
+    this.add(location, name, reportChanged(text))
+  }
+
+  /** Returns a unique step name, appending a number if necessary. */
+  takeName(wanted: string): string {
+    const name = /[\p{L}\p{N}]/u.test(wanted) ? wanted : 'Step'
+    for (let i = 1; ; i++) {
+      const candidate = i === 1 ? name : `${name} (${i})`
+      const key = candidate
+        .toLowerCase()
+        .replaceAll(/[^\p{L}\p{N}]+/gu, ' ')
+        .trim()
+      if (this.#taken.has(key)) continue
+      this.#taken.add(key)
+      return candidate
+    }
+  }
+
+  /**
+   * Creates a placeholder for a task that cannot be converted. It has no action, so `runbook validate` rejects it.
+   * @param when for a task that not every host runs: its condition. The placeholder then refuses only the plans that need it
+   */
+  refuse(title: string, why: string, location: SourceLocation, when?: string): OwnStep {
+    const name = this.takeName(title)
+    const step = {
+      name,
+      ...(when !== undefined && refuseWhere(when, '"this task was not translated from Ansible"')),
+    }
+    this.placeholders.set(step, { why, original: getRedactedSourceText(location) })
+    this.add(location, name, reportDropped(why))
+    this.count(location, false)
+    return step
+  }
+}

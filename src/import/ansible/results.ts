@@ -1,0 +1,162 @@
+import type { Json } from '../../plan/step.ts'
+import { byMember, requireName } from './builtins.ts'
+import {
+  type CelValue,
+  createCall,
+  createChoice,
+  createCondition,
+  createLiteral,
+  fromPlaybookValue,
+  negate,
+} from './celValue.ts'
+import type { Reading } from './facts.ts'
+import type { Scope } from './scope.ts'
+import { shellScript } from './task.ts'
+import { UnsupportedError } from './unsupported.ts'
+
+/** The place of a task whose result is registered. */
+export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
+  readonly name: string
+  readonly scope: Scope
+  /** CEL condition under which the task runs. */
+  readonly when: string
+}
+
+type Members = { readonly [name: string]: (() => CelValue) | undefined }
+
+/** Creates the result of a task. A task that is skipped has only the members that every task has. */
+export function createResult(
+  { name, when }: Pick<ResultContext, 'name' | 'when'>,
+  members: Members,
+): CelValue {
+  const cache = new Map<string, CelValue>()
+  return byMember(key => {
+    const member = requireName(key)
+    if (member === 'skipped') return createCondition(negate(when))
+    const read = Object.hasOwn(members, member) ? members[member] : undefined
+    if (read === undefined)
+      throw new UnsupportedError(`'${name}.${member}' is what an earlier task found: ask for it with 'facts'`)
+    const value = cache.get(member) ?? read()
+    cache.set(member, value)
+    return member === 'failed' || when === 'true' ? value : { ...value, definedIf: when }
+  })
+}
+
+/**
+ * Defines a fact and returns its CEL expression. The command of a fact cannot depend on the system, so there is one fact for
+ * each command that a known system leads to.
+ */
+function defineFact(
+  context: ResultContext,
+  suffix: string,
+  argv: readonly string[],
+  format: Reading['format'],
+): string {
+  const { name, scope, after, remark } = context
+  const define = (words: readonly string[]): string =>
+    scope.fields.store.facts.define(`${name}${suffix}`, { argv: words, format, after, remark })
+  const { cel } = fromPlaybookValue(argv)
+  const everywhere = scope.with({ situations: scope.fields.store.hosts.map(host => ({ host, locals: {} })) })
+  if (
+    everywhere
+      .sample(cel)
+      .every(({ situation, value }) => situation.system === undefined && value !== undefined)
+  )
+    return define(argv)
+  const commands = scope.listValues(cel)
+  if (commands.length === 0 || commands.length > 8)
+    throw new UnsupportedError('the command that reads depends on values that only the host can tell')
+  const varying = fromPlaybookValue(argv.filter(word => word.includes('${{')))
+  const pick = (command: Json): Json =>
+    (command as readonly Json[]).filter((_, i) => argv[i]?.includes('${{'))
+  const choice = commands.reduce<CelValue>(
+    (rest, command) => {
+      const fact = { cel: define((command as readonly Json[]).flat().map(String)) }
+      return createChoice(`${varying.cel} == ${createLiteral(pick(command)).cel}`, fact, rest)
+    },
+    createCall('refuse', [createLiteral(`'${name}' was not imported for this system`)]),
+  )
+  return `(${choice.cel})`
+}
+
+/** Prints what Ansible's `stat` returns. Arguments: the path, and `-L` to follow a link. */
+const STAT_SCRIPT = `if ! found=$(stat $2 -c '%F|%04a|%s|%u|%g|%U|%G' -- "$1" 2>/dev/null); then echo '{"exists": false}'; exit; fi
+test -x "$1" && runs=true || runs=false
+echo "$found" | awk -F '|' -v runs=$runs 'function is(kind) { return $1 ~ kind ? "true" : "false" } {
+  printf "{\\"exists\\": true, \\"isdir\\": %s, \\"isreg\\": %s, \\"islnk\\": %s, \\"executable\\": %s, ", is("^directory"), is("^regular"), is("^symbolic"), runs
+  printf "\\"mode\\": \\"%s\\", \\"size\\": %s, \\"uid\\": %s, \\"gid\\": %s, \\"pw_name\\": \\"%s\\", \\"gr_name\\": \\"%s\\"}\\n", $2, $3, $4, $5, $6, $7 }'`
+
+const STAT_KINDS = new Map([
+  ...['isdir', 'isreg', 'islnk', 'executable'].map(name => [name, 'truth'] as const),
+  ...['size', 'uid', 'gid'].map(name => [name, 'number'] as const),
+  ...['mode', 'pw_name', 'gr_name'].map(name => [name, 'text'] as const),
+])
+
+export function readExistence(context: ResultContext, path: string, follows: boolean): string {
+  const script = `if [ -e "$1" ]${follows ? '' : ' || [ -L "$1" ]'}; then echo true; else echo false; fi`
+  return defineFact(context, '_exists', shellScript(script, path), 'json')
+}
+
+export function readStat(context: ResultContext, path: string, follows: boolean): CelValue {
+  const exists = createCondition(readExistence(context, path, follows))
+  const stat = defineFact(
+    context,
+    '',
+    ['env', 'LC_ALL=C', ...shellScript(STAT_SCRIPT, path, follows ? '-L' : '')],
+    'json',
+  )
+  const member = (key: CelValue): CelValue => {
+    const name = requireName(key)
+    const kind = STAT_KINDS.get(name)
+    if (name === 'exists') return { ...exists, ...(context.when !== 'true' && { definedIf: context.when }) }
+    if (name === 'path') return fromPlaybookValue(path)
+    if (kind === undefined) throw new UnsupportedError(`'${name}' of the module 'stat'`)
+    return { cel: `${stat}.${name}`, kind, definedIf: `${stat}.exists` }
+  }
+  return createResult(context, { stat: () => byMember(member), failed: () => createLiteral(false) })
+}
+
+export function readFileContent(context: ResultContext, path: string): CelValue {
+  const content: CelValue = {
+    cel: defineFact(context, '', ['base64', '-w', '0', '--', path], 'text'),
+    kind: 'text',
+  }
+  return createResult(context, { content: () => content, failed: () => createLiteral(false) })
+}
+
+/** @param mayFail true if the task ignores the failure of its command */
+export function readCommand(context: ResultContext, argv: readonly string[], mayFail: boolean): CelValue {
+  const run = (suffix: string, script: string, format: Reading['format']): string =>
+    defineFact(context, suffix, shellScript(script, ...argv), format)
+  const stdout = mayFail ? run('_stdout', '"$@" || :', 'text') : defineFact(context, '_stdout', argv, 'text')
+  const stderr = run('_stderr', '"$@" 2>&1 >/dev/null || :', 'text')
+  const rc = run('_rc', '"$@" >/dev/null 2>&1; echo $?', 'json')
+  return createResult(context, {
+    stdout: () => ({ cel: stdout, kind: 'text' }),
+    stderr: () => ({ cel: stderr, kind: 'text' }),
+    stdout_lines: () => createCall('lines', [stdout], 'list'),
+    rc: () => ({ cel: rc, kind: 'number' }),
+    failed: () => createCondition(`${rc} != 0`),
+  })
+}
+
+const READING_PROGRAMS =
+  /^(cat|cut|df|dpkg-query|echo|[ef]?grep|getconf|getenforce|getent|head|id|ls|lsb_release|lsblk|lsmod|nproc|pgrep|ps|readlink|realpath|(md5|sha\d+)sum|stat|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
+
+const READING_CALLS =
+  /^(command -v |dpkg (-l|-s|--list|--status|--print-architecture|--get-selections)\b|rpm -q|systemctl (is-\w+|status|show|list-\S+|cat)\b|hostname( -[fsdiI]| --fqdn)?$|locale -a$|sort$|uniq$|set -\w*o pipefail$|awk (-F ?\S+ )?'\{ ?print [$\w ,]*\}'$|\S+ (--version|version|-V)$|(\S*\/)?(apache2|httpd|nginx|node|php|ruby) -v$|java -version$)/
+
+/** True if every command of the line is known to change nothing. Only such a line may run when a plan is made. */
+export function isReadOnly(line: string): boolean {
+  const plain = line.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE').replaceAll(/\d?>&\d|\d?> ?\/dev\/null/g, '')
+  if (/[>`]|\$\(|<\(/.test(plain)) return false
+  return plain
+    .split(/[|;&\n]+/)
+    .map(command => command.trim())
+    .every(
+      command =>
+        command === '' ||
+        READING_CALLS.test(command) ||
+        READING_PROGRAMS.test(command.replace(/\s[^]*/, '').replace(/^\/(usr\/)?s?bin\//, '')),
+    )
+}

@@ -1,0 +1,93 @@
+import type { Handlers } from './handlers.ts'
+import { loadVariables } from './includes.ts'
+import { type InheritedContext, isKeyword } from './keywords.ts'
+import type { VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
+import { childLocation, loadSourceFile, type SourceLocation, valueAt } from './source.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { asList, asMap } from './variables.ts'
+
+export interface RoleCall {
+  readonly name: string
+  readonly location: SourceLocation
+  /** An `include_role` task that does the same as the entry. */
+  readonly task: VariableMap
+}
+
+/** Reads the entries under `roles` of a play, or under `dependencies` of a role. */
+export function listRoleCalls(location: SourceLocation | undefined): readonly RoleCall[] {
+  if (location === undefined) return []
+  return asList(valueAt(location)).map((entry, i) => {
+    const {
+      role,
+      name = role,
+      vars,
+      ...more
+    } = typeof entry === 'string' ? ({ role: entry } as VariableMap) : asMap(entry)
+    const pick = (areKeywords: boolean): VariableMap =>
+      Object.fromEntries(Object.entries(more).filter(([key]) => isKeyword(key) === areKeywords))
+    const params = { ...asMap(vars), ...pick(false) }
+    const roleName = typeof role === 'string' ? role : typeof name === 'string' ? name : ''
+    // Ansible runs a role once in a play, unless its parameters or conditions differ.
+    const call = { name: roleName, once: [params, more['when'] ?? null] }
+    return {
+      name: roleName,
+      location: childLocation(location, i),
+      task: { include_role: call, ...pick(true), vars: params },
+    }
+  })
+}
+
+/** Adds the defaults and variables of a role to a scope. */
+export function withRoleVariables(name: string, scope: Scope): Scope {
+  const { files, defaults, vars } = scope.fields
+  const load = (part: 'defaults' | 'vars'): VariableMap => {
+    const path = files.part(name, part)
+    return path === undefined ? {} : loadVariables(path, scope)
+  }
+  return scope.with({ defaults: { ...defaults, ...load('defaults') }, vars: { ...vars, ...load('vars') } })
+}
+
+/** Registers the handlers of a role. They do not inherit the conditions under which the role is included. */
+export function registerRoleHandlers(name: string, inherited: InheritedContext, handlers: Handlers): void {
+  const { files } = inherited.scope.fields
+  const path = files.part(name, 'handlers')
+  if (path === undefined) return
+  const situations = inherited.scope.fields.store.hosts.map(host => ({ host, locals: {} }))
+  const scope = inherited.scope.with({ role: name, loopVars: new Map(), situations })
+  const { causes, ignoresErrors, ...rest } = inherited
+  handlers.register(
+    { source: loadSourceFile(path, files), path: [] },
+    { ...rest, scope, when: [], notify: [] },
+  )
+}
+
+interface EnteredRole {
+  readonly inherited: InheritedContext
+  readonly tasks: string | undefined
+  readonly meta: SourceLocation | undefined
+}
+
+/** @param from the name of the role's file of tasks */
+export function enterRole(
+  name: string,
+  from: string,
+  outer: InheritedContext,
+  handlers: Handlers,
+): EnteredRole {
+  const { files } = outer.scope.fields
+  const tasks = files.part(name, 'tasks', from)
+  const meta = files.part(name, 'meta')
+  const others = [meta, files.part(name, 'handlers'), files.part(name, 'defaults'), files.part(name, 'vars')]
+  if (tasks === undefined && (from !== 'main' || others.every(path => path === undefined)))
+    throw new UnsupportedError(
+      `the role '${name}'${from === 'main' ? '' : ` with '${from}'`} was not found next to the playbook`,
+    )
+  const inherited = { ...outer, scope: withRoleVariables(name, outer.scope).with({ role: name }) }
+  registerRoleHandlers(name, inherited, handlers)
+  return {
+    inherited,
+    tasks,
+    meta: meta === undefined ? undefined : { source: loadSourceFile(meta, files), path: [] },
+  }
+}

@@ -1,0 +1,104 @@
+import { getOrCompute } from '../../plan/cached.ts'
+import type { Json } from '../../plan/step.ts'
+import { StepError, UndecidedError } from '../../steps/errors.ts'
+import { type Data, fromCel } from '../../steps/language/data.ts'
+import { evaluateInTemplate, getUntypedLanguage } from '../../steps/language/expression.ts'
+import type { HostView, Scope } from '../../steps/language/scope.ts'
+import { fromPlaybookValue } from './celValue.ts'
+import { SAMPLE_SYSTEMS, type SampleSystem } from './systems.ts'
+
+export type VariableMap = { readonly [name: string]: Json }
+
+export interface SampleHost {
+  readonly view: HostView
+  /** The converted variables of the host and its groups. */
+  readonly vars: VariableMap
+}
+
+/** One situation in which a task may run: a host, its system once that matters, and the items of enclosing loops. */
+export interface Situation {
+  readonly host: SampleHost
+  readonly system?: SampleSystem
+  readonly locals: VariableMap
+}
+
+/** The value is undefined if the expression fails, or depends on what only the real host can tell. */
+export interface Sample {
+  readonly situation: Situation
+  readonly value: Json | undefined
+}
+
+/**
+ * Evaluates translated expressions with today's values. The results choose between translations that are all right, and
+ * name the files that a task can mean. A translation that holds only for the sampled values refuses all others.
+ */
+export class Sampler {
+  readonly #vars: VariableMap
+  readonly #hosts: readonly HostView[]
+  readonly #roles: Scope['roles']
+  readonly #cache = new Map<SampleHost, Map<SampleSystem | undefined, Map<string, Data>>>()
+
+  /** @param vars the playbook's variables, which grow during the import */
+  constructor(vars: VariableMap, hosts: readonly SampleHost[], roles: Scope['roles']) {
+    this.#vars = vars
+    this.#hosts = hosts.map(({ view, vars: own }) => ({ ...view, vars: { ...vars, ...own } }))
+    this.#roles = roles
+  }
+
+  /** A situation without a system is tried with every sample system if the expression needs one. */
+  sample(cel: string, situations: readonly Situation[]): readonly Sample[] {
+    return situations.flatMap(situation => {
+      try {
+        return [{ situation, value: this.#evaluate(cel, situation) as Json }]
+      } catch (error) {
+        if (error instanceof StepError) return [{ situation, value: undefined }]
+        if (!(error instanceof UndecidedError)) throw error
+        return this.sample(
+          cel,
+          SAMPLE_SYSTEMS.map(system => ({ ...situation, system })),
+        )
+      }
+    })
+  }
+
+  #evaluate(cel: string, situation: Situation, depth = 0): Data {
+    const { host, system, locals } = situation
+    if (depth > 50) throw new StepError('RB0930', [], 'variables refer to each other')
+    if (system === undefined && cel.includes('facts.ansible_')) throw new UndecidedError('a fact is needed')
+    const bySystem = getOrCompute(
+      this.#cache,
+      host,
+      () => new Map<SampleSystem | undefined, Map<string, Data>>(),
+    )
+    const known = getOrCompute(bySystem, system, () => new Map<string, Data>())
+    const vars: { [name: string]: Data } = {}
+    for (const [, name = ''] of cel.matchAll(/\bvars\.\??(\w+)/g)) {
+      const raw = Object.hasOwn(host.vars, name) ? host.vars[name] : this.#vars[name]
+      if (raw === undefined || raw === null) continue
+      vars[name] = getOrCompute(known, name, () => this.#fill(raw, situation, depth + 1))
+    }
+    const scope: Scope = {
+      host: host.view,
+      machine: system?.machine,
+      facts: system?.facts ?? {},
+      vars,
+      hosts: this.#hosts,
+      roles: this.#roles,
+    }
+    const hasLocals = Object.keys(locals).length > 0
+    const result = hasLocals
+      ? evaluateInTemplate(cel, scope, name => locals[name])
+      : getUntypedLanguage().evaluate(cel, scope)
+    return fromCel(result, cel, [])
+  }
+
+  #fill(value: Json, situation: Situation, depth: number): Data {
+    if (typeof value === 'string')
+      return value.includes('${{') ? this.#evaluate(fromPlaybookValue(value).cel, situation, depth) : value
+    if (typeof value !== 'object' || value === null) return value
+    if (Array.isArray(value)) return value.map(item => this.#fill(item as Json, situation, depth))
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [key, this.#fill(item, situation, depth)]),
+    )
+  }
+}

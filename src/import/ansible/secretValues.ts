@@ -1,0 +1,63 @@
+import type { Json } from '../../plan/step.ts'
+import { isSecretName, redactSecrets } from '../secrets.ts'
+import type { CelValue } from './celValue.ts'
+import { VAULTED } from './yamlValues.ts'
+
+export const SECRET_NOT_COPIED =
+  'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
+
+/** Names of settings about a secret, such as `password_max_days`. */
+const SETTING_NAME =
+  /[_-](days|age|min|max|len|length|size|bits|count|retries|ttl|timeout|lifetime|expires?|file|path|dir|url|uri|name|user|type|method|algorithm|encryption|policy|authentication|enabled|state|mode|owner|group|command|id)$/i
+
+/** Names of keys that are public by nature. */
+const PUBLIC_KEY_NAME =
+  /(^|[_-])(gpg|apt|rpm|repo|repository|pub|public|authorized)[_-]?(sign(ing)?[_-])?key$/i
+
+/** Values that are settings wherever they stand. */
+const SETTING_VALUE =
+  /^["']?(|yes|no|true|false|on|off|none|null|all|always|on_create|required|optional|[!*]+|(\/[\w.-]+){2,}\/?|https?:\/\/[^@\s?]+)["']?$/i
+
+const PUBLIC_KEY = /^(ssh|ecdsa|sk)-[\w@.-]+ AAAA/
+
+/** True if the value is a secret itself. Lists and maps are not: their members are judged one by one. */
+export function isSecretVariable(name: string, value: Json): boolean {
+  if (typeof value === 'number') return /(password|passwd|pass|secret|token)$/i.test(name) && value > 999
+  if (typeof value !== 'string') return false
+  if (value === VAULTED || value.includes('PRIVATE KEY-----')) return true
+  if (!isSecretName(name) || SETTING_NAME.test(name) || PUBLIC_KEY_NAME.test(name)) return false
+  if (SETTING_VALUE.test(value) || PUBLIC_KEY.test(value) || /^\s*\{[{%][^]*[%}]\}\s*$/.test(value))
+    return false
+  // In a list of settings, `key` is the name of a setting.
+  return name !== 'key' || !/^[A-Za-z][A-Za-z_.:/-]*\d{0,2}[A-Za-z_.:/-]*$/.test(value)
+}
+
+/** Returns a reference to the environment variable that is to hold a secret, such as DB_PASSWORD for `db_password`. */
+export function createSecret(...path: readonly string[]): CelValue {
+  const name = path.join('_').replaceAll(/\W/g, '_').toUpperCase()
+  return { cel: `secret("env:${name}")`, isSecret: true, kind: 'text' }
+}
+
+const REFERENCE = /["']?\{\{(?:(?!\}\})[^'"])*\}\}["']?/g
+
+/** True if the text only refers to variables and contains no literal value. */
+export function isVariableReference(text: string): boolean {
+  return text.replace(REFERENCE, '').trim() === ''
+}
+
+/** Hides secret values in a text. References to variables and settings such as `NOPASSWD: ALL` stay. */
+export function redactLiteralSecrets(text: string): string {
+  const kept: string[] = []
+  const keep = (found: string): string => `\u0001${kept.push(found) - 1}\u0001`
+  const marked = text
+    .replace(REFERENCE, keep)
+    .replaceAll(/\b(NO)?PASSWD:|\/etc\/passwd\b|[\w-]+(?=["']?\s*[:=])/g, found =>
+      /PASSWD:|\//.test(found) || SETTING_NAME.test(found) ? keep(found) : found,
+    )
+  const isKept = (value: string): boolean =>
+    /^(?:\u0001\d+\u0001)+$|^["']?\$[A-Z{(]/.test(value) || SETTING_VALUE.test(value)
+  return redactSecrets(marked, isKept).replaceAll(
+    /\u0001(\d+)\u0001/g,
+    (_, at: string) => kept[Number(at)] ?? '',
+  )
+}

@@ -1,0 +1,91 @@
+import type { Json } from '../../plan/step.ts'
+import { ModuleArgs, OpenChoice } from './args.ts'
+import { allOf, createLiteral, negate, stringifyValue } from './celValue.ts'
+import type { VariableMap } from './samples.ts'
+import type { ConvertedStep, ModuleConverter, TaskContext } from './task.ts'
+import { UnsupportedError } from './unsupported.ts'
+
+/** The steps of a task for one combination of the values that decide what kind of step it is. */
+export interface Variant {
+  /** The deciding values, where others have a variant too. */
+  readonly labels: readonly string[]
+  readonly when: string
+  readonly steps: readonly ConvertedStep[]
+  readonly unneeded?: string
+}
+
+const MAX_VARIANTS = 24
+
+/**
+ * Converts a module call. Where a variable decides the kind of step, as in `state: "{{ item.state }}"`, there is a variant for
+ * each value. Their conditions refuse any other value, so no later change of the variable is ignored.
+ */
+export function convertVariants(
+  convert: ModuleConverter,
+  values: VariableMap,
+  task: TaskContext,
+  decided: ReadonlyMap<string, Json> = new Map(),
+): readonly Variant[] {
+  try {
+    const args = new ModuleArgs(values, task.scope, decided)
+    const converted = convert(args, task)
+    if ('unneeded' in converted) return [{ labels: [], when: 'true', steps: [], ...converted }]
+    args.end()
+    return [{ labels: [], when: 'true', steps: [converted].flat() }]
+  } catch (error) {
+    if (!(error instanceof OpenChoice)) throw error
+    const variants = splitByValue(error, task, (value, scope) =>
+      convertVariants(convert, values, { ...task, scope }, new Map(decided).set(error.key, value)),
+    )
+    if (variants.length > MAX_VARIANTS)
+      throw new UnsupportedError(`its arguments have more than ${MAX_VARIANTS} combinations`)
+    return variants
+  }
+}
+
+function splitByValue(
+  { key, cel, usual }: OpenChoice,
+  { scope }: TaskContext,
+  convert: (value: Json, scope: TaskContext['scope']) => readonly Variant[],
+): readonly Variant[] {
+  const samples = scope.sample(cel)
+  const current = scope.listValues(cel)
+  if (current.some(value => typeof value === 'object' && value !== null))
+    throw new UnsupportedError(`'${key}' is a list or a map`)
+  let failure = new UnsupportedError(`'${key}' depends on values that are not known yet`)
+  const converted = [...new Set([...current, ...usual])].flatMap(value => {
+    const { differences } = scope.fields.store
+    const before = differences.length
+    try {
+      return [{ value, variants: convert(value, scope.where(`dyn(${cel}) == ${createLiteral(value).cel}`)) }]
+    } catch (error) {
+      if (!(error instanceof UnsupportedError)) throw error
+      const holders = samples.filter(sample => sample.value === value)
+      // A file that is missing for another system does no harm: a host of that system is refused.
+      const isOfOtherSystem =
+        error.isMissingFile && holders.every(({ situation }) => situation.system !== undefined)
+      if (holders.length > 0 && !isOfOtherSystem) throw error
+      differences.length = before
+      failure = error
+      return []
+    }
+  })
+  if (converted.length === 0) throw failure
+  const allowed = converted.map(({ value }) => value)
+  const isTwoWay =
+    allowed.length === 2 && allowed.includes(true) && allowed.includes(false) && !cel.includes('null')
+  return converted.flatMap(({ value, variants }) => {
+    const when = isTwoWay
+      ? value === true
+        ? cel
+        : negate(cel)
+      : `oneOf(${cel}, ${createLiteral(allowed).cel}) == ${createLiteral(value).cel}`
+    const label =
+      typeof value === 'string' ? value : `${key} ${value === null ? 'not given' : stringifyValue(value)}`
+    return variants.map(variant => ({
+      ...variant,
+      labels: allowed.length > 1 ? [label, ...variant.labels] : variant.labels,
+      when: allOf([when, variant.when]),
+    }))
+  })
+}

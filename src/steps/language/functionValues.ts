@@ -1,0 +1,88 @@
+import { DeferredValue } from './data.ts'
+
+/** Conversions for the functions of expressions. CEL passes whole numbers as bigint, and maps as objects or as Map. */
+
+export function isMapValue(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isSecret(value)
+}
+
+export function isSecret(value: unknown): value is DeferredValue {
+  return value instanceof DeferredValue
+}
+
+export function listEntries(map: unknown): readonly (readonly [string, unknown])[] {
+  if (!isMapValue(map)) throw new Error(`a map is wanted, and this is ${describeKind(map)}`)
+  return map instanceof Map ? [...(map as Map<string, unknown>)] : Object.entries(map)
+}
+
+/** Returns the items of a list, the keys of a map, or the characters of a text. */
+export function listItems(value: unknown): readonly unknown[] {
+  if (Array.isArray(value)) return value
+  return typeof value === 'string' ? Array.from(value) : listEntries(value).map(([key]) => key)
+}
+
+export function describeKind(value: unknown): string {
+  if (value === null) return 'null'
+  if (Array.isArray(value)) return 'list'
+  if (typeof value === 'bigint') return 'number'
+  return isSecret(value) ? 'string' : typeof value === 'object' ? 'map' : typeof value
+}
+
+export function isTruthy(value: unknown): boolean {
+  return Array.isArray(value) || isMapValue(value) ? listItems(value).length > 0 : Boolean(value)
+}
+
+/** Prints a value as Python's `str` does, which is what Jinja templates write. */
+export function printValue(value: unknown): string {
+  return typeof value === 'string' ? value : printNested(value)
+}
+
+function printNested(value: unknown): string {
+  if (isSecret(value))
+    throw new Error('a secret can only be passed on: it is not known when the plan is made')
+  if (value === null) return 'None'
+  if (typeof value === 'boolean') return value ? 'True' : 'False'
+  if (typeof value === 'bigint') return String(value)
+  if (typeof value === 'number') return Number.isInteger(value) ? value.toFixed(1) : String(value)
+  if (Array.isArray(value)) return `[${value.map(printNested).join(', ')}]`
+  if (typeof value !== 'string')
+    return `{${listEntries(value)
+      .map(pair => pair.map(printNested).join(': '))
+      .join(', ')}}`
+  const escaped = JSON.stringify(value).slice(1, -1).replaceAll('\\"', '"')
+  return value.includes("'") && !value.includes('"') ? `"${escaped}"` : `'${escaped.replaceAll("'", "\\'")}'`
+}
+
+/** Prints JSON as Python's `json.dumps` does. With `indent`, the keys are sorted. */
+export function printJson(value: unknown, indent?: number, depth = 0): string {
+  if (isSecret(value) || typeof value === 'bigint' || typeof value === 'number') return printNested(value)
+  if (!Array.isArray(value) && !isMapValue(value))
+    return JSON.stringify(value).replaceAll(
+      /[\u0080-\uffff]/g,
+      char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    )
+  const print = (inner: unknown): string => printJson(inner, indent, depth + 1)
+  const members = Array.isArray(value)
+    ? value.map(print)
+    : listEntries(value)
+        .toSorted(([a], [b]) => (indent === undefined ? 0 : compareValues(a, b)))
+        .map(([key, member]) => `${print(key)}: ${print(member)}`)
+  const [open, close] = Array.isArray(value) ? '[]' : '{}'
+  if (indent === undefined || members.length === 0) return `${open}${members.join(', ')}${close}`
+  const newLine = (level: number): string => `\n${' '.repeat(indent * level)}`
+  return `${open}${members.map(member => newLine(depth + 1) + member).join(',')}${newLine(depth)}${close}`
+}
+
+/** @throws Error unless both values are numbers or both are texts */
+export function compareValues(a: unknown, b: unknown): number {
+  const kind = describeKind(a)
+  if (kind !== describeKind(b) || (kind !== 'number' && typeof a !== 'string'))
+    throw new Error(`${kind} and ${describeKind(b)} have no order`)
+  return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
+}
+
+/** Returns the line ends that the text lacks to end with `count` of them. */
+export function listMissingLineEnds(text: string, count: number): string {
+  const present = /\n*$/.exec(text.slice(-count))?.[0].length ?? 0
+  return '\n'.repeat(Math.max(0, count - present))
+}

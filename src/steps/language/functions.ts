@@ -1,0 +1,152 @@
+import { createHash } from 'node:crypto'
+import type { Environment } from '@marcbachmann/cel-js'
+import { StepError } from '../errors.ts'
+import {
+  compareValues,
+  describeKind,
+  isMapValue,
+  isSecret,
+  isTruthy,
+  listEntries,
+  listItems,
+  listMissingLineEnds,
+  printJson,
+  printValue,
+} from './functionValues.ts'
+import { getStepTool } from './interpreters.ts'
+
+const MAX_RANGE = 10_000
+const MAX_LABEL_CHARS = 40
+
+/** Functions beyond CEL's own, by signature. Each treats values as the Jinja filter of the same purpose does in Ansible. */
+const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown } = {
+  'refuse(string): dyn': refuse,
+  'oneOf(dyn, list): dyn': (value: unknown, allowed: unknown[]) =>
+    allowed.includes(value)
+      ? value
+      : refuse(`'${printValue(value)}' has no step: the playbook has steps for ${printJson(allowed)}`),
+  'kindOf(dyn): string': describeKind,
+  'label(dyn): string': buildLabel,
+  'truthy(dyn): bool': isTruthy,
+  'isYes(dyn): bool': (value: unknown) =>
+    value === true || value === 1n || (typeof value === 'string' && /^(yes|on|1|true)$/i.test(value)),
+  'toInt(dyn): int': toInteger,
+  'text(dyn): dyn': (value: unknown) => (isSecret(value) ? value : value === null ? '' : printValue(value)),
+  'toText(dyn): string': printValue,
+  'toJson(dyn): string': (value: unknown) => printJson(value),
+  'toJson(dyn, int): string': (value: unknown, indent: bigint) => printJson(value, Number(indent)),
+  'replace(string, string, string): string': (text: string, old: string, by: string) =>
+    text.replaceAll(old, () => by),
+  'replaceMatches(string, string, string): string': replaceMatches,
+  'trimStart(string, string): string': (text: string, chars: string) =>
+    text.slice(countLeading(Array.from(text), chars)),
+  'trimEnd(string, string): string': (text: string, chars: string) =>
+    text.slice(0, text.length - countLeading(Array.from(text).toReversed(), chars)),
+  'endLines(string, int): string': (text: string, count: bigint) =>
+    text + listMissingLineEnds(text, Number(count)),
+  'findMatch(string, string): dyn': (text: string, pattern: string) => {
+    const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
+    return matcher.find() ? matcher.group() : null
+  },
+  'indent(string, int, bool): string': (text: string, width: bigint, first: boolean) =>
+    (first ? ' '.repeat(Number(width)) : '') +
+    text.replaceAll(/\n(?=[^\n])/g, `\n${' '.repeat(Number(width))}`),
+  'words(string): list<string>': (text: string) => text.split(/\s+/).filter(word => word !== ''),
+  'lines(string): list<string>': (text: string) => (text === '' ? [] : text.replace(/\n$/, '').split('\n')),
+  'quote(string): string': (text: string) =>
+    /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'"'"'`)}'`,
+  'fromBase64(string): string': (text: string) => Buffer.from(text, 'base64').toString(),
+  'compareVersions(string, string): int': (a: string, b: string) => BigInt(compareVersions(a, b)),
+  'items(dyn): list<dyn>': listItems,
+  'entries(dyn): list<dyn>': (map: unknown) => listEntries(map).map(([key, value]) => ({ key, value })),
+  'merge(dyn, dyn, bool): dyn': mergeMaps,
+  'flatten(list, int): list<dyn>': (list: unknown[], levels: bigint) => list.flat(Number(levels)),
+  'unique(list): list<dyn>': (list: unknown[]) =>
+    list.filter((item, i) => list.findIndex(other => printJson(other) === printJson(item)) === i),
+  'sortBy(list, list): list<dyn>': (list: unknown[], keys: unknown[]) =>
+    [...list.keys()].sort((a, b) => compareValues(foldCase(keys[a]), foldCase(keys[b]))).map(i => list[i]),
+  'slice(dyn, dyn, dyn): dyn': (value: string | unknown[], from: bigint | null, to: bigint | null) =>
+    value.slice(Number(from ?? 0), to === null ? undefined : Number(to)),
+  'range(int, int): list<int>': (from: bigint, to: bigint) =>
+    to - from > MAX_RANGE
+      ? refuse(`a range has at most ${MAX_RANGE} numbers`)
+      : Array.from({ length: Number(to - from) }, (_, i) => from + BigInt(i)),
+}
+
+export function registerFunctions(environment: Environment): void {
+  for (const [signature, handler] of Object.entries(FUNCTIONS))
+    environment.registerFunction(signature, handler as (...args: unknown[]) => unknown)
+}
+
+function refuse(message: string): never {
+  throw new StepError('RB0962', [], message, 'change the value, or write the step that this case needs')
+}
+
+/** Names a loop item. A digest is added unless the item is a plain word, so that similar items get different step ids. */
+function buildLabel(item: unknown): string {
+  const collect = (value: unknown): readonly string[] => {
+    if (isSecret(value)) return []
+    if (Array.isArray(value)) return value.flatMap(collect)
+    return isMapValue(value) ? listEntries(value).flatMap(collect) : [printValue(value)]
+  }
+  const all = collect(item)
+  const [first = ''] = isMapValue(item) ? collect(listEntries(item).map(([, value]) => value)) : all
+  if (all.length === 1 && /^[a-z0-9]+(-[a-z0-9]+)*$/.test(first)) return first
+  const digest = createHash('sha256').update(JSON.stringify(all)).digest('hex').slice(0, 6)
+  return `${first.replaceAll(/\s+/g, ' ').slice(0, MAX_LABEL_CHARS)} (${digest})`
+}
+
+/** Returns 0 for a value that is no number. */
+function toInteger(value: unknown): bigint {
+  if (typeof value === 'bigint') return value
+  const isNumeric =
+    typeof value === 'string' ? /^\s*[-+]?\d+(\.\d*)?\s*$/.test(value) : typeof value !== 'object'
+  return isNumeric ? BigInt(Math.trunc(Number(value))) : 0n
+}
+
+function countLeading(chars: readonly string[], wanted: string): number {
+  const index = chars.findIndex(char => !wanted.includes(char))
+  return index < 0 ? chars.length : index
+}
+
+function foldCase(value: unknown): unknown {
+  return typeof value === 'string' ? value.toLowerCase() : value
+}
+
+/** Replaces every match of an RE2 pattern. The replacement may name groups as `\1` or `\g<1>`. */
+function replaceMatches(text: string, pattern: string, replacement: string): string {
+  const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
+  const escapes: { readonly [char: string]: string } = { n: '\n', t: '\t', '\\': '\\' }
+  let [result, position] = ['', 0]
+  while (matcher.find()) {
+    result += text.slice(position, matcher.start())
+    result += replacement.replaceAll(
+      /\\(?:(\d)|g<(\d+)>|([nt\\]))/g,
+      (_, short?: string, long?: string, char?: string) =>
+        (char === undefined ? matcher.group(Number(short ?? long)) : escapes[char]) ?? '',
+    )
+    position = matcher.end()
+  }
+  return result + text.slice(position)
+}
+
+/** Compares runs of digits as numbers and all else as text, like Python's LooseVersion. */
+function compareVersions(a: string, b: string): number {
+  const [left = [], right = []] = [a, b].map(version =>
+    (version.match(/\d+|[a-z]+|[^\da-z.]+/g) ?? []).map(part => (/^\d/.test(part) ? BigInt(part) : part)),
+  )
+  const at = left.findIndex((part, i) => i < right.length && part !== right[i])
+  return at < 0 ? Math.sign(left.length - right.length) : compareValues(left[at], right[at])
+}
+
+function mergeMaps(base: unknown, added: unknown, isDeep: boolean): object {
+  const merged = new Map(listEntries(base))
+  for (const [key, value] of listEntries(added)) {
+    const before = merged.get(key)
+    merged.set(
+      key,
+      isDeep && isMapValue(before) && isMapValue(value) ? mergeMaps(before, value, true) : value,
+    )
+  }
+  return Object.fromEntries(merged)
+}

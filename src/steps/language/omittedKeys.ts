@@ -1,0 +1,24 @@
+import type { ActionSpec } from '../../playbook/steps.ts'
+import { StepError, UndecidedError } from '../errors.ts'
+import type { ValueReader } from './reader.ts'
+
+/** Keys without a default, which a step can do without. */
+const OPTIONAL_KEYS: ReadonlySet<string> = new Set(
+  'mode owner group uid gid shell home comment password match insertAfter insertBefore sha256'.split(' '),
+)
+
+/** Leaves out each optional key whose `${{ … }}` gives null, as in `owner: ${{ item.?owner.orValue(null) }}`. */
+export function omitNullKeys(action: ActionSpec, read: ValueReader): ActionSpec {
+  const givesNull = ([key, value]: readonly [string, unknown]): boolean => {
+    if (!OPTIONAL_KEYS.has(key) || typeof value !== 'string' || !/^\$\{\{.*\bnull\b/s.test(value))
+      return false
+    try {
+      return read.plain(value, [action.kind, key]) === null
+    } catch (error) {
+      // The kind reads the key again, and reports the error in its own context.
+      if (error instanceof StepError || error instanceof UndecidedError) return false
+      throw error
+    }
+  }
+  return Object.fromEntries(Object.entries(action).filter(entry => !givesNull(entry))) as ActionSpec
+}

@@ -1,0 +1,43 @@
+import { createHash } from 'node:crypto'
+import type { Json } from '../../../src/plan/step.ts'
+
+/** Random choices that depend only on a seed, so that a case can be drawn again. */
+export class Draw {
+  readonly #seed: string
+  #count = 0
+
+  constructor(seed: string) {
+    this.#seed = seed
+  }
+
+  below(limit: number): number {
+    return (
+      createHash('md5')
+        .update(`${this.#seed}/${this.#count++}`)
+        .digest()
+        .readUInt32BE() % limit
+    )
+  }
+
+  pick<const T>(...options: readonly T[]): T {
+    return options[this.below(options.length)] as T
+  }
+
+  chance(percent: number): boolean {
+    return this.below(100) < percent
+  }
+
+  /** Returns up to `most` values. */
+  several<T>(most: number, draw: () => T): T[] {
+    return Array.from({ length: this.below(most + 1) }, draw)
+  }
+
+  /** Returns each key with this chance, with one of its values. */
+  someKeys(percent: number, options: { readonly [key: string]: readonly Json[] }): { [key: string]: Json } {
+    return Object.fromEntries(
+      Object.entries(options).flatMap(([key, values]) =>
+        this.chance(percent) ? [[key, this.pick(...values)]] : [],
+      ),
+    )
+  }
+}
