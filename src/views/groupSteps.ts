@@ -8,7 +8,7 @@ import { getStepPosition } from './stepLookup.ts'
 export interface StepGroup {
   /** In plan order. Never empty. */
   readonly steps: readonly [Step, ...Step[]]
-  /** The positions in the plan: '7', '7-9', '7,9', or '7..31' if other steps lie between them. */
+  /** The positions in the plan: '7', '7-9', '7,9', or '7..31' for many steps with others between them. */
   readonly numbers: string
   /** The common title, without the names of the steps' hosts. */
   readonly title: string
@@ -114,8 +114,8 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   const numbers = steps.map(({ id }) => getStepPosition(plan, id)).sort((a, b) => a - b)
   const [first = 0] = numbers
   const last = numbers.at(-1) ?? first
-  if (numbers.length <= 2) return numbers.join(',')
-  return `${first}${last - first === steps.length - 1 ? '-' : '..'}${last}`
+  if (numbers.length > 2 && last - first === numbers.length - 1) return `${first}-${last}`
+  return numbers.length <= 3 ? numbers.join(',') : `${first}..${last}`
 }
 
 /** Returns the length of the longest chain of the group's steps in which each step has to wait for the one before. */

@@ -2,6 +2,7 @@ import { isPlaybookAction } from '../plan/effects.ts'
 import { computeMargins, type Margin } from '../plan/quorum.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
 import type { Step } from '../plan/step.ts'
+import { escapeToOneLine } from '../plan/visible.ts'
 import { formatStepNumbers } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
@@ -119,7 +120,9 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
 function nameEntry(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
   // A step for the whole cluster runs on one host too, but naming that host would mislead.
   const isAboutHosts = isPlaybookAction(steps[0]) || (title !== steps[0].title && !hosts.startsWith('via '))
-  return `${title} (${nameSteps(report, steps)}${isAboutHosts ? ` on ${hosts}` : ''})`
+  // The author chooses the title of a playbook's step, so the title may not say what the step does.
+  const [goal] = isPlaybookAction(steps[0]) ? (report.describer?.goalLines(steps[0], report.facts, new Set()) ?? []) : []
+  return `${title}${goal === undefined ? '' : `, ${escapeToOneLine(goal)}`} (${nameSteps(report, steps)}${isAboutHosts ? ` on ${hosts}` : ''})`
 }
 
 function nameSteps({ plan }: PlanReport, steps: readonly Step[]): string {

@@ -34,7 +34,7 @@ export function renderChangeTable(
     ]
   })
   return [
-    ...renderMarkdownTable(['step', '', 'change', 'hosts', 'time'], rows),
+    ...renderMarkdownTable(['step', '', 'change', 'runs on', 'time'], rows),
     ...renderOmittedCount(entries.length - maxRows),
   ]
 }
@@ -53,7 +53,7 @@ export function renderEntryDetails(
   areNotesInTable: boolean,
 ): readonly string[] {
   if (variants.length === 0 || (areNotesInTable && findPlainNotes(variants) !== undefined)) return []
-  const heading = escapeMarkdown(`Step ${entry.numbers}: ${entry.title} (${entry.hosts})`)
+  const heading = escapeMarkdown(`${entry.steps.length === 1 ? 'Step' : 'Steps'} ${entry.numbers}: ${entry.title} (${entry.hosts})`)
   const body = variants
     .flatMap(({ scope, details }) => [
       ...(scope === undefined ? [] : [`_${escapeMarkdown(scope)}:_`]),

@@ -57,7 +57,7 @@ function listLastingFileChanges({ present = new Map() }: PlanReport, step: Step)
 export function listAllDetails(report: PlanReport, step: Step, programs: ShellPrograms): readonly Detail[] {
   return [
     ...step.run.map((op): Detail => {
-      const host = 'on' in op && op.on !== undefined && op.on !== step.host ? `(on ${op.on}) ` : ''
+      const host = 'on' in op && op.on !== step.host ? `(on ${op.on}) ` : ''
       const shown = host + showOp(programs.replaceByName(op))
       return 'exec' in op ? { type: 'command', text: shown } : note(shown)
     }),

@@ -121,7 +121,7 @@ ${more}`)
     const { text, words } = await showPlan(release(1))
     expect(countLines(text)).toBeLessThan(30)
     expect(words).toContain('Steps 1 to 250 roll through the hosts one by one:')
-    expect(words).toMatch(/interrupts: Web server \(steps 3\.\.\d+ on w1 to w50\)/)
+    expect(words).toMatch(/interrupts: Web server, service nginx: restart \(steps 3\.\.\d+ on w1 to w50\)/)
     expect(words).toContain('service nginx: restart')
     expect(text.match(/\+hello/g)).toHaveLength(1)
     expect((await showPlan(release(10))).words).toContain('in 5 turns')
@@ -147,7 +147,7 @@ ${more}`)
       'package chrony, curl: present',
       'user ann: shell /bin/bash, groups sudo',
       '/srv/data: removed',
-      'cannot be undone: C (step 3 on w1)',
+      'cannot be undone: C, /srv/data: removed (step 3 on w1)',
       'service cron: active no',
       '/etc/sudoers.d/x: mode 0440',
       'validated by visudo -cf /etc/sudoers.d/.runbook-new-x',
@@ -193,7 +193,7 @@ it('names a new deletion as irreversible, although simulated hosts have nothing 
     playbookOf(deletion('old') + deletion('uploads')),
     playbookOf(deletion('old')),
   )
-  expect(words).toContain('cannot be undone: Tidy uploads (step 2 on w1)')
+  expect(words).toContain('cannot be undone: Tidy uploads, /srv/uploads: removed (step 2 on w1)')
   expect(words).not.toContain('Tidy old')
 })
 
