@@ -46,10 +46,11 @@ function isCountedOnly({ finding, inherited }: PlacedFinding): boolean {
 
 /** Returns a sentence that counts the findings that the change did not cause, or '' if there are none. */
 export function countInheritedFindings({ findings }: PlanReport): string {
-  const codes = findings.filter(isCountedOnly).map(({ finding }) => finding.code)
-  return codes.length === 0
-    ? ''
-    : `${pluralize(codes.length, 'finding')} from before this change: ${[...new Set(codes)].join(', ')}.`
+  const counts = groupBy(findings.filter(isCountedOnly), ({ finding }) => finding.severity).map(same => {
+    const codes = new Set(same.map(({ finding }) => finding.code))
+    return `${pluralize(same.length, same[0]?.finding.severity ?? 'finding')} (${[...codes].join(', ')})`
+  })
+  return counts.length === 0 ? '' : `Not caused by this change: ${counts.join(', ')}.`
 }
 
 /** Marks the findings that the earlier playbook or plan has too. */

@@ -8,7 +8,7 @@ import { getStepPosition } from './stepLookup.ts'
 export interface StepGroup {
   /** In plan order. Never empty. */
   readonly steps: readonly [Step, ...Step[]]
-  /** The positions in the plan: '7', '7-9', '7,9', or '7..31' for many steps with others between them. */
+  /** The positions in the plan: '7', '7-9', '7,9', or '7,9..31' for many steps with others between them. */
   readonly numbers: string
   /** The common title, without the names of the steps' hosts. */
   readonly title: string
@@ -115,7 +115,7 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   const [first = 0] = numbers
   const last = numbers.at(-1) ?? first
   if (numbers.length > 2 && last - first === numbers.length - 1) return `${first}-${last}`
-  return numbers.length <= 3 ? numbers.join(',') : `${first}..${last}`
+  return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
 /** Returns the length of the longest chain of the group's steps in which each step has to wait for the one before. */

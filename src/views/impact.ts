@@ -39,8 +39,7 @@ export function describeHeadline(report: PlanReport): string {
   const hosts = pluralize(new Set(pending.map(({ host }) => host)).size, 'host')
   return [
     ...(verdict === 'no changes' ? [] : [verdict]),
-    `${pluralize(certain, 'change')}${checks.length === 0 ? '' : ` and ${pluralize(countSteps(checks), 'check')}`} on ${hosts}`,
-    ...(conditional === 0 ? [] : [`${conditional} more only if needed`]),
+    `${pluralize(certain, 'change')}${conditional === 0 ? '' : ` (+${conditional} if needed)`}${checks.length === 0 ? '' : ` and ${pluralize(countSteps(checks), 'check')}`} on ${hosts}`,
     `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (slow: ${formatMinutes(p90Seconds)})`}`,
   ].join(', ')
 }
@@ -121,7 +120,9 @@ function nameEntry(report: PlanReport, { title, hosts, steps }: OutlineEntry): s
   // A step for the whole cluster runs on one host too, but naming that host would mislead.
   const isAboutHosts = isPlaybookAction(steps[0]) || (title !== steps[0].title && !hosts.startsWith('via '))
   // The author chooses the title of a playbook's step, so the title may not say what the step does.
-  const [goal] = isPlaybookAction(steps[0]) ? (report.describer?.goalLines(steps[0], report.facts, new Set()) ?? []) : []
+  const [goal] = isPlaybookAction(steps[0])
+    ? (report.describer?.goalLines(steps[0], report.facts, new Set()) ?? [])
+    : []
   return `${title}${goal === undefined ? '' : `, ${escapeToOneLine(goal)}`} (${nameSteps(report, steps)}${isAboutHosts ? ` on ${hosts}` : ''})`
 }
 
@@ -146,7 +147,11 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
     const spare = Math.min(lowest.spare, after.spare)
     const severity = spare < 0 ? 'error' : spare === 0 && spare < before.spare ? 'warning' : 'note'
     return [
-      { severity, label: name, text: `${change}${dips ? `; meanwhile ${describeMargin(lowest)}` : ''}` },
+      {
+        severity,
+        label: name,
+        text: `${change}${dips ? `; during the run only ${describeMargin(lowest)}` : ''}`,
+      },
     ]
   })
   return groupBy(lines, ({ text }) => text).flatMap(([first, ...others]) =>

@@ -91,19 +91,8 @@ export function wrapCommand(command: string, width: number): readonly string[] {
 
 /** Shortens a command to one line by replacing each multi-line argument with its line count. */
 export function abbreviateCommand(command: string): string {
-  return foldScripts(command, () => '')
-}
-
-/**
- * Replaces multi-line arguments (scripts) with their line count and a reference to the full text.
- * @param findReference returns the reference for a script, or undefined to keep the script
- */
-export function foldScripts(command: string, findReference: (script: string) => string | undefined): string {
   return splitShellWords(command)
-    .map(word => {
-      const reference = word.includes('\n') ? findReference(word) : undefined
-      return reference === undefined ? word : `'(${word.split('\n').length} lines${reference})'`
-    })
+    .map(word => (word.includes('\n') ? `'(${word.split('\n').length} lines)'` : word))
     .join(' ')
 }
 

@@ -99,7 +99,7 @@ export function renderMarkdownWithinBudget(
   return text
 }
 
-export function getSeverityEmoji(report: PlanReport): string {
+function getSeverityEmoji(report: PlanReport): string {
   const severities = new Set(listImpact(report).map(({ severity }) => severity))
   if (report.findings.some(({ finding }) => finding.severity === 'error')) return '🔴'
   if (overview.listPendingSteps(report).length === 0) return '⚪'
@@ -154,7 +154,9 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
   ]
   const hasChanges = overview.listPendingSteps(report).length > 0
   const allCommands =
-    saved === undefined ? 'add `--commands`' : renderInlineCode(`runbook show ${quote(saved)} --commands`)
+    saved === undefined
+      ? '`runbook plan` with `--commands`'
+      : renderInlineCode(`runbook show ${quote(saved)} --commands`)
   const sentences = [
     ...counts.map(escapeMarkdown),
     `Plan \`${report.digest.slice(0, 12)}\`${commit === undefined ? '' : ` of commit ${commit.slice(0, 12)}`} for ${escapeMarkdown(playbook)},`,

@@ -53,7 +53,9 @@ export function renderEntryDetails(
   areNotesInTable: boolean,
 ): readonly string[] {
   if (variants.length === 0 || (areNotesInTable && findPlainNotes(variants) !== undefined)) return []
-  const heading = escapeMarkdown(`${entry.steps.length === 1 ? 'Step' : 'Steps'} ${entry.numbers}: ${entry.title} (${entry.hosts})`)
+  const heading = escapeMarkdown(
+    `${entry.steps.length === 1 ? 'Step' : 'Steps'} ${entry.numbers}: ${entry.title} (${entry.hosts})`,
+  )
   const body = variants
     .flatMap(({ scope, details }) => [
       ...(scope === undefined ? [] : [`_${escapeMarkdown(scope)}:_`]),

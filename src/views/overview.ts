@@ -197,19 +197,6 @@ function formatStepList({ plan }: PlanReport, ids: readonly StepId[]): string {
   return `${numbers.length === 1 ? 'step' : 'steps'} ${named}`
 }
 
-/** Returns a text such as '12 steps, 1 more only if still needed and 2 that may run'. */
-export function describePendingCounts(report: PlanReport): string {
-  const countWith = (will: StepForecast['will']): number =>
-    report.outlooks.filter(outlook => outlook.will === will).length
-  const ifNeeded = countIfNeededSteps(report)
-  const uncertain = countWith('depend') - ifNeeded
-  return [
-    pluralize(countWith('run'), 'step'),
-    ...(ifNeeded > 0 ? [`, ${ifNeeded} more only if still needed`] : []),
-    ...(uncertain > 0 ? [` and ${uncertain} that may run`] : []),
-  ].join('')
-}
-
 /** Summarises a plan without pending steps, including steps skipped because hosts were excluded. */
 export function describeSatisfiedSteps({ plan }: PlanReport): string {
   const hold = plan.steps.length
@@ -322,26 +309,6 @@ function haveDifferentCounts(a: Margin | undefined, b: Margin | undefined): bool
   return a?.up !== b?.up || a?.members !== b?.members
 }
 
-/** Finds the existing quorum that comes closest to losing its majority while the plan runs. */
-export function findLowestMargin(
-  report: PlanReport,
-): { readonly name: string; readonly margin: Margin } | undefined {
-  const now = computeMargins(report.plan.quorums, report.facts)
-  let lowest: { readonly name: string; readonly margin: Margin } | undefined
-  for (const outlook of report.outlooks) {
-    if (outlook.will === 'hold') continue
-    for (const [name, margin] of Object.entries(outlook.lowest)) {
-      if ((now[name]?.members ?? 0) === 0) continue
-      if (lowest === undefined || margin.spare < lowest.margin.spare) lowest = { name, margin }
-    }
-  }
-  return lowest
-}
-
-export function listIrreversibleSteps(report: PlanReport): readonly Step[] {
-  return listPendingSteps(report).filter(step => step.risk === 'irreversible' && step.undo === undefined)
-}
-
 /** Keeps the plan's host order and omits hosts without pending steps. */
 export function groupPendingStepsByHost(report: PlanReport): ReadonlyMap<HostName, readonly Step[]> {
   const byHost = new Map(Object.keys(report.plan.hosts).map((host): [HostName, Step[]] => [host, []]))
@@ -363,7 +330,7 @@ export function formatOnlyFlag({ plan: { only } }: PlanReport): string {
 function describeHostDataSource(report: PlanReport): string {
   const hosts = countQueriedHosts(report)
   if (report.level === 'offline')
-    return `offline plan: no host was asked, all are taken as ${report.after === undefined ? 'bare' : `${report.after} leaves them`}`
+    return `offline plan: no host was asked; it assumes ${report.after === undefined ? 'bare hosts' : `that ${report.after} was applied`}`
   if (report.level === 'snapshot')
     return `offline plan from a snapshot${report.seenAt === undefined ? '' : ` of ${report.seenAt}`}`
   return `live plan: ${hosts === 1 ? '1 host was' : `${hosts} hosts were`} asked`

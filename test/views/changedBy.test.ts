@@ -32,7 +32,7 @@ it('a step that holds until an earlier one has run is in every form, with that s
   const origin = { playbook: 'site.yml', places: {}, tool: '0' }
   const said = 'only if it no longer holds after step 1'
   const text = renderPlanText(report()).replaceAll(/\s+/g, ' ')
-  expect(text).toContain('1 change on 1 host, 1 more only if needed')
+  expect(text).toContain('1 change (+1 if needed) on 1 host')
   expect(text).toContain('cannot be undone: Convert the data (step 2 on m1)')
   expect(text).toContain(`2 ? Convert the data [${said}; cannot be undone] m1`)
   for (const form of [

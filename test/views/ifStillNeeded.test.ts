@@ -27,7 +27,7 @@ const said = 'only if still needed after step 3'
 describe('a step that is needed only if something does not come true by itself', () => {
   it('is said to be so, with the step it depends on, in every form that lists steps', () => {
     const text = renderPlanText(report)
-    expect(text).toContain('1 change on 2 hosts, 1 more only if needed')
+    expect(text).toContain('1 change (+1 if needed) on 2 hosts')
     expect(text).toContain('5 ? Put the three nodes behind the gate')
     expect(text.replaceAll(/\s+/g, ' ')).toContain(said)
     expect(text).not.toContain('may run')

@@ -72,7 +72,7 @@ describe('the size of a plan and of its comment', () => {
     expect(words).toContain('DTR database: 2 members, can lose 0 -> 3 members, can lose 1')
     expect(words).toContain('/etc/haproxy/haproxy.cfg: +3 -1')
     expect(words).toContain('+ server d3 198.51.100.23:443')
-    expect(words).toContain('1 finding from before this change: RB0615.')
+    expect(words).toContain('Not caused by this change: 1 note (RB0615).')
     expect(text + comment).not.toContain('only one balancer host')
   })
 
@@ -121,7 +121,7 @@ ${more}`)
     const { text, words } = await showPlan(release(1))
     expect(countLines(text)).toBeLessThan(30)
     expect(words).toContain('Steps 1 to 250 roll through the hosts one by one:')
-    expect(words).toMatch(/interrupts: Web server, service nginx: restart \(steps 3\.\.\d+ on w1 to w50\)/)
+    expect(words).toMatch(/interrupts: Web server, service nginx: restart \(steps 3,8\.\.\d+ on w1 to w50\)/)
     expect(words).toContain('service nginx: restart')
     expect(text.match(/\+hello/g)).toHaveLength(1)
     expect((await showPlan(release(10))).words).toContain('in 5 turns')
@@ -183,7 +183,7 @@ it('says that an upgrade of the engines interrupts containers and cannot be undo
   )
   expect(words).toContain('interrupts: the containers on each host, for several minutes (steps 1-8)')
   expect(words).toContain('cannot be undone: Upgrade Docker Engine from 18.09')
-  expect(words).toContain('can lose 1, before and after; meanwhile 2 of 3 members up, can lose 0')
+  expect(words).toContain('can lose 1, before and after; during the run only 2 of 3 members up, can lose 0')
 })
 
 it('names a new deletion as irreversible, although simulated hosts have nothing to delete', async () => {

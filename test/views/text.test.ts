@@ -50,7 +50,7 @@ describe('planText', () => {
 
   it('says what it comes to in the first line', () => {
     expect(renderPlanText(report(built)).split('\n')[0]).toBe('site: no changes, all 5 steps already hold')
-    expect(renderPlanText(report(bare))).toMatch(/^site: 4 changes on 4 hosts, 1 more only if needed/)
+    expect(renderPlanText(report(bare))).toMatch(/^site: 4 changes \(\+1 if needed\) on 4 hosts/)
   })
 
   it('does not say that nothing is to change where the playbook is refused', () => {
