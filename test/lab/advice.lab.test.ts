@@ -71,7 +71,9 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
 
   async function expectAllBack(): Promise<void> {
     expect(await pullDigests()).toBe(digests)
-    expect(await site.done('status', example)).toMatch(/client: pull +w1 .*the login/)
+    expect(await site.done('status', example)).toMatch(
+      /client: pull +w1 .*the login[^]*client: push +w1 .*a test layer/,
+    )
     expect(await site.done('apply', example, '--yes')).toMatch(/\b0 changes\b/)
   }
 

@@ -169,6 +169,12 @@ describe.skipIf(reason !== undefined)(
       expect(names.out.trim().split('\n')).toHaveLength(9)
     })
 
+    test('status pulls and pushes through the balancer', async () => {
+      const { out } = await site.run(['status', site.file])
+      expect(out).toMatch(/client: pull .* the login works/)
+      expect(out.replaceAll(/\s+/g, ' ')).toMatch(/client: push .* a test layer is accepted/)
+    })
+
     test('a dry run and another apply change nothing', async () => {
       const before = await estateOf(lab)
       const dry = await site.run(['apply', site.file, '--dry-run'])

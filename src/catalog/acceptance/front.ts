@@ -20,19 +20,32 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
   60: 'the certificate is not trusted',
 }
 
-type PullResult = { readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'; readonly why?: string }
+type PullResult = {
+  readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'
+  readonly why?: string
+  /** The HTTP status of the push, or '000' without an answer. Absent if no push was tried. */
+  readonly push?: string
+}
+
+/** Explanations of the HTTP statuses of a failed push. */
+const PUSH_FAILURES: { readonly [status: string]: string } = {
+  '000': 'the connection is lost',
+  402: 'the registry has no licence (HTTP 402)',
+  405: 'the registry is read-only',
+  500: 'the registry cannot write, as when its storage is full (HTTP 500)',
+}
 
 export const clientPullFact: Fact<PullResult> = {
   name: 'acceptance.front',
   subject: (_, host) => `a pull by the registry's public name from ${host}`,
   about:
-    "A login and a pull of the proof image by the registry's public name, so through the balancer, args {registry, port, repository, ref, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why}. The password is sent only to a certificate that this host trusts.",
+    "A login and a pull of the proof image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password is sent only to a certificate that this host trusts.",
   scope: 'cluster',
   volatile: true,
   probe: args => ({
     argv: [
       ...['sh', '-c', clientPullScript, 'runbook-acceptance-front'],
-      ...['registry', 'port', 'repository', 'ref'].map(name => textArg(args, name)),
+      ...['registry', 'port', 'repository', 'ref', 'actions'].map(name => textArg(args, name)),
     ],
     stdin: buildCurlLoginFromArgs(args),
   }),
@@ -45,7 +58,9 @@ export const clientPullFact: Fact<PullResult> = {
       return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'` }
     const [word] = exit.stdout.trim().split(' ')
     if (word === 'broken') return { pulled: word, why: 'a manifest or layer does not match its digest' }
-    return word === 'digest' ? { pulled: 'whole' } : word === 'absent' ? { pulled: word } : undefined
+    const push = /^push (\d{3})$/m.exec(exit.stdout)?.[1]
+    if (word === 'digest') return { pulled: 'whole', ...(push !== undefined && { push }) }
+    return word === 'absent' ? { pulled: word } : undefined
   },
 }
 
@@ -61,7 +76,11 @@ export function queryClientPull(topology: Topology, facts: Facts) {
   const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
   return clientHost === undefined
     ? undefined
-    : factQuery(clientPullFact, clientHost, { ...buildTestImageQueryArgs(dtrTopology, donor), port })
+    : factQuery(clientPullFact, clientHost, {
+        ...buildTestImageQueryArgs(dtrTopology, donor),
+        port,
+        actions: topology.withoutPush ? 'pull' : 'pull,push',
+      })
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
@@ -70,12 +89,16 @@ export function findPullFailure(topology: Topology, facts: Facts): string | unde
   return query && lookUpAnswer(query, facts)?.why
 }
 
-/** Returns why a client's push would fail, as far as read-only checks can show. */
+/** Returns why a client's push fails. If none was tried, judges by the registry's settings and storage. */
 export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
   const [dtrTopology, query] = [asDtrTopology(topology), queryClientPull(topology, facts)]
   const pull = query && lookUpAnswer(query, facts)
   if (!dtrTopology || !pull) return undefined
   if (pull.pulled === 'failed') return pull.why
+  if (pull.push !== undefined)
+    return pull.push === '201'
+      ? undefined
+      : (PUSH_FAILURES[pull.push] ?? `the registry answers HTTP ${pull.push}`)
   if (lookUpAnswer(askSettings(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)?.readOnly)
     return 'the registry is read-only'
   const replicasWithoutStorage = findReplicasWithoutStorage(topology, facts)
@@ -108,7 +131,9 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
       ? row(
           'push',
           'ok',
-          'not tried, since status writes nothing; the login works, and the registry is not read-only',
+          pull.push === undefined
+            ? 'not tried; the login works, and the registry is not read-only'
+            : 'a test layer is accepted',
         )
       : row('push', 'degraded', `fails, ${pushFailure}`),
   ]

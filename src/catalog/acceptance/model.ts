@@ -140,13 +140,20 @@ function simulatePull(
 
 function simulatePullThroughBalancer(
   estate: Estate,
-  [registry = '', , ...image]: readonly string[],
+  [registry = '', , repository = '', ref = '', actions]: readonly string[],
   curlConfig: string,
 ): Exit {
   const dtr = twinDtr(estate)
   const replica = dtr?.members[findServingReplica(estate, dtr) ?? '']
   if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  return simulatePull(estate, replica.host, [registry, String(replica.httpsPort), ...image], curlConfig)
+  const pull = simulatePull(
+    estate,
+    replica.host,
+    [registry, String(replica.httpsPort), repository, ref],
+    curlConfig,
+  )
+  if (actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
+  return { ...pull, stdout: `${pull.stdout}push ${dtr?.readOnly === true ? 405 : 201}\n` }
 }
 
 /** Simulates a tag lookup, which succeeds even on a replica that lacks the image's blobs. */

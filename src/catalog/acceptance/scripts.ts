@@ -37,15 +37,15 @@ config=$(cat)
 name=\${registry%:*}
 own=https://$registry url=https://$name:$port`
 
-/** Obtains a pull token. Requires the function `get` and `$challenge`, the response headers of GET /v2/. */
-const LOG_IN = `denied='status 404'
+/** Obtains a token for `actions`. Requires the function `get` and `$challenge`, the response headers of GET /v2/. */
+const logIn = (actions: string): string => `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
 case $challenge in
   *[Bb]earer*)
     realm=$(printf '%s' "$challenge" | sed -n 's/.*realm="\\([^"]*\\)".*/\\1/p')
     service=$(printf '%s' "$challenge" | sed -n 's/.*service="\\([^"]*\\)".*/\\1/p')
     case $realm in "$own"/*) ;; *) echo "runbook: tokens come from $realm, which is not $own" >&2; exit 4 ;; esac
-    said=$(printf '%s\\n' "$config" | get --config - -G --data-urlencode "service=$service" --data-urlencode "scope=repository:$repository:pull" "$url\${realm#"$own"}") || exit
+    said=$(printf '%s\\n' "$config" | get --config - -G --data-urlencode "service=$service" --data-urlencode "scope=repository:$repository:${actions}" "$url\${realm#"$own"}") || exit
     token=$(printf '%s' "$said" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
     [ -n "$token" ] || { printf '%s\\n' "$said" | cut -c 1-300 >&2; exit 22; }
     # With a good login, "no access" is what is said of a repository that does not exist.
@@ -69,7 +69,7 @@ challenge=$(get -o /dev/null -D - "$url/v2/") || {
   [ "$code" != 7 ] || { command -v docker >/dev/null && [ -n "$(docker ps -aq --filter name=dtr-nginx- 2>&1)" ]; } || code=70
   exit "$code"
 }
-${LOG_IN}`
+${logIn('pull')}`
 
 /** Sets `digest` to the tag's digest, or prints `absent` and exits. Must follow the login. */
 const READ_TAG = `head=$(as -o /dev/null -D - -w 'status %{http_code}\\n' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
@@ -119,8 +119,20 @@ export const pullScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
 ${CHECK_IMAGE}`
 
+/** Uploads a layer of 14 bytes, always the same, and prints `push` and the last HTTP status. Must follow `CHECK_IMAGE`. */
+const PUSH_LAYER = `layer='runbook status'
+head=$(as -o /dev/null -D - -w 'status %{http_code}' -d '' "$url/v2/$repository/blobs/uploads/" | tr -d '\\r')
+upload=$(printf '%s\\n' "$head" | sed -n 's|^[Ll]ocation: *\\([a-z]*://[^/]*\\)\\{0,1\\}/|/|p')
+case $upload in *\\?*) upload="$upload&" ;; *) upload="$upload?" ;; esac
+case $head in *'status 202')
+  head=$(as -o /dev/null -w 'status %{http_code}' -X PUT -H 'Content-Type: application/octet-stream' \\
+    --data-binary "$layer" "$url\${upload}digest=$(printf %s "$layer" | sum)") ;;
+esac
+echo "push \${head##*status }"`
+
 /**
- * Like `pullScript`, but through the load balancer. The certificate is verified while the password is sent. Later
+ * Like `pullScript`, but through the load balancer. If the fifth argument is 'pull,push' and the image is whole, also
+ * pushes a layer. The certificate is verified while the password is sent. Later
  * requests skip that, because layers may come from a store with another CA and their digests are checked.
  */
 export const clientPullScript = `${READ_ARGUMENTS}
@@ -130,6 +142,8 @@ get() {
   curl -sS --max-time 10 -H "Host: $registry" "$@"
 }
 challenge=$(get -o /dev/null -D - "$url/v2/") || exit
-${LOG_IN}
+${logIn('$5')}
 ${READ_TAG}
-${CHECK_IMAGE}`
+${CHECK_IMAGE}
+[ "$5" != pull ] || exit 0
+${PUSH_LAYER}`
