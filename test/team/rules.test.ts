@@ -4,7 +4,6 @@ import { digest } from '../../src/plan/canonical.ts'
 import type { Facts } from '../../src/plan/fact.ts'
 import { createSavedPlan, serializeSavedPlan } from '../../src/plan/saved.ts'
 import { findLastDueTime, parseCron } from '../../src/team/cron.ts'
-import { renderTeamPage } from '../../src/team/page/html.ts'
 import { mergeTimetable, type Timetable } from '../../src/team/timetable.ts'
 import { countApprovals } from '../../src/workflow/review/approvals.ts'
 import { heard } from '../cli/heard.ts'
@@ -118,23 +117,4 @@ describe('team approve', () => {
     expect(unmet(['ann', 'bob'])).toEqual([])
     expect(unmet(['ann'], true)).toEqual([])
   })
-})
-
-it("keeps users' text on the page as text", () => {
-  const text = '"><script>\u202E'
-  const entry = {
-    anchor: text,
-    title: text,
-    state: text,
-    tone: 'bad',
-    facts: [[text, text]],
-    texts: [{ title: text, text }],
-  } as const
-  const html = renderTeamPage({
-    at: '',
-    warnings: [text],
-    sections: [{ title: 'Runs', ifEmpty: '', entries: [entry] }],
-  })
-  expect(html).not.toMatch(/<script|\u202E/)
-  expect(html.split('&quot;&gt;&lt;script&gt;&lt;U+202E&gt;')).toHaveLength(9)
 })

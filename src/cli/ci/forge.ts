@@ -175,9 +175,12 @@ export function createAuthorCheck(
 export async function* readPages(
   readPage: (page: number) => Promise<unknown>,
 ): AsyncGenerator<JsonObject, void> {
+  let previous = ''
   for (let page = 1; page <= MAX_PAGES; page++) {
     const items = filterObjects(await readPage(page))
-    if (items.length === 0) return
+    // A list that is not paged at all, such as the comments at Gitea, comes again for each page.
+    if (items.length === 0 || JSON.stringify(items) === previous) return
+    previous = JSON.stringify(items)
     yield* items
   }
   // An unread page might withdraw an approval.

@@ -24,7 +24,7 @@ import {
   type ExistingComment,
   type Forge,
   isSameCommit,
-  NotAllowed,
+  Unanswered,
   type PullRequest,
   type Review,
 } from './forge.ts'
@@ -52,7 +52,17 @@ export async function requireReviewsOrSignatures(
   io: Io,
 ): Promise<void> {
   if (listPendingSteps(getPlanReport(saved)).length === 0) return
-  const change = await readReviewedChange(required, playbook, saved, io)
+  const change = await readReviewedChange(required, playbook, saved, io).catch((error: unknown) => {
+    // A team that only signs need not have a token that reads pull requests.
+    if (
+      !(error instanceof Quit) ||
+      error.exit !== 'unreachable' ||
+      error instanceof Unanswered ||
+      namesAccounts(required.rules)
+    )
+      throw error
+    return { noReviews: error.message }
+  })
   if ('noReviews' in change) {
     if (namesAccounts(required.rules))
       io.err(`reviews are not counted, only signatures: ${change.noReviews}\n`)
@@ -100,18 +110,19 @@ async function readReviewedChange(
   const fullName = readGit(folder, ['rev-parse', '--symbolic-full-name', branch]) ?? ''
   const [, target] = /^refs\/(?:heads|remotes\/[^/]+)\/(.+)$/m.exec(fullName) ?? []
   if (target === undefined) return { noReviews: `--approvals-from names ${branch}, which is not a branch` }
-  const pull = await forge.findPullRequest(commit, target).catch((error: unknown) => {
-    // A team that only signs may have a token that cannot read pull requests.
-    if (error instanceof NotAllowed && !namesAccounts(rules)) return undefined
-    throw error
-  })
+  const pull = await forge.findPullRequest(commit, target)
   if (pull === undefined)
     return { noReviews: `commit ${commit.slice(0, 12)} comes from no pull request into ${target}` }
-  const comment = await forge.find(formatMarker(forge, saved), pull.number)
+  if (!namesAccounts(rules) && resolveCommit(folder, pull.base) === undefined)
+    return { noReviews: 'the checkout is shallow' }
+  const earlierRules = readEarlierRules(pull, commit, branch, playbook, io)
+  const comment = [rules, ...earlierRules.values()].some(namesAccounts)
+    ? await forge.find(formatMarker(forge, saved), pull.number)
+    : undefined
   return {
     forgeName: forge.name,
     pull,
-    earlierRules: readEarlierRules(pull, commit, branch, playbook, io),
+    earlierRules,
     comment,
     commentProblem: findCommentProblem(forge, comment, pull, saved),
   }
@@ -182,6 +193,8 @@ function judgeReviews(
   rules: ApprovalRules,
 ): { readonly reviewers: readonly string[]; readonly ignored: readonly string[] } {
   const { forgeName, pull, commentProblem } = change
+  if (!namesAccounts(rules))
+    return { reviewers: [], ignored: ['the rules name no accounts, so only signatures count'] }
   if (commentProblem !== undefined) return { reviewers: [], ignored: [`no review counts: ${commentProblem}`] }
   const reviewers: string[] = []
   const ignored: string[] = []

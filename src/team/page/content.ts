@@ -42,7 +42,7 @@ const MAX_CHANGES = 50
 
 /** Reads the team's database, and the runs and drills of a folder. Asks no host. */
 export async function readTeamPage(
-  client: TeamClient,
+  client: Pick<TeamClient, 'list' | 'schedules' | 'warnings'>,
   folders: PageFolders,
   nowMs: number,
 ): Promise<TeamPage> {

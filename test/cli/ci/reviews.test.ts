@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { collect, readPages } from '../../../src/cli/ci/forge.ts'
 import { requireReviewsOrSignatures } from '../../../src/cli/ci/reviews.ts'
 import { ci } from '../../../src/cli/verbs/ci.ts'
 import { digest } from '../../../src/plan/canonical.ts'
@@ -229,6 +230,19 @@ describe('reviews', () => {
     await expect(first.apply()).rejects.toThrow('is not an earlier commit of this checkout')
   })
 
+  it('are not needed by a team that only signs, whose checkout may be shallow', async () => {
+    const ann = readFileSync(join(root, 'key.pub'), 'utf8').trim()
+    const repository = createRepository(
+      'signing',
+      { people: { ann }, approvals: { changes: { count: 1, of: ['ann'] } } },
+      undefined,
+    )
+    const pull = await open('github', { ...repository, base: OTHER_COMMIT })
+    await expect(pull.apply()).rejects.toThrow('0 of 1')
+    approvePlan('plan.json', savedPlan(), 'ann', join(root, 'key'), heard(repository.folder).io)
+    expect(await pull.apply()).toBe('')
+  })
+
   it('add up with signatures, one for each person, and include the author if the rules say so', async () => {
     const repository = createRepository('mixed', rulesFor(team, { selfApproval: true }), undefined)
     const pull = await open('gitlab', repository)
@@ -249,4 +263,9 @@ it.each([
   expect(() => parseApprovalRules(`people:\n  ann: ${person}\napprovals: {}\n`, 'approvals.yml')).toThrow(
     message,
   )
+})
+
+it('reads a list without pages once, and refuses one without an end', async () => {
+  expect(await collect(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
+  await expect(collect(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow('not read to its end')
 })
