@@ -83,6 +83,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
         if (tracked === undefined) return
         tracked.progress.startedMs ??= Date.parse(event.at)
         running.set(event.step, { step: tracked.step, sinceMs: Date.parse(event.at) })
+        if (isLongWait(tracked.step)) logSteps(event.at, [tracked.step], 'begins')
       } else if (event.kind === 'waiting' || event.kind === 'op-started') {
         const active = running.get(event.step)
         if (active)
@@ -108,6 +109,11 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     take: () => {},
     end: () => Promise.resolve(),
   }
+}
+
+/** True for a step that usually waits for minutes. Its title may say what a person has to do meanwhile. */
+function isLongWait({ run, takes }: Step): boolean {
+  return run.length > 0 && run.every(op => 'await' in op) && takes.p50Seconds * 1000 >= FIRST_HEARTBEAT_MS
 }
 
 function trackGroups(

@@ -6,9 +6,9 @@ import { annotateFailures } from '../../src/views/summary.ts'
 import { formatWorkflowCommand } from '../../src/views/workflowCommand.ts'
 import { bare, built, events, plan, runOf, startMs } from './sample.ts'
 
-function openLog(options: Partial<ShortLogOptions> = {}) {
+function openLog(options: Partial<ShortLogOptions> = {}, shown = plan) {
   const lines: string[] = []
-  const view = createShortLogView(plan, {
+  const view = createShortLogView(shown, {
     write: text => void lines.push(text.trimEnd()),
     subjects: new Map(),
     forecasts: forecastPlan(plan, bare),
@@ -32,6 +32,13 @@ describe('the short log', () => {
       '15:05:15 2     Start the group [node-1] 1m 14s',
       '15:05:21 3     Join node-2 to the group [node-2] FAILED after 5s',
     ])
+  })
+
+  it('announces a long wait when it begins', () => {
+    const wait = { run: [{ await: [], withinSeconds: 3600 }], takes: { p50Seconds: 120, p90Seconds: 900 } }
+    const { view, lines } = openLog({}, { ...plan, steps: plan.steps.map(step => ({ ...step, ...wait })) })
+    view.show({ at, kind: 'step-started', step: 'group.join@node-2', attempt: 1 })
+    expect(lines).toEqual(['15:04:00 3     Join node-2 to the group [node-2] begins'])
   })
 
   it('has one line for steps that are alike, when the last of them has ended', () => {
