@@ -23,7 +23,7 @@ const long = isLong
       'test/lab/registryContainer.lab.test.ts',
       'test/lab/registryChanges*.lab.test.ts',
       'test/lab/advice*.lab.test.ts',
-      'test/lab/migrate.lab.test.ts',
+      'test/lab/migrate*.lab.test.ts',
       'test/lab/executable.lab.test.ts',
       // The lab by itself. What runs always is built on it.
       'test/lab/hosts.lab.test.ts',

@@ -21,6 +21,8 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>
   /** SIGKILL as soon as standard error has a match. */
   readonly killAt?: RegExp | undefined
+  /** SIGKILL as soon as this promise resolves. */
+  readonly killWhen?: Promise<unknown> | undefined
   /** A run that takes longer is killed, so that its output is seen. */
   readonly limitMs?: number | undefined
 }
@@ -54,6 +56,7 @@ export function runIn(directory: string, words: readonly string[], options: RunO
       err += chunk.toString()
       if (killAt?.test(err) === true) child.kill('SIGKILL')
     })
+    void options.killWhen?.then(() => child.kill('SIGKILL'))
     const late = setTimeout(() => {
       err += `\nkilled, as it was still at it after ${String(limitMs / 1000)} s\n`
       child.kill('SIGKILL')
