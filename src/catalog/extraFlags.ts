@@ -5,7 +5,7 @@ export const extraFlagPages: readonly RulePage[] = [
   {
     code: 'RB0341',
     severity: 'error',
-    title: '`extraFlags` repeats an installer flag that runbook already sets',
+    title: '`extraFlags` in the playbook repeats an installer flag that runbook already sets',
     why: 'runbook derives this installer flag from a playbook key. Repeating it in `extraFlags` would pass two conflicting values.',
     fix: 'Delete the flag and use the key that the message names.',
   },
@@ -30,7 +30,7 @@ export const extraFlagPages: readonly RulePage[] = [
     code: 'RB0344',
     severity: 'warning',
     title: "A flag in `extraFlags` disables one of the installer's checks",
-    why: 'The installer checks certificates, networks, ports and sizes. Without these checks, the same problems appear later as less clear errors.',
+    why: "The flag turns off one of the installer's checks of certificates, networks, ports or sizes. Any such problem then appears later, with a less clear error.",
     fix: 'Delete the flag, or accept the finding with a reason.',
     acceptable: true,
     sources: [

@@ -34,14 +34,14 @@ const acceptPages: readonly RulePage[] = [
     code: 'RB0209',
     severity: 'error',
     title: 'This finding cannot be waived with `accept`',
-    why: 'The `accept` list can only waive findings that are a matter of judgement. This finding describes a setup that cannot work.',
+    why: "The playbook's `accept` list can only waive risks that you may choose to take. This finding reports a setup that cannot work at all, so it must be fixed.",
     fix: 'Delete the entry and fix what the finding says. `runbook explain CODE` says whether a finding can be accepted.',
   },
   {
     code: 'RB0210',
     severity: 'warning',
     title: 'A finding listed under `accept` no longer occurs',
-    why: 'An unused entry under `accept` would hide the finding if it came back for another reason.',
+    why: "The playbook's `accept` list waives a finding that no longer occurs. The unused entry would hide that finding if it came back later.",
     fix: 'Delete the entry.',
   },
 ]

@@ -37,7 +37,7 @@ export const versionPages: readonly RulePage[] = [
     code: 'RB0402',
     severity: 'warning',
     title: 'The UCP and DTR versions are not compatible',
-    why: 'Compatible versions: UCP 3.0 and DTR 2.5, 3.1 and 2.6, 3.2 and 2.7, 3.3 and 2.8, MKE 3.4 to 3.8 and MSR 2.9, MKE 3.6 to 3.9 and MSR 2.10. MSR 2.10 is also the only one that was released for engine 29.',
+    why: 'Each DTR (MSR) version needs a matching UCP (MKE) version. DTR 2.5, 2.6, 2.7 and 2.8 need UCP 3.0, 3.1, 3.2 and 3.3 respectively. MSR 2.9 needs MKE 3.4 to 3.8. MSR 2.10 needs MKE 3.6 to 3.9, and is the only version that supports Docker Engine 29.',
     fix: 'Use the version in the message, or accept the finding with a reason.',
     acceptable: true,
     sources: [
@@ -49,7 +49,7 @@ export const versionPages: readonly RulePage[] = [
     code: 'RB0403',
     severity: 'warning',
     title: 'Unknown version',
-    why: 'runbook does not know this version. If it does not exist, the run will fail when it first pulls the image.',
+    why: 'The playbook names a product version that runbook does not know. If that version does not exist, the run will fail when it pulls the image.',
     fix: 'Check the number. If the version is newer than this release of runbook, accept the finding with a reason.',
     acceptable: true,
   },
@@ -57,7 +57,7 @@ export const versionPages: readonly RulePage[] = [
     code: 'RB0407',
     severity: 'error',
     title: 'This UCP version does not support the --force-recent-backup flag',
-    why: 'MKE 3.3 and later requires a recent backup for an upgrade, or --force-recent-backup. Older versions do not know the flag and would fail.',
+    why: 'The flag --force-recent-backup lets an upgrade proceed without a recent backup. It exists only in UCP (MKE) 3.3 and later, so the installer of an older version would fail.',
     fix: 'Delete ucp.upgrade.forceRecentBackup, or write version 3.3 or later.',
     sources: [
       'https://docs.mirantis.com/containers/v3.0/dockeree-products/mke/cli/mke-cli-upgrade.html',
@@ -68,7 +68,7 @@ export const versionPages: readonly RulePage[] = [
     code: 'RB0405',
     severity: 'error',
     title: 'This version of the product is not supported',
-    why: 'MSR 3 and later is installed with Helm or as Swarm services and has none of the commands of DTR and MSR 2. DTR before 2.5 and UCP before 3.0 lack flags that runbook needs.',
+    why: 'runbook supports DTR 2.5 to MSR 2.x, and UCP 3.0 and later. Older versions lack installer flags that runbook needs. MSR 3 and later is installed in a completely different way, with Helm or as Swarm services.',
     fix: 'Use UCP/MKE 3.x with DTR/MSR 2.5 to 2.10.',
     sources: [
       'https://docs.mirantis.com/msr/3.0/cli-ref.html',

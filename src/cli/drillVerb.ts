@@ -12,7 +12,7 @@ export const drillVerb: VerbEntry = {
   more: [
     {
       typed: 'plan <file>',
-      does: 'Show what a drill would do in each phase, and its effect on the quorums, without contacting any host',
+      does: 'Show what a drill would do in each phase, and how many cluster members would stay up, without contacting any host',
       words: drillFile,
       flags: ['mode', 'json', 'set'],
       needs: 'a drill',
@@ -35,7 +35,7 @@ export const drillVerb: VerbEntry = {
     },
     {
       typed: 'stop <file>',
-      does: 'Emergency stop: undo every fault that a drill injected on the hosts, and change nothing else',
+      does: 'Emergency stop for a drill: undo every fault that it injected on the hosts, and change nothing else',
       words: { file: { describe: 'The drill, or the playbook' } },
       flags: ['set'],
       needs: 'a drill or a playbook',
@@ -50,7 +50,7 @@ export const drillVerb: VerbEntry = {
     },
     {
       typed: 'report [drill]',
-      does: "Print a drill's report in the chosen format. --sign signs it, --verify checks the signature, and --format in-toto prints a signed attestation",
+      does: "Print a drill's report. --sign signs the report, --verify checks its signature, and --format in-toto prints it as a signed attestation",
       words: { drill: { describe: 'The id of the drill; by default the newest' } },
       flags: ['format', 'sign', 'key', 'verify', 'drills-dir'],
       instead: {
@@ -70,7 +70,7 @@ export const drillVerb: VerbEntry = {
     },
     {
       typed: 'check <file>',
-      does: 'Check whether a drill, or any drill in a folder, is overdue. Exits with 18 if so',
+      does: 'Check whether a recurring drill is overdue, for one drill file or a whole folder. Exits with 18 if one is',
       words: { file: { describe: 'A drill, or a folder of drills' } },
       flags: ['count', 'drills-dir', 'set'],
       needs: 'a drill, or a folder of them',

@@ -2,7 +2,7 @@ import type { VerbEntry } from './verbEntry.ts'
 
 export const migrateVerb: VerbEntry = {
   typed: 'migrate <file>',
-  does: 'Move images, settings and clients from DTR to any registry, or images from any registry to the open one',
+  does: 'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
   words: { file: { describe: "DTR's playbook; with --from, that of the open registry" } },
   flags: [
     'to',

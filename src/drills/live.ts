@@ -60,7 +60,7 @@ export async function runDrillWithLocks(
       held.lease.beat().then(
         host => {
           if (host === undefined) return
-          io.err(`another run has taken over the lock on ${host}, so the drill stops\n`)
+          io.err(`the drill stops, because another run has taken over the lock on host ${host}\n`)
           lockLost.abort()
         },
         () => undefined,

@@ -56,7 +56,7 @@ export async function runDrillSegment(
   const { drill, playbook, identity } = of
   const canaries = buildCanaries(playbook.topology, drill.canaries.from)
   if (canaries === undefined)
-    throw new Quit('invalid', `${playbook.topology.name} has no registry for the drill to test`)
+    throw new Quit('invalid', `cluster ${playbook.topology.name} has no registry for the drill to test`)
   const stage: DrillContext = {
     id,
     drill,

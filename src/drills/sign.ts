@@ -50,7 +50,10 @@ export function verifyReport(drill: DrillFolder, allowed: string, io: Io): numbe
   const currentManifest = buildChecksumManifest(drill)
   if (currentManifest !== text) {
     const changed = text.split('\n').filter(line => !currentManifest.includes(line))
-    throw new Quit('refused', `${drill.id} was changed after ${name} signed it:\n${changed.join('\n')}`)
+    throw new Quit(
+      'refused',
+      `the record of drill ${drill.id} was changed after ${name} signed it:\n${changed.join('\n')}`,
+    )
   }
   io.out(`${drill.id}: signed by ${name}, nothing was changed since\n`)
   return exits.ok

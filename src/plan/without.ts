@@ -9,14 +9,14 @@ export const withoutPages: readonly RulePage[] = [
     code: 'RB0860',
     severity: 'warning',
     title: 'Hosts are left out',
-    why: 'These hosts were excluded with `--without` or `--only`, or are unreachable and not needed for a backup. runbook does not contact, lock or change them, and skips the steps that need them. Quorum checks count them as down. The plan, the journal and the report list them.',
+    why: 'runbook leaves out hosts that you excluded with `--without` or `--only`. A backup also leaves out unreachable hosts that it does not need. These hosts are not contacted or changed, and quorum checks count them as down.',
     fix: 'When they are back, run the same command without `--without` or `--only`: it does the rest.',
   },
   {
     code: 'RB0861',
     severity: 'error',
     title: 'Without the excluded hosts, the cluster could lose its quorum',
-    why: 'The hosts that remain after the exclusion are too few for a quorum, but the plan would still change the cluster. A cluster without a quorum stops serving, and changing it in that state can lose data.',
+    why: 'Without the hosts that were left out, too few cluster members remain for a quorum. Changing a cluster that has no quorum can lose data.',
     fix: 'Bring back enough of the hosts, or first remove those that are gone for good from the playbook (`absent:`), in a plan of its own.',
   },
 ]

@@ -287,12 +287,12 @@ export function readText(
       return {
         code: 'RB0103',
         message: `'${path}' is too large for a playbook: it has ${detail}, and the limit is ${playbookBytesMax} bytes`,
-        help: 'check that the path is that of the playbook, and not of a log file or an archive',
+        help: 'check that the path points to your playbook, and not to a log file or an archive',
       }
     return {
       code: 'RB0102',
       message: `'${path}' cannot be read: ${detail}`,
-      help: 'give the path of a regular file that you have permission to read',
+      help: 'name a playbook that is a regular file, and that you have permission to read',
     }
   }
   const bytes = toUtf8(content)

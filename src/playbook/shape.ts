@@ -84,7 +84,7 @@ function detectOtherFileType(root: LocatedNode): Problem | undefined {
   if (other === undefined) return undefined
   return {
     code: 'RB0122',
-    message: `this file is not a playbook: the key '${other.key}' shows that it is ${other.is}`,
+    message: `this file is not a playbook: it has the key '${other.key}', so it appears to be ${other.is}`,
     help: other.help,
     range: findKeyRange(root, [], other.key),
   }
@@ -275,7 +275,7 @@ function describeConstraintError(
         }
         return {
           code: 'RB0129',
-          message: `'${error.propertyName}' cannot be the name of ${names.of}`,
+          message: `'${error.propertyName}' is not a valid name for ${names.of}`,
           help: names.form,
           range: findKeyRange(root, path, error.propertyName),
         }
@@ -299,7 +299,7 @@ function describeConstraintError(
     case 'maximum':
       return {
         code: 'RB0126',
-        message: `${subject} is ${String(value)}, which is out of range`,
+        message: `${subject} has the value ${String(value)}, which is outside the allowed range`,
         help: `it must be ${String(error.params['comparison'])} ${String(error.params['limit'])}`,
         range,
       }
@@ -308,7 +308,7 @@ function describeConstraintError(
       return {
         code: 'RB0127',
         message: `${subject} says the same twice`,
-        help: 'delete one of the two duplicate entries',
+        help: 'the list has the same entry twice: delete one of them',
         range: findSourceRange(root, [...path, again]),
       }
     }
@@ -316,7 +316,7 @@ function describeConstraintError(
       return {
         code: 'RB0127',
         message: `${subject} may have only one of these keys, but has ${Object.keys(value ?? {}).join(' and ')}`,
-        help: 'keep one of these keys here, and move the other into a separate list item',
+        help: 'keep only one of the conflicting keys in this list item, and move the other into a new list item',
         range,
       }
     default:
@@ -333,7 +333,7 @@ function createPlaintextSecretProblem(subject: string, exampleHint: string, rang
   return {
     code: PLAINTEXT_SECRET_CODE,
     message: `${subject} must be a reference to a secret, not the secret itself`,
-    help: `write env:NAME or file:PATH${exampleHint}; if the playbook contained a real secret, replace that secret with a new one`,
+    help: `replace the value with env:NAME or file:PATH${exampleHint}. If the playbook contained a real secret, treat it as leaked and change it`,
     range,
   }
 }

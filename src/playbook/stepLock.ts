@@ -82,14 +82,14 @@ export function locateCheckout(source: GitSource, read: ReadLocal, bundle: strin
     return {
       code: 'RB0926',
       message: `${LOCK_FILE} is damaged`,
-      help: 'restore it from version control, or delete it and run: runbook update',
+      help: 'restore runbook.lock from version control, or delete it and run: runbook update',
     }
   const pin = pins.find(candidate => isSameSource(candidate, source))
   if (pin === undefined)
     return {
       code: 'RB0926',
       message: `${name} is not in ${LOCK_FILE}`,
-      help: "fetch and pin it, in the playbook's folder: runbook update",
+      help: "to download these steps and pin their commit, run this in the playbook's folder: runbook update",
     }
   const help = "fetch the pinned commit, in the playbook's folder: runbook update --locked"
   for (const folder of [CHECKOUTS_FOLDER, posix.join(bundle, BUNDLED_CHECKOUTS_FOLDER)].map(
@@ -100,9 +100,13 @@ export function locateCheckout(source: GitSource, read: ReadLocal, bundle: strin
     if (sha256 !== undefined)
       return {
         code: 'RB0928',
-        message: `the files in ${folder} differ from ${name} as ${LOCK_FILE} pins it`,
+        message: `the step files in ${folder} differ from the commit of ${name} that is pinned in ${LOCK_FILE}`,
         help,
       }
   }
-  return { code: 'RB0927', message: `${name} is pinned, but its files are not in ${CHECKOUTS_FOLDER}`, help }
+  return {
+    code: 'RB0927',
+    message: `the steps from ${name} are pinned to a commit, but have not been downloaded to ${CHECKOUTS_FOLDER}`,
+    help,
+  }
 }

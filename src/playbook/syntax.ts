@@ -60,8 +60,8 @@ export function createTooDeepProblem(range: Range): Problem {
 export function createInvalidKeyProblem(range: Range): Problem {
   return {
     code: 'RB0117',
-    message: 'a key must be a plain word, not a list or a map',
-    help: 'use a plain word as the key, as in `key: value`',
+    message: 'a YAML key must be a string, not a list or a map',
+    help: 'write a name before the colon, as in `key: value`',
     range,
   }
 }

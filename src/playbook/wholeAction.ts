@@ -52,7 +52,7 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
       code: 'RB0903',
       path: ['source'],
       message,
-      help: `write the file's path directly in the step: ${kind}: { source: … }`,
+      help: `write the path of the source file directly in the step, as in ${kind}: { source: … }`,
     }
     return result
   }

@@ -28,7 +28,7 @@ export function parseYaml(text: string): Parsed {
       problems: [
         {
           code: 'RB0105',
-          message: 'the file has nothing but comments',
+          message: 'the file is empty except for comments',
           range: { start: 0, end: 0 },
           help: emptyHelp,
         },

@@ -51,7 +51,7 @@ export function toFailure(error: unknown, step: Step): Failure {
       why: 'unobservable',
       host: error.ref.host,
       detail: error.message,
-      help: 'check this value on the host by hand, then resume the run',
+      help: 'check on the host by hand why runbook could not read this value, then resume the run',
     }
   }
   if (error instanceof UnresolvedReferenceError) {
@@ -59,7 +59,7 @@ export function toFailure(error: unknown, step: Step): Failure {
       why: 'interrupted',
       host: step.host,
       detail: error.message,
-      help: 'restore the secret or file on this machine, then resume; or resume with --replan to use its current content',
+      help: 'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan',
     }
   }
   throw error instanceof Error ? Object.assign(error, { step: step.id }) : error

@@ -38,7 +38,7 @@ export function findStoppingPoint({ run, events }: SimulatedRun): {
   if (held)
     return {
       step: held.step,
-      why: `the step was held back, because only ${held.up} of ${held.members} members of ${held.quorum} would be up`,
+      why: `the step was not run, because it would leave only ${held.up} of ${held.members} members of ${held.quorum} up`,
     }
   return {
     step: '',

@@ -51,7 +51,7 @@ export function pluralize(number: number, noun: string, plural = `${noun}s`): st
 }
 
 export function prefixWithHost(host: string, message: string): string {
-  return message.startsWith(host) ? message : `${host}: ${message}`
+  return message.replace(/^host /, '').startsWith(host) ? message : `${host}: ${message}`
 }
 
 /** Wraps at spaces and never splits a word. The first line keeps its indentation; later lines get `hangingIndent`. */

@@ -266,7 +266,9 @@ export async function pruneBackups(file: string, createdName: string, io: Io): P
     if (oldestKept === undefined || complete.length < keep) return
     for (const entry of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
       await quitOnStoreError(opened.store.remove(entry.name))
-      io.err(`removed backup set ${entry.name}, because the ${String(keep)} newest complete sets are kept\n`)
+      io.err(
+        `removed the old backup set ${entry.name}: only the newest ${String(keep)} complete sets are kept\n`,
+      )
     }
   } finally {
     await opened.sessions.closeAll()

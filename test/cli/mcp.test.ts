@@ -119,7 +119,7 @@ describe('the server as it is shipped', () => {
     const { text, isError } = await call('validate', { text: nosy })
     expect(isError).toBe(true)
     expect(text).not.toContain('root:')
-    expect((await call('validate', {})).text).toContain("either 'playbook' or 'text'")
+    expect((await call('validate', {})).text).toContain("exactly one of the arguments 'playbook' and 'text'")
     await client.close()
   })
 })

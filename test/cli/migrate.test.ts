@@ -24,11 +24,11 @@ const migrate = (line: string): Promise<number> => {
 }
 
 it.each([
-  ['', '--to names the new registry'],
+  ['', '--to is missing'],
   ['--to https://ann:hunter2@127.0.0.1:1', 'must not contain a login'],
   ['--to https://127.0.0.1:1/Team', 'is no URL of a registry'],
   ['--to https://127.0.0.1:1 --username ann --password hunter2', 'never the secret itself'],
-  ['--to https://127.0.0.1:1 --username ann', 'go together'],
+  ['--to https://127.0.0.1:1 --username ann', 'must be given together'],
   ['--to https://127.0.0.1:1 --token env:T --credential-helper gcr', 'only one of'],
   ['--to https://127.0.0.1:1 --credential-helper ../x', 'docker-credential-'],
   ['--to https://127.0.0.1:1 --map a/*=b', "--map 'a/*=b' is no rule"],

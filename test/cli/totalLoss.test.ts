@@ -82,7 +82,7 @@ describe('the open registry, with its sets in a bucket', () => {
     const accepted = await site.type('runbook plan registry-ha.yml')
     isRefusing = false
     expect(refused.text).toMatch(
-      /RB1121.*could not check whether a backup of the registry exists.*403 AccessDenied/,
+      /RB1121.*could not read the backup store to see whether the registry can be restored.*403 AccessDenied/,
     )
     expect(status.next).toEqual(['runbook backup list registry-ha.yml'])
     expect([refused.code, accepted.code]).toEqual([12, 0])
@@ -114,7 +114,7 @@ describe('the open registry, with its sets in a bucket', () => {
     setStore(site.estate, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     const { code, text } = await site.type('runbook plan registry-ha.yml')
     setStore(site.estate, EXPORT, { files: before })
-    expect(text).toMatch(/RB1122.*`runbook explain RB0536` shows how to restore backup set newer/)
+    expect(text).toMatch(/RB1122.*restore backup set newer; 'runbook explain RB0536' shows how/)
     expect(code).toBe(0)
   })
 

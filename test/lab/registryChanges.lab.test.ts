@@ -184,7 +184,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     site.set('registry.hosts', ['r1', 'r2'])
     const phase = await client.during('3 to 2 members', async () => {
       expect((await type('plan', site.file)).said).toContain(
-        `runbook apply ${site.file} --prune to stop that registry`,
+        `runbook apply ${site.file} --prune to stop the registry`,
       )
       await site.done('apply', site.file, '--prune', '--yes')
       await expectHealthy()

@@ -23,6 +23,6 @@ it.each([
 it("takes a robot account, and refuses a user's name as that of a user", () => {
   expect(check(source.replace('    ci:', '    robot$team+ci:'))).toEqual([])
   expect(check(source.replace('    ci:', "    'c:i':"))).toMatchObject([
-    { message: "'c:i' cannot be the name of a user" },
+    { message: "'c:i' is not a valid name for a user" },
   ])
 })

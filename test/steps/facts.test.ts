@@ -199,7 +199,7 @@ describe('facts of a playbook', () => {
     expect(parse('x'.repeat(200_000), 'text')).toMatchObject({ exit: 0 })
     expect(parse('user hunter2', 'text', text => text.replace('hunter2', '***'))).toEqual({
       exit: 0,
-      why: "printed a secret: add 'secret: true'",
+      why: "printed a secret: the output of this command would be stored in the plan. To keep it out, add 'secret: true' to the command's entry under 'facts:'",
     })
     const lost = { code: 124, stdout: 'half', stderr: '', timedOut: true as const }
     expect(playbookFact.parse(lost, { argv: ['x'] })).toBeUndefined()

@@ -47,7 +47,7 @@ export const acceptance: Product = {
       code: 'RB0877',
       title: 'Images cannot be pushed because DTR has no licence',
       severity: 'warning',
-      why: 'A registry without a licence answers every push with HTTP 402 and "DTR doesn\'t have a license". DTR copies the licence from UCP when it is installed.',
+      why: 'DTR has no licence, so it rejects every push with HTTP 402 ("DTR doesn\'t have a license"). DTR copies its licence from UCP when it is installed.',
       fix: 'Give the licence file as ucp.license.',
     },
   ],

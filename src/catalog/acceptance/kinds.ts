@@ -12,14 +12,14 @@ export const acceptanceStepKinds: readonly KindPage[] = [
     kind: 'acceptance.push',
     title: 'Push a test image, then pull it through every registry replica',
     when: 'There is a licence, and at least one replica does not serve the test image intact.',
-    does: 'Creates a test repository and pushes one image through the load balancer, as clients do. Then pulls the image by digest from all replicas in parallel, and checks that the tag points to the same image on each.',
+    does: 'Creates a test repository and pushes one image through the load balancer. Then pulls the image by digest from every registry replica, and checks that its tag is the same on all of them.',
     care: 'Causes no downtime. Leaves a private repository, ADMIN/runbook-check, in the registry.',
   },
   {
     kind: 'acceptance.pull',
     title: 'Pull the test image through a registry replica that was added or restarted',
     when: 'Another replica serves the test image intact, and this replica is new or was down.',
-    does: 'Pulls the test image by digest from this replica, and retries until the manifest and all layers arrive. Nothing is pushed, because all replicas share one storage.',
+    does: 'Pulls the test image by digest from one registry replica, and retries until the whole image arrives. No push is needed, because all replicas share one storage.',
     care: 'Only reads. If it fails, the replica does not see the storage of the others.',
   },
 ]

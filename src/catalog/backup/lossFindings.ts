@@ -8,7 +8,7 @@ export const lossPages: readonly RulePage[] = [
     severity: 'error',
     title: 'The cluster or its images are lost, but can be restored from a backup',
     acceptable: true,
-    why: 'The swarm is gone, or the storage of the open registry is empty, but a complete backup of this cluster exists. `runbook apply` would install a new, empty cluster. A restore would then refuse to overwrite it, and new backups would replace the good ones.',
+    why: 'The cluster or its images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones.',
     fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
   },
   {
@@ -16,14 +16,14 @@ export const lossPages: readonly RulePage[] = [
     severity: 'error',
     title: 'Nothing is installed, and the backup store cannot be read',
     acceptable: true,
-    why: 'runbook cannot tell a first installation from a total loss, because the hosts are empty in both cases. Only existing backups would show a loss, and the backup store could not be read.',
+    why: 'The hosts are empty, which means either a first installation or the loss of the whole cluster. runbook tells the two apart by looking for backups, but it could not read the backup store.',
     fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
   },
   {
     code: 'RB1122',
     severity: 'warning',
     title: "The registry's storage may have been wiped, and clients have pushed new images since",
-    why: 'Each registry host keeps a test image in the storage. All test images are gone, but other images exist. Either the repository runbook/check was deleted, or the storage was wiped and clients have pushed new images since.',
+    why: "runbook keeps test images in the registry's repository `runbook/check`. They are all gone, although other images exist. Either somebody deleted that repository, or the storage was wiped and clients have pushed new images since.",
     fix: 'Pull an image that is older than the backup set. If it is gone, `runbook explain RB0536` shows how to restore the set and keep the new images. If it is there, `runbook apply FILE` pushes the test images again.',
   },
 ]
@@ -35,7 +35,7 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
     severity: 'warning',
     path: ['storage'],
     message: `${symptom}: the storage may have been wiped, and clients may be pushing new images into it`,
-    help: `if older images are missing too, \`runbook explain RB0536\` shows how to restore backup set ${set} without losing the newly pushed images`,
+    help: `check whether older images are missing from the registry. If so, restore backup set ${set}; 'runbook explain RB0536' shows how to keep the newly pushed images`,
   }
 }
 
@@ -51,7 +51,7 @@ export function reportRestorableBackup(
     code,
     severity: 'error',
     path: ['backup'],
-    message: `${symptom}, but backup set ${set.name}${createdNote} contains the ${part}: apply would install an empty one instead of restoring it`,
+    message: `${symptom}. apply would make a new, empty installation, although backup set ${set.name}${createdNote} can restore the lost ${part}`,
     help: `to restore the backup, run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
   }
 }
@@ -66,7 +66,7 @@ export function reportUnreadableBackupStore(
     code: 'RB1121',
     severity: 'error',
     path: ['backup', 'to'],
-    message: `${symptom}, and runbook could not check whether a backup of the ${part} exists: ${reason}`,
+    message: `${symptom}. runbook could not read the backup store to see whether the ${part} can be restored: ${reason}`,
     help: `make the backup store readable, and test it with \`${listCommand}\`. If this is a first installation, accept RB1121 in the playbook`,
   }
 }

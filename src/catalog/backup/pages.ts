@@ -5,7 +5,7 @@ export const backupPages: readonly RulePage[] = [
     code: 'RB0520',
     title: 'A backup without images',
     severity: 'error',
-    why: 'A DTR backup contains no images, and neither does the backup of an open registry that stores them in a bucket. The playbook must say how images are backed up, or the backup would look complete while lacking them.',
+    why: 'A backup does not include the images of DTR, or images that are stored in a bucket. Set `backup.images` in the playbook to say how they are backed up. Otherwise the backup would look complete without them.',
     fix: 'Write backup.images: `copy: true` includes them, `snapshot` runs your own commands, and `elsewhere` says how else they are kept safe.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/create-a-backup.md',
@@ -58,7 +58,7 @@ export const restorePages: readonly RulePage[] = [
     code: 'RB0531',
     title: "The backup's cluster name or versions do not match the playbook",
     severity: 'error',
-    why: 'A backup can only be restored with the versions that created it. Other UCP and DTR versions reject or misread it, and the swarm state needs the same Docker Engine version.',
+    why: 'A backup can only be restored with the same UCP, DTR and Docker Engine versions that created it. Other versions reject or misread the backup.',
     fix: 'Set the playbook to the versions in the backup, restore, then upgrade. The original playbook is in the backup set, in papers.tar.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md',
@@ -68,9 +68,9 @@ export const restorePages: readonly RulePage[] = [
   },
   {
     code: 'RB0532',
-    title: 'The backup was made for a different host, IP address or replica id',
+    title: 'The backup was made for a different host, IP address or DTR replica id than the playbook names',
     severity: 'error',
-    why: 'A swarm backup contains the IP address of its manager and works only at that address. Likewise, the volumes of a DTR replica are named after the replica id.',
+    why: 'A swarm backup can only be restored on a manager with the same IP address. A DTR backup can only be restored with the same replica id, because the id is part of the volume names.',
     fix: 'In the playbook, use the host name, address and replica id from the time of the backup.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
@@ -101,7 +101,7 @@ export const restorePages: readonly RulePage[] = [
     code: 'RB0536',
     title: "Images cannot be restored because the registry's storage is not empty",
     severity: 'error',
-    why: 'Images are only restored into empty storage. Restoring on top of existing images would bring back tags that were deleted or moved after the backup.',
+    why: 'Images are only restored into empty storage. Restoring over existing images would bring back tags that were deleted or changed after the backup.',
     fix: 'If these are all its images, only members are lost, and `runbook apply FILE` brings them back. If clients pushed them into an empty registry after a loss, keep both: (1) `systemctl stop docker-registry` on every member; (2) in the storage folder of one member, as the user who owns it, `mv docker docker.new`; (3) `runbook restore FILE --set NAME`, with a set from before the loss; (4) in that folder, `cp -a docker.new/. docker/ && rm -r docker.new`. A tag that is in both then names the image that was pushed after the loss.',
   },
   {

@@ -16,7 +16,7 @@ export const backupRequiredPages: readonly RulePage[] = [
     severity: 'error',
     title: 'The plan makes an irreversible change, and there is no recent backup',
     acceptable: true,
-    why: "An irreversible change needs a complete, verified backup that is newer than backup.maxAgeHours. The backup must be of the running versions, because it cannot be restored into others. This rule applies if the playbook has a `backup:` section, and always when the registry's storage is switched.",
+    why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup.",
     fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },

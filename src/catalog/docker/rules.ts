@@ -9,7 +9,7 @@ export const dockerRulePages: readonly RulePage[] = [
   {
     code: 'RB0331',
     severity: 'error',
-    title: 'Two hosts with the same address',
+    title: 'Two hosts in the playbook have the same address',
     why: 'Every node needs its own fixed IP address. Two hosts with the same address are either one machine listed twice, or a typing mistake.',
     fix: 'Correct the address, or merge the two entries.',
     acceptable: true,
@@ -18,7 +18,7 @@ export const dockerRulePages: readonly RulePage[] = [
   {
     code: 'RB0332',
     severity: 'error',
-    title: 'Two hosts with the same name',
+    title: 'Two hosts in the playbook have the same name',
     why: 'Host names must be unique in a cluster. Names are compared ignoring case and domain, so m1 and m1.example.com count as the same name.',
     fix: 'Rename one of the two hosts, both in the playbook and on the machine.',
     sources: [
@@ -49,7 +49,7 @@ export const dockerRulePages: readonly RulePage[] = [
   {
     code: 'RB0335',
     severity: 'error',
-    title: 'Not a valid IPv4 address',
+    title: "A host's address is not a valid IPv4 address",
     why: 'An IPv4 address consists of four numbers from 0 to 255.',
     fix: 'Correct the IP address of the host in the playbook.',
   },

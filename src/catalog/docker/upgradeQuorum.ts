@@ -34,7 +34,7 @@ export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): reado
       {
         code: upgradeQuorumPage.code,
         severity: upgradeQuorumPage.severity,
-        message: `Docker Engine on ${unknownGroup.host} cannot be upgraded safely: the ${unknownGroup.group} does not report its members, so it may have lost its majority`,
+        message: `Docker Engine on host ${unknownGroup.host} cannot be upgraded safely: runbook could not list the members of the ${unknownGroup.group}, so the quorum may already be lost`,
         path: ['docker', 'version'],
         host: unknownGroup.host,
         help: 'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again',

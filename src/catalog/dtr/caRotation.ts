@@ -38,7 +38,7 @@ export function planCaRotation(
   if (outdatedManagers.length === 0) return undefined
   const answer = lookUpAnswer(askLoginManager(dtrTopology, viaReplica), facts)
   if (answer === undefined)
-    return { why: 'the registry does not report which UCP manager it uses for logins' }
+    return { why: 'DTR does not report which UCP manager it uses to authenticate users' }
   // If DTR is not installed yet, it will use the manager passed to its installer.
   const asks =
     (answer === null
@@ -48,7 +48,9 @@ export function planCaRotation(
   const running = ucp.managers.filter(host => isUcpOnHost(facts, host))
   const other = running.find(host => host !== asks)
   if (other === undefined)
-    return { why: 'no other manager could verify the registry logins during the change' }
+    return {
+      why: "there is no second UCP manager that could authenticate DTR's users while the certificate is replaced",
+    }
   return {
     asks,
     detour: answer?.manager === null,

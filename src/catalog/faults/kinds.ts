@@ -94,7 +94,7 @@ export const drillKindPages: readonly KindPage[] = [
     kind: 'drill.undo',
     title: 'Undo a fault',
     when: 'A drill ends, is ended early, or `runbook drill stop FILE` is called.',
-    does: 'Runs the undo script that was stored on the host when the drill injected the fault, and cancels the automatic undo timer. Does nothing if the fault is already undone.',
+    does: 'Undoes a fault that a drill injected, by running the undo script stored on the host. Also cancels the timer that would have undone the fault automatically. Does nothing if the fault is already undone.',
     care: 'Only undoes the fault. Use a recovery to repair damage that the fault has caused.',
   },
 ]

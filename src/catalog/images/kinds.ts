@@ -5,7 +5,7 @@ export const imageStepKinds: readonly KindPage[] = [
     kind: 'images.pull',
     title: 'Pull the UCP or DTR images onto a host',
     when: 'A host will run a version of UCP or DTR that it does not run yet: before an installation, before a node or replica joins, and for every version on the way of an upgrade.',
-    does: "Pulls the installer image and every image that it lists, eight at a time, on all hosts in parallel. If `repository` names your own registry, the images are pulled from there and retagged with the vendor's names. The installer is then told not to pull any images itself.",
+    does: "Pulls the UCP or DTR installer image, and all images that it needs, on all hosts in parallel. If the playbook's `repository` names your own registry, the images are pulled from there and given the vendor's tags.",
     care: 'Causes no downtime, and runs before any service is stopped. Existing images are not pulled again.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/images.md',
@@ -17,7 +17,7 @@ export const imageStepKinds: readonly KindPage[] = [
     kind: 'images.load',
     title: 'Load the UCP or DTR images onto a host from the offline bundle',
     when: 'Replaces `images.pull` if the playbook has an offline bundle (`bundle`).',
-    does: 'Uploads the image archive from the offline bundle, verifies its checksum, loads it with `docker load` and deletes it. Then checks that the host has every image that the installer needs. Runs on all hosts in parallel, and resumes an interrupted upload.',
+    does: 'Uploads the image archive from the offline bundle to the host, verifies its checksum and loads it with `docker load`. Then checks that no required image is missing. An interrupted upload is resumed.',
     care: 'Causes no downtime. Needs space under /var for the archive plus twice its unpacked size (RB0232).',
     sources: [
       'https://github.com/docker/docs/blob/04d6c618a3d22d0a7ee86fea0718711f532d2349/ee/ucp/admin/install/install-offline.md',
@@ -28,7 +28,7 @@ export const imageStepKinds: readonly KindPage[] = [
     kind: 'images.ready',
     title: 'All images are there',
     when: 'Engines are upgraded, and several hosts get images before.',
-    does: 'Waits until all hosts have their images before the first Docker Engine upgrade starts. Runs no command itself.',
+    does: 'Delays the first Docker Engine upgrade until all hosts have the container images that they need. This step only waits and runs no command.',
     care: 'Costs nothing.',
   },
 ]

@@ -6,7 +6,7 @@ export const imageFindingPages: readonly RulePage[] = [
     code: 'RB0231',
     severity: 'error',
     title: 'The offline bundle lacks images that the hosts need',
-    why: 'With `bundle` set, hosts get their images only from that folder. If an image archive is missing, damaged or of the wrong version, runbook refuses the plan before it changes any host.',
+    why: 'The playbook sets `bundle`, so hosts get their images only from that offline folder. An image archive there is missing, damaged or of the wrong version. runbook refuses the plan before it changes any host.',
     fix: 'Run `runbook bundle FILE` where there is internet, for an upgrade with `--after OLD`, which adds all versions on the way. Then copy the whole folder beside the playbook.',
   },
   {

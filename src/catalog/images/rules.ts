@@ -7,8 +7,8 @@ export const bundleRulePages: readonly RulePage[] = [
   {
     code: 'RB0230',
     severity: 'warning',
-    title: 'The offline bundle does not fit the playbook',
-    why: 'The `bundle` folder lacks images for a version that the playbook names, so installing or upgrading to that version would be refused. A cluster that already runs this version is not affected.',
+    title: 'The offline bundle was made for other versions than the playbook names',
+    why: 'The offline bundle lacks the images of a version that the playbook names. runbook would refuse to install or upgrade to that version. A cluster that already runs it is not affected.',
     fix: 'Run `runbook bundle FILE` where there is internet, and copy the whole folder beside the playbook.',
   },
 ]

@@ -54,7 +54,7 @@ function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Fa
         message: isForeign
           ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
           : `${config} on ${host} was changed by hand, and apply will overwrite the change`,
-        help: `the plan shows the lines that will be removed${isForeign ? `, and the old file is kept as ${config}.before-runbook` : ''}; to keep using them, move them to another balancer, or set 'kind: external'`,
+        help: `apply removes the configuration lines that the plan shows${isForeign ? `, and keeps the old file as ${config}.before-runbook` : ''}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
       },
     ]
   })
@@ -78,7 +78,7 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
         path: ['loadBalancer'],
         host,
         message: `${installed === null ? `the distribution of ${host} brings` : `${host} has`} HAProxy ${release}; the configuration needs 1.8 or later`,
-        help: "install a newer HAProxy on that host, use a host with a newer distribution, or set 'kind: nginx'",
+        help: "install a newer HAProxy on the load balancer host, or use NGINX by setting 'loadBalancer.kind: nginx' in the playbook",
       },
     ]
   })
@@ -108,8 +108,8 @@ function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts):
           severity: 'error',
           path: ['loadBalancer', 'dtr'],
           host,
-          message: `${host} routes DTR's clients to the open registry on ${migratedHosts.join(', ')}; this playbook would route them back to DTR, which lacks the images pushed since the migration`,
-          help: "to keep using the open registry, set 'servedBy' under 'loadBalancer.dtr' as `runbook migrate` printed it; to return to DTR, run `runbook migrate FILE --to NEW --back`",
+          message: `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`,
+          help: 'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`',
         },
       ])
     const unlistedReplicas = topology.dtr ? [] : listServingReplicas(servers)
@@ -120,7 +120,7 @@ function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts):
           severity: 'error',
           path: ['loadBalancer'],
           host,
-          message: `${host} routes clients to a registry on ${unlistedReplicas.join(', ')} that is not in the playbook: apply would cut these clients off`,
+          message: `load balancer ${host} routes clients to a registry on ${unlistedReplicas.join(', ')} that is not in the playbook: apply would cut these clients off`,
           help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
         },
       ])
@@ -158,7 +158,7 @@ export const balancerFindingPages: readonly RulePage[] = [
     code: 'RB0642',
     title: 'HAProxy keeps crashing',
     severity: 'warning',
-    why: 'systemd restarts HAProxy after each crash, so the service looks active while clients lose their connections. runbook considers HAProxy healthy again once it has stayed up for ten seconds.',
+    why: 'HAProxy keeps crashing. systemd restarts it each time, so the service looks active while clients lose their connections. runbook considers HAProxy healthy once it has stayed up for ten seconds.',
     fix: 'Read `journalctl -u haproxy` on the host. apply writes the configuration again, and fails if HAProxy still crashes.',
   },
   {
@@ -182,7 +182,7 @@ export const balancerFindingPages: readonly RulePage[] = [
     title: 'Clients were migrated from DTR to the open registry, but the playbook still routes them to DTR',
     severity: 'error',
     acceptable: true,
-    why: "After `runbook migrate FILE --to NEW --cutover`, the load balancer routes DTR's clients to the open registry. A playbook without `servedBy` would route them back to DTR, which lacks every image pushed since the migration.",
+    why: 'The clients of DTR were migrated to the open registry with `runbook migrate --cutover`. Without `loadBalancer.dtr.servedBy` in the playbook, apply would send them back to DTR, which lacks every image pushed since then.',
     fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
   },
   {

@@ -12,7 +12,7 @@ export const balancerStepKinds: readonly KindPage[] = [
     kind: 'loadBalancer.configure',
     title: 'Configure the balancer',
     when: 'Its configuration is not the one made from the playbook, it does not run, or a member has been taken out.',
-    does: 'Tests the new load balancer configuration in a temporary file, then installs it and reloads. Re-enables drained servers and, with HAProxy, waits until all servers are up. If SELinux is enforcing, first allows the load balancer to use its ports.',
+    does: "Validates and installs the new load balancer configuration, then reloads the load balancer. Drained servers are enabled again. With HAProxy, waits until all servers are up. On SELinux hosts, first allows the load balancer's ports.",
     care: 'A reload cuts no connection, and a candidate that fails its test changes nothing. If the balancer cannot load it, the former configuration is put back. If HAProxy replaces an NGINX of ours, or the reverse, the old one is stopped just before, which cuts open connections; it is started again if the new one does not start.',
     mayInterrupt: 'open connections through each balancer',
   },
@@ -20,7 +20,7 @@ export const balancerStepKinds: readonly KindPage[] = [
     kind: 'loadBalancer.add',
     title: 'Add a server to an external load balancer',
     when: 'The balancer is external and does not list the member.',
-    does: 'Runs the `add` command from the playbook to add the server, then runs the `list` command to confirm that it was added.',
+    does: "Adds a server to an external load balancer by running the playbook's `add` command. Then confirms the result with the playbook's `list` command.",
     care: "Undone by the playbook's `remove` command.",
   },
   {
@@ -39,9 +39,9 @@ export const balancerStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'loadBalancer.finish',
-    title: 'Wait for connections to the former servers to close',
+    title: "Wait for open connections to the load balancer's old servers to close",
     when: '`runbook migrate`, when a balancer leads clients elsewhere.',
-    does: 'After a reload, the old load balancer process keeps serving its open connections. This step waits up to two minutes for the connections to the former servers to close, then kills the old process.',
+    does: 'After a reload, the old load balancer process still serves its open connections. This step gives those connections two minutes to close, then kills the old process.',
     care: 'Clients still connected through the old process after two minutes must reconnect, including clients of UCP behind the same balancer.',
     interrupts: 'connections that are still open through the old balancer process after two minutes',
   },
@@ -49,7 +49,7 @@ export const balancerStepKinds: readonly KindPage[] = [
     kind: 'loadBalancer.address',
     title: 'Set up the shared IP address on a load balancer',
     when: 'The playbook has `loadBalancer.address`, and keepalived on the host is not configured for it or does not run.',
-    does: 'Checks that no other machine uses the shared IP address or its VRRP router ID. Then tests the keepalived configuration, starts keepalived and enables it at boot. A health script, run every second as the user `nobody`, checks that the load balancer is up and reaches its servers. A newly added load balancer also tests that it can connect to the shared address.',
+    does: 'Configures and starts keepalived, which moves the shared IP address to a working load balancer. First checks that no other machine uses that address or its VRRP router ID. keepalived then checks every second that the load balancer is up and reaches its servers.',
     care: 'One balancer after another, the one that has the address last. A reload moves nothing. If another machine has the address, or does not hear the others, nothing is started.',
   },
   {

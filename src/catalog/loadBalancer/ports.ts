@@ -14,7 +14,7 @@ export const takenPortPage: RulePage = {
   title: 'Another program listens on a port that the load balancer needs',
   severity: 'error',
   acceptable: true,
-  why: 'The load balancer cannot start while another program uses its port, and the run would only fail near its end. This is only a warning if the load balancer binds a single address, or if the port belongs to a cluster service that this run may move.',
+  why: 'The load balancer cannot start while another program uses its port. runbook only warns if the conflict may not occur: when the load balancer listens on a single address, or when this run may move the other program.',
   fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
 }
 
@@ -65,7 +65,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
             path,
             host,
             message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
-            help: `if the program that uses the port is not needed, ${stop} on ${host}; otherwise ${isSettable ? `set another '${path.join('.')}.port'` : 'take another host as balancer'}`,
+            help: `if the other program is not needed, ${stop} on host ${host}. Otherwise ${isSettable ? `change '${path.join('.')}.port' in the playbook` : 'run the load balancer on another host'}`,
           },
         ]
       },

@@ -7,7 +7,7 @@ export const externalUrlPages: readonly RulePage[] = [
   {
     code: 'RB0604',
     severity: 'error',
-    title: 'The external URL uses a different port than the load balancer',
+    title: "DTR's external URL uses a different port than the load balancer",
     why: 'At the end of its installation DTR contacts itself at its external URL. If nothing answers on that port, the installation never ends.',
     fix: 'Make the port in `dtr.externalUrl` and `loadBalancer.dtr.port` match.',
     acceptable: true,
@@ -16,7 +16,7 @@ export const externalUrlPages: readonly RulePage[] = [
   {
     code: 'RB0605',
     severity: 'warning',
-    title: 'The external URL uses a different host name than the load balancer',
+    title: "DTR's external URL uses a different host name than the load balancer",
     why: "The TLS certificate is issued for the host name in the external URL. Clients that connect with the load balancer's name get a certificate error.",
     fix: 'Use one name. If both names lead to the balancer and the certificate has both, accept the finding.',
     acceptable: true,
@@ -26,7 +26,7 @@ export const externalUrlPages: readonly RulePage[] = [
     code: 'RB0606',
     severity: 'error',
     title: 'The external URL uses a different port than the DTR replica',
-    why: "The external URL points directly to the DTR replica, so it must use that replica's port. Otherwise the installation hangs.",
+    why: "Without a load balancer, `dtr.externalUrl` points directly to the DTR replica, so it must use that replica's port. Otherwise the installation hangs.",
     fix: "Make the port in `dtr.externalUrl` and the replica's `httpsPort` match.",
     acceptable: true,
     sources: [
@@ -37,8 +37,8 @@ export const externalUrlPages: readonly RulePage[] = [
   {
     code: 'RB0610',
     severity: 'warning',
-    title: 'The external URL has an IP address instead of a name',
-    why: 'A DNS name can be moved to another host later, but an IP address cannot. DTR also sends HSTS headers, which browsers apply only to DNS names and remember for a long time.',
+    title: "DTR's external URL has an IP address instead of a DNS name",
+    why: "`dtr.externalUrl` should use a DNS name, which can later be moved to another host. DTR's HSTS headers also work only with DNS names.",
     fix: 'Use a fully qualified name.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],

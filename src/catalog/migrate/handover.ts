@@ -217,8 +217,8 @@ export const handoverPages: readonly RulePage[] = [
   {
     code: 'RB1250',
     severity: 'error',
-    title: 'An earlier cutover prevents this migration',
-    why: `A cutover leaves the note ${NOTE_PATH} on DTR's hosts. Clients push to the other registry from then on, so another copy from DTR would replace newer images by older ones. The way back has to use the same names as the cutover.`,
+    title: 'Clients were already switched to another registry, so this migration is refused',
+    why: `Clients were already switched from DTR to another registry, as recorded in the file ${NOTE_PATH} on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that cutover.`,
     fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
   },
 ]
@@ -230,7 +230,7 @@ export function checkNotes(wanted: DtrTopology, handover: Handover, facts: Facts
     return [
       {
         ...found,
-        message: `no host of DTR could tell whether a cutover has left ${NOTE_PATH}`,
+        message: `runbook cannot tell whether clients were already switched to another registry, because it could not read the file ${NOTE_PATH} on any DTR host`,
         help: 'check the hosts with `runbook status FILE`',
       },
     ]
@@ -244,7 +244,7 @@ export function checkNotes(wanted: DtrTopology, handover: Handover, facts: Facts
     {
       ...found,
       message: `DTR's clients ${conflict.way === 'back' ? 'have not finished returning from' : 'were moved to'} ${conflict.target}`,
-      help: 'to return to DTR with what was pushed since, repeat the command of that cutover with --back in place of --cutover',
+      help: "to move the clients and their new images back to DTR, repeat your 'runbook migrate' command with --back instead of --cutover",
     },
   ]
 }

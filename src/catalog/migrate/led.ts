@@ -56,7 +56,7 @@ export const activeBackendPages: readonly RulePage[] = [
     code: 'RB1062',
     severity: 'error',
     title: 'Clients do not use the registry that the migration copies from',
-    why: "A migration must copy images from the registry that clients push to; the other direction would replace newer images with older ones. runbook reads the load balancers in DTR's playbook to see which registry clients use.",
+    why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
     fix: 'Where clients are led to the open registry already, there is nothing left to copy; `--back` takes them to DTR again. Where a change of the balancers broke off, `runbook resume` finishes it.',
   },
 ]

@@ -199,7 +199,7 @@ export function checkRepairPreconditions(
 /** Recovers a registry that has lost its quorum while at least one replica still has the data. */
 export const majorityLoss: Recipe = {
   name: 'dtr-majority-loss',
-  title: 'The registry has lost its quorum, but one replica with its data survives',
+  title: 'DTR has lost its quorum, but one replica and its data have survived',
   when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
   ladder: [
     'bring nodes back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',

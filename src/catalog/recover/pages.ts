@@ -6,8 +6,8 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0862',
     severity: 'error',
-    title: "The cluster's state does not match the failure that this recovery recipe repairs",
-    why: 'The hosts report a different kind of failure than this recipe repairs, or too little to tell. The wrong recipe does harm: for example, an emergency repair drops healthy members, and removing a member needs a working quorum.',
+    title: "The chosen recovery recipe does not match the cluster's actual failure",
+    why: 'The hosts do not show the failure that this recovery recipe repairs. Running the wrong recipe does harm: an emergency repair, for example, would drop healthy cluster members.',
     fix: '`runbook recover FILE` lists the recipes and marks the one that fits. Right after a failure the hosts may still report the state before it: try again after half a minute. If you know better, accept this finding and say how you know; each step still checks the state right before it acts.',
     acceptable: true,
   },
@@ -15,7 +15,7 @@ export const recoverPages: readonly RulePage[] = [
     code: 'RB0863',
     severity: 'error',
     title: 'This recovery may be unnecessary, because stopped members can be started again',
-    why: 'Some stopped cluster members are on reachable hosts and could be started. That would restore the quorum without data loss or membership changes. This recipe would instead permanently lose any data that only those members hold.',
+    why: 'Some cluster members are only stopped, and their hosts are reachable. Starting them would restore the quorum without losing data. This recovery recipe would instead discard those members and their data.',
     fix: '`runbook apply FILE` starts what can be started. If you tried that and it failed, accept this finding and say so. Name hosts that are gone with `--without`.',
     acceptable: true,
     sources: [
@@ -26,7 +26,7 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0864',
     severity: 'error',
-    title: 'No surviving member has data to rebuild the cluster from',
+    title: 'No surviving cluster member has the data needed to rebuild the cluster',
     why: 'Recovering from a lost quorum needs the data of one surviving cluster member, but none of the reachable hosts has that data.',
     fix: 'Bring one host back with its disk, or use the recipe for a total loss, which restores a backup.',
   },
@@ -34,7 +34,7 @@ export const recoverPages: readonly RulePage[] = [
     code: 'RB0865',
     severity: 'warning',
     title: 'Hosts that were declared lost must not start again with their old state',
-    why: "A former manager that starts again still has the old cluster membership. Two such managers can form a quorum and run beside the new cluster, causing a split brain in the swarm, etcd and UCP's auth store. A former DTR replica does not rejoin, but blocks ports and container names.",
+    why: 'A manager that was declared lost still has the old cluster state on its disk. If two such managers start again, they can form a second cluster beside the recovered one (split brain). A lost DTR replica that starts again blocks ports and container names.',
     fix: "Keep their engines off: power, network or `systemctl disable docker`. If a drill stopped them, run `runbook drill stop FILE` before the recovery: it brings them back with nothing lost, while after the recovery the drill's timers would start them together. Otherwise bring them back with `runbook recover site-rejoin`, which clears them one at a time.",
     sources: ['https://github.com/dockerpac/dr'],
   },
@@ -50,7 +50,7 @@ export const recoverPages: readonly RulePage[] = [
     code: 'RB0867',
     severity: 'warning',
     title: 'Cannot tell which surviving member has the newest data',
-    why: 'The repair keeps one member and discards the data of all others. It normally keeps the member whose database files were written last. Here those timestamps are unreadable or equal to the minute, so it keeps a running member, or else the first one in the playbook.',
+    why: 'The repair keeps the data of only one cluster member, normally the one that wrote its database last. Here the timestamps do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook.',
     fix: 'If it matters, compare them by hand: the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data. Exclude the hosts that should not be chosen with `--without`.',
   },
 ]

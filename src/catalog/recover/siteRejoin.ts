@@ -159,7 +159,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): Play {
 /** Rejoins the hosts of a site that was declared lost and is reachable again. */
 export const siteRejoin: Recipe = {
   name: 'site-rejoin',
-  title: 'A site that was declared lost is reachable again',
+  title: 'A data centre that was declared lost is reachable again',
   when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
   ladder: [
     'managers first, since their majority protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',

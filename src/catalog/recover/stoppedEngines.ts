@@ -149,14 +149,14 @@ export const stoppedEnginePages: readonly RulePage[] = [
     code: 'RB1101',
     title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
     severity: 'error',
-    why: 'While Docker is stopped, runbook cannot list the members of the swarm or of DTR, so its safety checks do not work. A plan made now could install a second cluster or registry beside the stopped one.',
+    why: 'Docker is stopped, so runbook cannot list the members of the swarm or of DTR. The data on the disks also differs from the playbook. A plan made now could install a second cluster beside the stopped one.',
     fix,
   },
   {
     code: 'RB1102',
     title: 'Docker is stopped on the hosts, so the plan cannot inspect the cluster',
     severity: 'warning',
-    why: "The data on the hosts' disks matches the nodes, replicas and versions in the playbook, so starting Docker should bring the cluster back. Settings can only be compared once it is running.",
+    why: "Docker is stopped, but the data on the hosts' disks matches the playbook, so starting Docker should bring the cluster back. runbook can compare the cluster's settings only after that.",
     fix,
   },
 ]

@@ -25,7 +25,7 @@ export const registryFindingPages: readonly RulePage[] = [
     code: 'RB1051',
     severity: 'warning',
     title: 'A registry is read-only',
-    why: 'Garbage collection makes all registry hosts read-only while it runs. If it is interrupted, they stay read-only: pulls work, but every push fails with HTTP 405.',
+    why: 'The registry is read-only: pulls work, but every push fails with HTTP 405. Garbage collection turns this mode on, and leaves it on if it is interrupted.',
     fix: 'If a collection is running, let it end. Otherwise `runbook resume` finishes it, or apply has the members take pushes again.',
   },
   {
@@ -39,7 +39,7 @@ export const registryFindingPages: readonly RulePage[] = [
     code: 'RB1056',
     severity: 'warning',
     title: "The registry's user id (uid) belongs to a person's login account",
-    why: "The registry runs under the user id given as `uid`. Anyone who can log in as that user can read the registry's private key and secrets, and change its images.",
+    why: "The registry runs under the user id in `registry.uid`, which belongs to a login account on the host. That user could read the registry's private key and secrets, and change its images.",
     fix: 'Choose a `uid` that no member uses. Images that are stored already have to be given to the new number.',
     acceptable: true,
   },
@@ -55,7 +55,7 @@ export const registryFindingPages: readonly RulePage[] = [
     code: 'RB1058',
     severity: 'warning',
     title: 'This change can make requests to the registry fail for a short time',
-    why: 'Most changes restart one registry host at a time behind the load balancer, so no request fails. But hosts with a different secret, URL scheme or storage cannot serve together, so all clients are switched at once to the first changed host. With a single host, or without a load balancer in the playbook, every restart is an outage.',
+    why: 'Requests to the registry can fail briefly during this change. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme or storage changes.',
     fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
     acceptable: true,
   },
@@ -91,7 +91,7 @@ function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName
       path: ['registry'],
       host,
       message: `the registry on ${host} is read-only and refuses every push`,
-      help: 'unless garbage collection is still running, run apply to make the registry accept pushes again',
+      help: "run 'runbook apply' to make the registry accept pushes again. If a garbage collection is still running, wait for it to finish instead",
     },
   ]
 }
@@ -110,7 +110,7 @@ function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostNam
       path: ['registry', 'port'],
       host,
       message: `port ${spec.port} on ${host} is taken by ${describeListener(listener)}`,
-      help: `stop and disable the program that uses the port (find it with ss -ltnp or docker ps on ${host}), or set another 'port' under 'registry'`,
+      help: `change 'registry.port' in the playbook, or stop and disable the program that uses the port. To find that program, run 'ss -ltnp' or 'docker ps' on host ${host}`,
     },
   ]
 }
@@ -125,7 +125,7 @@ function reportUidOfLoginAccount({ uid }: RegistrySpec, facts: Facts, host: Host
       path: ['registry', 'uid'],
       host,
       message: `the registry's uid ${uid} belongs to the user '${account.name}' on ${host}, who could read the registry's key and change its images`,
-      help: "set 'uid' under 'registry' to a user id that is unused on all registry hosts",
+      help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts",
     },
   ]
 }
@@ -149,7 +149,7 @@ function findImagesLeftBehind(
       path: ['storage'],
       host,
       message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${describeNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)}`,
-      help: "restore the previous 'storage' setting; or copy the images to the new storage first, then accept RB1057 (see runbook explain accept)",
+      help: "copy the images to the new storage, then accept RB1057 in the playbook ('runbook explain accept' shows how). Or put the previous 'storage' setting back",
     },
   ]
 }

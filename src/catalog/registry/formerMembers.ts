@@ -14,7 +14,7 @@ export const formerPages: readonly RulePage[] = [
     code: 'RB1052',
     severity: 'error',
     title: 'A former registry host may still accept pushes',
-    why: 'This host was removed from the playbook, but its marker file is still in the shared storage, so its registry may still be running. Garbage collection would not make it read-only, and would delete the layers that are pushed through it.',
+    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there.',
     fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
@@ -22,7 +22,7 @@ export const formerPages: readonly RulePage[] = [
     code: 'RB1054',
     severity: 'warning',
     title: 'The registry may still be running on a host that was removed from the playbook',
-    why: 'Removing a host from `registry.hosts` takes it out of the load balancer, but does not stop its registry. That registry keeps its old users and certificate, and still writes to the shared storage. runbook can only stop it while the host is listed under `hosts`.',
+    why: 'Removing a host from `registry.hosts` does not stop its registry, which keeps its old users and can still write to the shared storage. runbook can only stop that registry while the host is still listed under `hosts`.',
     fix: 'Keep the host under `hosts` for one `runbook apply FILE --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
@@ -71,7 +71,7 @@ function reportFormerMember(
     severity,
     path: ['registry', 'hosts'],
     message: `'${host}' is no longer a registry host in the playbook, but its registry may still accept pushes`,
-    help: `${addHostAdvice}run runbook apply FILE --prune to stop that registry; if the machine no longer exists, delete the file .runbook-${topology.name}.${host} from the storage`,
+    help: `${addHostAdvice}run runbook apply FILE --prune to stop the registry on the removed host. If that host no longer exists, delete its marker file .runbook-${topology.name}.${host} from the storage`,
   }
 }
 

@@ -77,7 +77,7 @@ export const upstreamPages: readonly RulePage[] = [
     code: 'RB1147',
     severity: 'warning',
     title: "The mirror's upstream registry is unreachable",
-    why: 'A running mirror keeps serving cached images while its upstream registry is down, but it cannot start without it. apply therefore stops instead of restarting the mirror.',
+    why: 'A registry mirror cannot start while its upstream registry is down, although a running mirror keeps serving cached images. apply therefore stops before it would restart the mirror.',
     fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
     acceptable: true,
   },

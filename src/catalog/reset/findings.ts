@@ -48,7 +48,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
       message: `could not check whether ${host} can run UCP's uninstaller, and no other manager can run it`,
       path: ['ucp', 'managers'],
       host,
-      help: "make sure that Docker responds on that host; or accept RB0836 to clean up the hosts one by one without UCP's uninstaller",
+      help: "make sure that Docker responds on the manager. Or accept RB0836 in the playbook, and runbook cleans up each host without UCP's uninstaller",
     })),
   ])
 }
@@ -65,6 +65,6 @@ function warnOfRunningServices(
     severity: 'warning',
     message: `the reset will delete these services${section === 'ucp' ? ', which are not part of UCP' : ''}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`,
     path: [section],
-    help: 'check with the owners of these services; their secrets, configs and networks are deleted too',
+    help: 'ask the owners of these services before you reset the cluster; their secrets, configs and networks are deleted too',
   }
 }

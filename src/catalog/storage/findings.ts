@@ -27,8 +27,8 @@ function findOtherClusters(topology: Topology, facts: Facts): readonly Finding[]
       code: 'RB0872',
       severity: 'error',
       path: ['storage'],
-      message: `the registry of cluster ${names} already stores its images in this storage`,
-      help: `give this registry its own folder, export or bucket; if ${names} no longer exists, or is this cluster's former name, delete .runbook-${names.split(', ')[0] ?? ''}.* there`,
+      message: `the registry of another cluster (${names}) already keeps its images in this storage`,
+      help: `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${names.split(', ')[0] ?? ''}.* from the storage`,
     },
   ]
 }
@@ -44,7 +44,7 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
         severity: 'note',
         path: ['storage'],
         message: `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`,
-        help: 'the storage is tested once the registry is running: a test image is pushed, then pulled by digest through every replica',
+        help: 'runbook will test the storage once the registry is running, by pushing a test image and pulling it from every replica',
       },
     ]
   }
@@ -80,9 +80,9 @@ export const storageFindingPages: readonly RulePage[] = [
   },
   {
     code: 'RB0870',
-    title: 'Shared storage can only be tested through the registry',
+    title: 'The shared storage cannot be tested until the registry is running',
     severity: 'note',
-    why: 'All DTR replicas must use the same storage, because they do not copy images to each other. runbook tests NFS, paths and S3 with keys from every replica host before the first join. It cannot do so for Azure, GCS, Swift, S3 with an instance role or version 2 signatures, or on hosts with curl before 7.75.',
+    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Here it can only check once DTR is running. This applies to Azure, GCS and Swift. It also applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.75.',
     fix: 'Nothing. The last steps of apply push one image and pull it by digest through every replica.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',

@@ -11,16 +11,16 @@ export const storageStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'storage.mark',
-    title: 'Write a marker file from a host to test the shared storage',
+    title: 'Test the shared storage by writing a marker file from each host',
     when: 'Hosts can reach the storage without the registry: NFS, a path, or S3 with a curl that can sign.',
     does: 'Writes a small marker file with the names of the cluster and the host to the shared storage.',
     care: 'Interrupts nobody. The markers stay; they take a few bytes.',
   },
   {
     kind: 'storage.prove',
-    title: 'Check that a host can read the marker files of all replicas',
+    title: 'Check that each DTR host sees the test files that the others wrote to the shared storage',
     when: 'After all markers are written.',
-    does: 'Checks that each replica host can read the marker files of all others, which proves that they share one storage. Otherwise the run stops before the first replica is installed.',
+    does: 'Checks that all DTR hosts share one storage: each host must see the marker files that the others wrote. If one does not, the run stops before DTR is installed.',
     care: 'Interrupts nobody and changes nothing.',
   },
 ]

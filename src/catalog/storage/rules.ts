@@ -30,7 +30,7 @@ export const storageRulePages: readonly RulePage[] = [
   {
     code: 'RB0503',
     severity: 'error',
-    title: 'Not a valid NFS URL',
+    title: 'The storage URL is not a valid NFS URL',
     why: 'The DTR installer accepts NFS URLs only in the form `nfs://host/export/path`.',
     fix: 'Write it in that form.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/nfs.md'],
@@ -47,7 +47,7 @@ export const storageRulePages: readonly RulePage[] = [
     code: 'RB0506',
     severity: 'note',
     title: 'The storage path must be a file system shared by all replica hosts',
-    why: 'Every DTR replica must see the same files under the storage path, so it must be a network or cluster file system mounted on each host. runbook tests this before the first join, by writing a file on one host and reading it on the others.',
+    why: 'All DTR replicas must see the same files, so the storage path must be a network or cluster file system on every host. runbook tests this by writing a file on one host and reading it on the others.',
     fix: 'Mount the file system on every replica host, in /etc/fstab so that it is there after a restart.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/index.md'],
   },

@@ -78,9 +78,9 @@ function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Findin
     .map(([key, current, wanted = '']) => ({
       code: 'RB0813',
       severity: 'error',
-      message: `the swarm was created with ${key} ${current}, but the playbook says ${wanted}`,
+      message: `the swarm was created with the setting ${key} = ${current}, but the playbook says ${wanted}`,
       path: ['swarm', key],
       host: primary,
-      help: `set the value to ${current} in the playbook: it cannot be changed after the swarm is created`,
+      help: `change the setting back to ${current} in the playbook: it cannot be changed after the swarm is created`,
     }))
 }

@@ -83,7 +83,7 @@ function createForeignSwarmFinding(
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} still considers itself a member of the swarm of ${primaryManager}, but that swarm no longer lists it`,
+      message: `host ${host} still considers itself a member of the swarm, but manager ${primaryManager} no longer lists it`,
       path: ['hosts', host],
       host,
       help: 'the node was removed from the swarm while it was offline: run `runbook recover site-rejoin FILE` to reset it and join it again',
@@ -92,10 +92,10 @@ function createForeignSwarmFinding(
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in an error state'}, and the swarm of ${primaryManager} does not list ${host}: the host either belongs to another swarm, or was removed from this one and kept its old state`,
+      message: `host ${host} has swarm data that is ${halted === 'locked' ? 'locked' : 'in an error state'}, but it is not a node of this playbook's swarm (manager ${primaryManager}). It either belongs to another swarm, or was removed from this one`,
       path: ['hosts', host],
       host,
-      help: `find out who owns that swarm before changing it; if it is no longer needed: docker swarm leave --force on ${host}`,
+      help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
   const where = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
   // Nodes may use other addresses than the playbook, so only the operator can identify this swarm.
@@ -103,7 +103,7 @@ function createForeignSwarmFinding(
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} is already in a swarm${where}, but the first manager, ${primaryManager}, is not in any swarm`,
+      message: `host ${host} is already in a swarm${where}, but the playbook's first manager, ${primaryManager}, is not in any swarm`,
       path: ['hosts', host],
       host,
       help:
@@ -113,7 +113,7 @@ function createForeignSwarmFinding(
   return {
     code: 'RB0840',
     severity: 'error',
-    message: `${host} belongs to another swarm${where}, not to the swarm of ${primaryManager}`,
+    message: `host ${host} belongs to another swarm${where}, not to the swarm of manager ${primaryManager}`,
     path: ['hosts', host],
     host,
     help: `if the other swarm is no longer needed, run docker swarm leave --force on ${host}; otherwise remove ${host} from this playbook`,
@@ -160,7 +160,7 @@ function checkUnlistedNodes(
           {
             ...common,
             message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because their operating system is not Linux or is unknown: ${others}`,
-            help: `these nodes are kept, even with --prune; list them in ${section}.keepNodes: [${others}], or list those to remove in absent.nodes`,
+            help: `runbook keeps these nodes, even with --prune. To confirm that, add ${section}.keepNodes: [${others}] to the playbook. To remove them, list them in absent.nodes`,
           },
         ]),
   ]

@@ -26,7 +26,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
         message: `the swarm knows ${host} as ${listedName}`,
         path: ['hosts', host],
         host,
-        help: `restore the old hostname with hostnamectl set-hostname ${listedName}, and rename the host to ${listedName} in the playbook; or, if a short outage of this node is acceptable, restart Docker on it so that the swarm learns the new name`,
+        help: `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`,
       },
     ]
   })
@@ -50,7 +50,7 @@ export function checkDuplicateNodeNames(
     .map(host => ({
       code: 'RB0828',
       severity: 'error',
-      message: `the swarm of ${primaryManager} already has an active node named ${host}, but the playbook's host ${host} is not in any swarm: two different machines have the same name`,
+      message: `host ${host} cannot join: another machine named ${host} is already an active node in the swarm of manager ${primaryManager}`,
       path: ['hosts', host],
       host,
       help:

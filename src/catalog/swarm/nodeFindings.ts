@@ -26,7 +26,7 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
           ...common,
           code: 'RB0812',
           message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
-          help: `try again in half a minute; if the node is still pending, check that ${host} can reach port 2377 of the managers, and read journalctl -u docker on it`,
+          help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
         },
       ]
     return [
@@ -35,7 +35,7 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
             ...common,
             code: 'RB0810',
             message: `the swarm on ${host} is locked${errorSuffix}`,
-            help: `run runbook recover ${getClusterSectionName(topology)}-locked FILE, or unlock the swarm by hand on ${host}: docker swarm unlock`,
+            help: `unlock the swarm with runbook recover ${getClusterSectionName(topology)}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
           }
         : {
             ...common,
@@ -64,9 +64,9 @@ export function checkOneManagerRemains(
       {
         code: 'RB0848',
         severity: 'error',
-        message: `${demoted.join(', ')} would be demoted, but none of the playbook's managers is a swarm manager yet`,
+        message: `demoting ${demoted.join(', ')} would leave the swarm without a manager, because the playbook's new managers have not joined as managers yet`,
         path: ['swarm', 'managers'],
-        help: `keep ${demoted[0] ?? 'one of them'} in swarm.managers and run apply; then move it to swarm.workers`,
+        help: `keep host ${demoted[0] ?? 'one of them'} under swarm.managers and run apply, so that the new managers can join. Then move it to swarm.workers`,
       },
     ]
   const absentManagers = (topology.absent?.nodes ?? []).filter(hasQuorum)
@@ -75,7 +75,7 @@ export function checkOneManagerRemains(
     {
       code: 'RB0848',
       severity: 'error',
-      message: `${absentManagers.join(', ')} would be removed, but none of the playbook's managers has joined the swarm yet`,
+      message: `removing ${absentManagers.join(', ')} would leave the swarm without a manager, because none of the playbook's managers has joined yet`,
       path: ['absent', 'nodes'],
       help: `keep ${absentManagers[0] ?? 'one of them'} in ${getClusterSectionName(topology)}.managers until the new managers have joined, then move it to absent.nodes`,
     },

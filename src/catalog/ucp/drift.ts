@@ -107,9 +107,9 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
       {
         code: 'RB0834',
         severity: 'error',
-        message: `${unchecked.join(', ')} would be removed from the swarm without being inspected, and may run a DTR registry that is not in the playbook`,
+        message: `apply would remove ${unchecked.join(', ')} from the swarm, but has not checked whether a DTR registry runs there that is missing from the playbook`,
         path: ['ucp'],
-        help: 'to keep DTR, restore the `dtr:` section and its hosts; if DTR no longer exists, run docker network rm dtr-ol on a manager, or accept RB0834',
+        help: 'to keep DTR, add the `dtr:` section and its hosts back to the playbook. If DTR no longer exists, accept RB0834, or delete its leftover network on a manager: docker network rm dtr-ol',
       },
     ]
   if (dtrHosts.length === 0) return []
@@ -119,7 +119,7 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
       severity: 'error',
       message: `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`,
       path: ['ucp'],
-      help: "to keep DTR, restore the `dtr:` section; to remove it, back it up, then accept RB0834 and give the backup's location as the reason",
+      help: "to keep DTR, add the `dtr:` section back to the playbook. To remove DTR, back it up first, then accept RB0834 with the backup's location as the reason",
     },
   ]
 }

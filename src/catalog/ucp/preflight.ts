@@ -98,7 +98,7 @@ function checkVersionChange(
         severity: 'error',
         message: `upgrading UCP from ${from} to ${ucp.version} must go through version ${route.line}, but runbook knows no release of that version`,
         path,
-        help: `set ucp.version to a ${route.line} release and run apply; then set it to ${ucp.version}`,
+        help: `upgrade in two stages: first set ucp.version to a ${route.line} release and run apply, then set it to ${ucp.version}`,
       },
     ]
   if (route.kind !== 'hops' || route.versions.length === 0) return []
@@ -111,9 +111,10 @@ function checkVersionChange(
           {
             code: 'RB0832',
             severity: 'error',
-            message: 'UCP enforces content trust, which refuses the images of the new version',
+            message:
+              'UCP cannot be upgraded while it enforces content trust, because it would reject the images of the new version',
             path: ['ucp'],
-            help: 'set ucp.config: {trust_configuration: {require_content_trust: false}}; runbook applies this setting before the upgrade',
+            help: 'turn content trust off in the playbook with ucp.config: {trust_configuration: {require_content_trust: false}}. runbook applies this setting before the upgrade',
           } as const,
         ]
       : []),
@@ -123,7 +124,7 @@ function checkVersionChange(
         severity: 'error',
         message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
         path,
-        help: `back up swarm and UCP and verify both backups, then accept ${BACKUP_FINDING_CODE} with their location as the reason${forced ? '' : '; UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup'}`,
+        help: `back up the swarm and UCP, and verify both backups. Then accept finding ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${forced ? '' : '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup'}`,
       },
       topology,
       facts,

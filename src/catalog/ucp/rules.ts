@@ -11,7 +11,7 @@ const sizingPages: readonly RulePage[] = [
   {
     code: 'RB0325',
     severity: 'warning',
-    title: 'Only one of UCP and the registry is highly available',
+    title: 'Either UCP or the registry is highly available, but not both',
     why: 'The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
     fix: 'Use three managers and three registry replicas, or accept the finding with a reason.',
     acceptable: true,

@@ -16,7 +16,7 @@ export const upgradeOrderPages: readonly RulePage[] = [
     title: 'The requested versions cannot be reached by any supported upgrade order',
     severity: 'error',
     acceptable: true,
-    why: 'Docker Engine, UCP and DTR are upgraded alternately, so that their versions stay compatible at every stage. Here, every possible next upgrade would break a compatibility rule, which the error message names.',
+    why: 'runbook upgrades Docker Engine, UCP and DTR in turns, so that their versions stay compatible throughout. For the requested versions, every possible order would pass through an incompatible combination.',
     fix: 'Often an engine between the old and the new one is missing: write it in docker.upgrade.through. If you accept the finding, all engines are upgraded first, then UCP, then DTR.',
     sources: [
       'https://docs.mirantis.com/mke4/3.9/release-notes/3-9-7/',
@@ -27,7 +27,7 @@ export const upgradeOrderPages: readonly RulePage[] = [
     code: 'RB0814',
     title: 'The cluster is not healthy enough for a multi-stage upgrade',
     severity: 'error',
-    why: 'This upgrade alternates between Docker Engine, UCP and DTR. Every manager and replica must be healthy before it starts, and repairs must use the running versions.',
+    why: 'This upgrade has several stages, which upgrade Docker Engine, UCP and DTR in turns. All managers and DTR replicas must be healthy before it starts. Repair them first, with the running versions in the playbook.',
     fix: 'Set the playbook to the running versions and run `runbook apply` to repair the cluster. Then set the new versions again.',
     sources: ['https://github.com/docker/docs/blob/master/ee/ucp/admin/install/upgrade.md'],
   },
@@ -74,7 +74,7 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
       {
         code: 'RB0815',
         severity: 'error',
-        message: `no compatible upgrade is possible beyond ${at.join(', ')}: ${order.by.map(formatCompatibilityRule).join('; ')}`,
+        message: `the upgrade cannot continue past the versions ${at.join(', ')}, because every next step would break a compatibility rule: ${order.by.map(formatCompatibilityRule).join('; ')}`,
         path: ['ucp', 'version'],
         help: order.by.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
           ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
@@ -88,7 +88,7 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
     {
       code: 'RB0814',
       severity: 'error',
-      message: `Docker Engine, UCP and DTR are upgraded in turns, which requires all of them to be healthy: ${unhealthy.join(', ')}`,
+      message: `the cluster must be healthy before Docker Engine, UCP and DTR can be upgraded together, but it is not: ${unhealthy.join(', ')}`,
       path: ['ucp', 'version'],
       help: 'set the versions in the playbook back to the running ones and run apply to repair the cluster; then set the new versions again',
     },

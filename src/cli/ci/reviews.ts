@@ -65,7 +65,9 @@ export async function requireReviewsOrSignatures(
   })
   if ('noReviews' in change) {
     if (namesAccounts(required.rules))
-      io.err(`reviews are not counted, only signatures: ${change.noReviews}\n`)
+      io.err(
+        `pull request reviews cannot count as approvals here, so the plan needs signatures: ${change.noReviews}\n`,
+      )
     requireSignatures(required, saved, io)
     return
   }

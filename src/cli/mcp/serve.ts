@@ -115,7 +115,11 @@ function createUnknownToolError(name: string): Quit {
         `this server only looks, so there is no ${name}`,
         `plan the change here; a person then types runbook ${name}`,
       )
-    : new Quit('usage', `there is no tool '${name}'`, mcpTools.map(tool => tool.name).join(', '))
+    : new Quit(
+        'usage',
+        `this MCP server has no tool named '${name}'`,
+        mcpTools.map(tool => tool.name).join(', '),
+      )
 }
 
 /** Validates a tool's arguments, and checks that the requested playbook is one that the server exposes. */
@@ -132,7 +136,11 @@ function validateToolArguments(
   const { playbook, text } = given
   const names = served.map(({ file }) => file).join(', ')
   if ('text' in takes && (playbook === undefined) === (text === undefined))
-    throw new Quit('usage', `${name} takes either 'playbook' or 'text'`, `playbooks: ${names}`)
+    throw new Quit(
+      'usage',
+      `the tool ${name} needs exactly one of the arguments 'playbook' and 'text'`,
+      `playbooks: ${names}`,
+    )
   if (playbook !== undefined && !served.some(({ file }) => file === playbook))
     throw new Quit(
       'refused',

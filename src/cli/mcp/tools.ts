@@ -49,7 +49,7 @@ export const mcpTools: readonly Tool[] = [
   },
   {
     name: 'plan',
-    does: 'Shows what `runbook apply` would do now, without changing any host. A playbook passed as text is planned for empty hosts',
+    does: 'Shows what `runbook apply` would do now, without changing any host. If the playbook is passed as text, the plan assumes that nothing is installed yet',
     takes: {
       playbook: PLAYBOOK,
       text: TEXT,
@@ -103,13 +103,13 @@ export const mcpTools: readonly Tool[] = [
   },
   {
     name: 'drills',
-    does: 'The disaster-recovery drills that were carried out from this folder, with their measured recovery times',
+    does: 'Lists the disaster-recovery drills that were run from this folder, with their measured recovery times',
     takes: {},
     answer: (_, io) => drillHistory({ drillsDir, json: false }, io),
   },
   {
     name: 'drill_report',
-    does: 'The whole report of a drill',
+    does: 'Shows the full report of one disaster-recovery drill',
     takes: { drill: 'Its id, as `drills` names it; the newest without' },
     answer: ({ drill }, io) =>
       drillReportVerb({ ...(drill !== undefined && { drill }), format: 'md', sign: false, drillsDir }, io),

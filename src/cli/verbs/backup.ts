@@ -56,7 +56,10 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       withoutIdle: true,
       worded: finding =>
         finding.code === 'RB0860'
-          ? { ...finding, help: 'the backup set is still complete: it needs no data from these hosts' }
+          ? {
+              ...finding,
+              help: 'the backup is complete anyway, because it needs no data from the skipped hosts',
+            }
           : finding,
       agree: report => (args.yes ? undefined : confirmPlan(report, io)),
     },

@@ -85,7 +85,7 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
   const { run, depend } = countForecasts(getPlanReport(saved).outlooks)
   if (run + depend === 0 && found === undefined) {
-    io.err('the plan has no changes, so no comment was posted\n')
+    io.err('the plan has no changes, so no comment was posted to the pull request\n')
     return exits.ok
   }
   const body = renderComment(args, saved, forge, found?.body ?? '', io)

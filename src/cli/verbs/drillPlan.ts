@@ -39,6 +39,6 @@ export async function drillPlan(
   const answers = people.length === 0 || io.interactive ? '' : ' --answers FILE'
   io.err(`next: runbook drill run ${quote(args.file)} --mode ${loaded.drill.mode}${answers}\n`)
   if (answers !== '')
-    io.err(`these phases need answers from a person: ${people.map(({ id }) => id).join(', ')}\n`)
+    io.err(`these drill phases need answers from a person: ${people.map(({ id }) => id).join(', ')}\n`)
   return exits.ok
 }

@@ -50,7 +50,11 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
       `runbook exec ${args.where} -- docker ps`,
     )
   if (args.write && !args.yes && !io.interactive)
-    throw new Quit('usage', '--write needs confirmation, but there is no terminal to ask on', 'add --yes')
+    throw new Quit(
+      'usage',
+      '--write needs your confirmation, but there is no terminal to ask for it',
+      'add --yes',
+    )
   const timeoutMs = parseDurationFlag(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
   const { topology, folder } = await loadValidPlaybook(args.playbook, io)
   const hosts = selectHosts(args.where, topology)
@@ -246,7 +250,8 @@ async function writeAuditLogs(
     }),
   )
   const failedHosts = failures.flat()
-  if (failedHosts.length > 0) io.err(`the audit log of ${failedHosts.join(', ')} could not be written\n`)
+  if (failedHosts.length > 0)
+    io.err(`the audit log could not be written on these hosts: ${failedHosts.join(', ')}\n`)
 }
 
 function printResults(ended: Results, line: string, { redact }: World, json: boolean, io: Io): void {

@@ -91,7 +91,7 @@ async function printAuditHistory(file: string, json: boolean, io: Io): Promise<n
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         unreachableCount += 1
-        io.err(`${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
+        io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
       }
     }
   } finally {

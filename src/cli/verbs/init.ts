@@ -113,7 +113,7 @@ async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   }
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
   for (const [host, error] of seen.unreachable)
-    io.err(`${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
+    io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
   io.err(`next: runbook ${pending.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
   if (seen.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused

@@ -34,7 +34,7 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
       else for (const lease of groupIdenticalLeases(seen)) io.out(`${formatLease(lease)}\n`)
     } else await endLocks(what, seen, reason, sessions, io)
     for (const failure of unreachable)
-      io.err(`${failure.host} could not be reached: ${sanitizeOutput(failure.message)}\n`)
+      io.err(`host ${failure.host} could not be reached: ${sanitizeOutput(failure.message)}\n`)
     return unreachable.length > 0 ? exits.unreachable : exits.ok
   } finally {
     await sessions.closeAll()

@@ -58,7 +58,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   if (to === undefined) {
     if (args.clients === true) return reportClients(playbook, undefined, args, io)
     const example = `runbook migrate ${quote(file)} --to https://HOST, or --to REGISTRY.yml for the open registry`
-    throw new Quit('usage', '--to names the new registry, but was not given', example)
+    throw new Quit('usage', '--to is missing: it must name the registry to migrate to', example)
   }
   const destination = await loadDestination(playbook, to, args, io)
   const command = `runbook migrate ${quote(file)} --to ${quote(to)}${formatOptions(args)}`
@@ -73,12 +73,16 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
     requireNewFile(args.exportSettings, args.force === true, io)
     const { dtr } = await accessDtr(playbook, productsForReading(), io)
     await exportSettings(dtr, destination.selection, args.exportSettings, io)
-    io.err(`review the file\nnext: ${command} --import-settings ${quote(args.exportSettings)}\n`)
+    io.err(
+      `review the exported settings file, then import it\nnext: ${command} --import-settings ${quote(args.exportSettings)}\n`,
+    )
     return exits.ok
   }
   const code = await copyFromDtr(destination, args, io)
   if (!args.dryRun)
-    io.err(`repeat this command as often as you like before the cutover\nnext: ${command} --cutover\n`)
+    io.err(
+      `you can repeat this copy at any time, until you switch clients to the new registry with --cutover\nnext: ${command} --cutover\n`,
+    )
   return code
 }
 

@@ -77,7 +77,9 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
     }),
   )
   if (saved.level === 'snapshot' && saved.seen !== undefined)
-    io.err(`planned from a snapshot taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`)
+    io.err(
+      `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
+    )
   requireNoErrorFindings(seen)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new Quit(
@@ -195,5 +197,5 @@ function validatePlanFlags({
     )
   for (const [name, value] of Object.entries({ faults, pairs, seed }))
     if (value !== undefined && (!Number.isInteger(value) || value < 0))
-      throw new Quit('usage', `--${name} must be a whole number, 0 or more`)
+      throw new Quit('usage', `the option --${name} must be a whole number, 0 or more`)
 }

@@ -91,7 +91,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       ...(isEdited ? [describeEdit(kept)] : []),
       ...(await findMovedBranches(kept, world, sessions)),
     ]
-    for (const change of changes) io.err(`${change}; this run continues with its original plan\n`)
+    for (const change of changes) io.err(`${change}; the resumed run still follows its original plan\n`)
     const code = await runLocked({
       plan,
       at,

@@ -14,6 +14,8 @@ export async function show(
     await renderPlan(saved, args.format, io.outPaint, { ...args, savedFileName: args.plan }),
   )
   if (saved.seen !== undefined)
-    io.err(`this plan is based on the state of the hosts ${formatAge(saved.seen.at, io.clock.now())} ago\n`)
+    io.err(
+      `this plan was made from the state that the hosts had ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
+    )
   return exits.ok
 }

@@ -60,7 +60,7 @@ export function resolveDrill(
       code: 'RB0956',
       severity: 'warning',
       path: ['canaries'],
-      message: `the canaries (test clients) run on ${from}, which the drill breaks, so they may fail while the registry still works`,
+      message: `the drill's test clients run on host ${from}, which the drill breaks, so they may fail while the registry still works`,
       help: "set 'canaries.from' to a host that the drill does not break",
     })
   if (topology.dtr === undefined && topology.registry === undefined)

@@ -105,7 +105,10 @@ function findPointOfNoReturn(
 ): DrillPlanReport['noReturn'] {
   for (const phase of phases) {
     if (phase.kind === 'declare' && phase.pointOfNoReturn)
-      return { phase: phase.id, why: 'the decision made in this phase cannot be undone' }
+      return {
+        phase: phase.id,
+        why: 'the decision that the operator declares in this drill phase cannot be undone',
+      }
     const runningStepIds = new Set(
       simulated.find(entry => entry.id === phase.id)?.steps.flatMap(entry => (entry.runs ? [entry.id] : [])),
     )

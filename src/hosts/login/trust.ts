@@ -57,17 +57,17 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
         case 'changed':
           return {
             message: `the host key of ${name} has changed: the host presents ${shown}, but known_hosts has ${verdict.expected.map(formatKnownKey).join(' and ')} (${places})`,
-            help: `This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then: ssh-keygen -R '${name}'`,
+            help: `This may be a man-in-the-middle attack. If the host was rebuilt, check its new fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub). Then remove the old key: ssh-keygen -R '${name}'`,
           }
         case 'revoked':
           return {
-            message: `the host key of ${name}, ${shown}, is marked @revoked (${places})`,
+            message: `the SSH host key of ${name}, ${shown}, is marked @revoked in known_hosts (${places})`,
             help: 'Do not connect to this host until its revoked SSH host key has been replaced.',
           }
         case 'authority':
           return {
             message: `known_hosts has only a certificate authority for ${name} (${places}), and the built-in SSH client cannot check host certificates`,
-            help: `In the playbook, ${USE_OPENSSH}. Or add the plain key to known_hosts after comparing its fingerprint ${fingerprint(key)}: ${scan} >> ${first ?? '~/.ssh/known_hosts'}`,
+            help: `In the playbook, ${USE_OPENSSH}. Or check that the host's key has the fingerprint ${fingerprint(key)}, and add it to known_hosts: ${scan} >> ${first ?? '~/.ssh/known_hosts'}`,
           }
         case 'unknown':
           break

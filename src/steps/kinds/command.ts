@@ -184,7 +184,7 @@ export function buildCommand(
 
 export const commandKind: StepKind<CommandSpec> = {
   title: 'Run a command',
-  does: 'Runs a command, given as a list of arguments or as a shell line. The command is skipped if its `goal:` check (a command and its expected output) passes, or if the `creates:` path exists. Without either, it runs on every apply, or only when a step under `onChange` has changed something.',
+  does: 'Runs a command on the host. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
   care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
   facts: [commandFact],
   draft: draftCommandStep,

@@ -131,7 +131,7 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, at: StepErro
 
 export const cronKind: StepKind<CronSpec> = {
   title: 'Run a command on a schedule with cron',
-  does: 'Writes the cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. Both `%` and `\\%` reach the shell as `%`.',
+  does: 'Writes a cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. A percent sign in the command needs no escaping: both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   draft: draftCronStep,
   touches: () => ({ goalPaths: true }),

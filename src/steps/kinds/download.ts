@@ -119,7 +119,7 @@ const simulateDownload: CommandSimulator = (line, host, estate) => {
 
 export const downloadKind: StepKind<DownloadSpec> = {
   title: 'Download a file, optionally extracting it from an archive',
-  does: 'The host downloads the file with curl or wget to a temporary name, checks its sha256, and then replaces the old file. With `extract`, a file or folder of the archive is put at the path.',
+  does: 'Downloads a file on the host with curl or wget, and verifies its sha256 checksum before replacing the old file. With `extract`, the download is an archive, and a file or folder from it is installed.',
   care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
   facts: [unpackedFact],
   draft: draftDownloadStep,

@@ -166,7 +166,7 @@ export function draftWriteStep(
 
 export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
-  does: 'Writes a file from inline content or a local source file, and sets mode, owner and group. A source folder becomes one step per file, and `extract` unpacks an archive. `state: link` makes a symbolic link, `state: absent` deletes the path.',
+  does: 'Writes a file on the host and sets its mode, owner and group. The content is given inline, or comes from a local file, folder or archive (`extract`). `state: link` creates a symbolic link instead, and `state: absent` deletes the path.',
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, extraFilesFact],
   draft: draftFileStep,

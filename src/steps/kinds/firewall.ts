@@ -187,7 +187,7 @@ const simulateFirewall: CommandSimulator = (line, host, estate) => {
 
 export const firewallKind: StepKind<FirewallSpec> = {
   title: 'Open ports in the firewall',
-  does: 'Adds or removes rules that allow incoming connections, in ufw, firewalld or nftables, whichever is active. The rules apply at once and after a reboot. `enable` also switches ufw or firewalld on. `rollback` reverts exactly the rules that the step changed.',
+  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. `runbook rollback` reverts only the rules that this step changed.",
   care: 'On a host without a firewall the step has nothing to do (RB0923). Other rules stay, so `state: absent` does not close a port that another rule allows. Ports that Docker publishes bypass these rules. With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
   facts: [firewallFact],
   draft: draftFirewallStep,

@@ -254,7 +254,7 @@ const simulateGit: CommandSimulator = (line, host, estate) => {
 
 export const gitKind: StepKind<GitSpec> = {
   title: 'Check out a git repository',
-  does: 'Fetches the repository and checks out one commit or tag. For a branch, the plan pins the newest commit; if the branch moves before the apply, the apply stops with exit code 13. Local changes in the checkout make the step fail and are never discarded.',
+  does: 'Checks out a commit, tag or branch of a git repository on the host. A branch is pinned to its newest commit when the plan is made. If the branch moves afterwards, apply stops with exit code 13. Local changes are never discarded: they make the step fail.',
   care: 'The host needs git, and its own access to the repository. If an earlier step installs git, the plan cannot name the commit of a branch yet (RB0961).',
   facts: [gitFact, branchFact],
   draft: draftGitStep,

@@ -100,7 +100,7 @@ function readLinePattern(text: string, { read }: HostContext, at: Path): string 
 
 export const lineKind: StepKind<LineSpec> = {
   title: 'Edit lines of a file',
-  does: 'Ensures that the file contains the line exactly once. The line replaces the first line that `match` finds, and further matches are removed; with `occurrence`, one match is replaced and the others stay. Several lines are wrapped in two comments that name the step. The host edits a copy, tests it with `validate`, and then replaces the file, which keeps owner and mode unless the step sets them. `rollback` puts the previous file back.',
+  does: 'Ensures that a file contains a given line exactly once. The line replaces the lines that the pattern `match` finds, or only one of them if `occurrence` is set. Several lines are kept between two marker comments. The edit is made on a copy, which must pass the `validate` command. The file keeps its owner and mode, and `runbook rollback` restores it.',
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
   draft: draftLineStep,
@@ -110,7 +110,7 @@ export const lineKind: StepKind<LineSpec> = {
 
 export const blockKind: StepKind<BlockSpec> = {
   title: 'Keep a block of lines between two markers',
-  does: 'Replaces the lines between the two marker lines with `content`, or inserts markers and content if the file has none. The host edits a copy, tests it with `validate`, and then replaces the file. `rollback` puts the previous file back.',
+  does: 'Keeps a block of text between two marker lines in a file, and adds the markers if they are missing. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The default marker has the name of the step, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.',
   draft: draftBlockStep,
   touches: () => ({ goalPaths: true }),

@@ -195,7 +195,7 @@ function changesNfsSettings(type: string, before: string, after: string): boolea
 
 export const mountKind: StepKind<MountSpec> = {
   title: 'Mount or unmount a file system, now and at boot',
-  does: 'Mounts or unmounts first and updates /etc/fstab afterwards, so that a failed mount cannot block the next boot. Then reloads systemd. New options are applied by a remount.',
+  does: 'Mounts or unmounts a file system, then updates /etc/fstab and reloads systemd. fstab is changed last, so that a failed mount cannot block the next boot. Changed options are applied by remounting.',
   care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
   draft: draftMountStep,

@@ -27,7 +27,7 @@ function draftPauseStep(
 
 export const pauseKind: StepKind<PauseSpec> = {
   title: 'Wait for a person',
-  does: 'Asks the operator a question and continues only on `yes`. The answer is stored on the host, so it is asked only once unless `always` is set. If the run is not interactive, it ends with exit code 19.',
+  does: 'Asks the operator a question, and continues only if the answer is `yes`. The question is not asked again in later runs, unless the step sets `always`. Without a terminal, the run stops with exit code 19.',
   care: 'Changes nothing except the stored answer.',
   draft: draftPauseStep,
   touches: () => ({}),

@@ -187,7 +187,7 @@ const simulatePermissions: CommandSimulator = (line, host, estate) => {
 
 export const permissionsKind: StepKind<PermissionsSpec> = {
   title: 'Set the mode, owner or group of an existing path',
-  does: 'Changes the permissions that the step names, and leaves the content and the other permissions as they are. `recursive` includes everything below the path. `rollback` restores the previous permissions.',
+  does: 'Sets the mode, owner or group of an existing path, without changing its content. With `recursive`, also changes everything below the path. `runbook rollback` restores the previous permissions.',
   care: 'A link at `path` is followed; links below it are skipped. The step fails if the path is missing, unless it has `create: true`.',
   facts: [permissionsFact],
   draft: draftPermissionsStep,

@@ -29,7 +29,7 @@ function draftReplaceStep(spec: ReplaceSpec, context: HostContext, at: StepError
 
 export const replaceKind: StepKind<ReplaceSpec> = {
   title: 'Replace text in a file by a pattern',
-  does: 'Replaces every match of `match` in the file, or between `after` and `before`. The host edits a copy, tests it with `validate`, and then replaces the file. `rollback` puts the previous file back.',
+  does: 'Replaces every match of the pattern `match` in a file. The keys `after` and `before` limit this to a part of the file. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
   draft: draftReplaceStep,
   // A replacement may produce or remove the text that a later edit of the same file looks for.

@@ -73,7 +73,7 @@ const simulateSetBoot: CommandModel = (line, _host, _estate, within) => {
 
 export const serviceKind: StepKind<ServiceSpec> = {
   title: 'Start, stop, restart or reload a systemd unit',
-  does: 'Uses systemctl, then waits until the unit is in the wanted state, now and at boot. `restarted` and `reloaded` run only when a step under `onChange` has changed something. Changed unit files are reloaded first.',
+  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something. Changed unit files are reloaded first.',
   care: 'Stopping or restarting a unit interrupts its users. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   draft: draftServiceStep,
   touches: () => ({

@@ -141,7 +141,7 @@ const simulateSystemSettings: CommandSimulator = (line, host, estate) => {
 
 export const systemKind: StepKind<SystemSpec> = {
   title: 'Set host name, time zone, locale and kernel modules',
-  does: 'Applies each setting now and makes it survive a reboot. A missing locale is generated with locale-gen, if that is installed.',
+  does: 'Sets the host name, time zone, locale and kernel modules, so that they also survive a reboot. A missing locale is generated with locale-gen, if that is installed.',
   care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
   facts: [systemFact],
   draft: draftSystemStep,

@@ -33,7 +33,7 @@ function selectTemplate(spec: TemplateSpec, { read }: HostContext, at: StepError
 
 export const templateKind: StepKind<TemplateSpec> = {
   title: 'Create a file from a template',
-  does: 'Renders a Liquid template that is stored beside the playbook. An undefined variable is an error. A template that uses facts about the host is rendered after those facts have been read.',
+  does: 'Writes a file on the host from a Liquid template that is stored beside the playbook. An undefined variable is an error. If the template uses facts about the host, they are read first.',
   care: 'An existing file is replaced atomically.',
   draft: draftTemplateStep,
   touches: () => ({ goalPaths: true }),

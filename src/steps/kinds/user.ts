@@ -225,7 +225,7 @@ const simulateUsers: CommandSimulator = (line, host, estate) => {
 
 export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
-  does: "Manages a user account: ids, groups, shell, home folder, comment, SSH keys and password hash. Groups and SSH keys are only added, never removed. Without `group`, a new user's primary group is the group with the user's name, even if that group already exists.",
+  does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. Groups and SSH keys are only added, never removed. A new user's primary group defaults to the group with the user's name.",
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
   draft: draftUserStep,

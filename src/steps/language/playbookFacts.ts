@@ -47,7 +47,11 @@ export const playbookFact: Fact<FactResult> = {
     if (stdout.length > MAX_OUTPUT_CHARS)
       return { exit: 0, why: `printed ${stdout.length} characters; ${MAX_OUTPUT_CHARS} at most` }
     // Reject output that contains a secret, because fact values are stored in plans.
-    if (masked(stdout) !== stdout) return { exit: 0, why: "printed a secret: add 'secret: true'" }
+    if (masked(stdout) !== stdout)
+      return {
+        exit: 0,
+        why: "printed a secret: the output of this command would be stored in the plan. To keep it out, add 'secret: true' to the command's entry under 'facts:'",
+      }
     const format = getProperty(args, 'format')
     if (format === 'lines')
       return {

@@ -54,7 +54,7 @@ export async function reportClients(
     )
   if (out !== undefined) {
     if (destination === undefined)
-      throw new Quit('usage', '--out needs --to, which names the registry that clients switch to')
+      throw new Quit('usage', '--out also requires --to, which names the registry that clients switch to')
     if (dirname(resolve(io.cwd, out)) !== playbook.folder)
       throw new Quit(
         'usage',
@@ -145,7 +145,7 @@ function writeClientPlaybook(
   })
   io.err(formatLines(manual.map(line => `by hand: ${line}`)))
   if (steps.length === 0) {
-    io.err(`no step is needed, so ${out} was not written\n`)
+    io.err(`the clients need no changes, so the file ${out} was not written\n`)
     return
   }
   const source = readText(playbook.path)

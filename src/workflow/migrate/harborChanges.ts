@@ -123,7 +123,7 @@ function planProject(
       foreign === undefined
         ? { title: `make the project ${visibility}`, apply: update({ public: String(isPublic) }) }
         : {
-            title: `the project should be ${visibility}, but that would also affect ${foreign}, which the file does not list`,
+            title: `the Harbor project should be ${visibility}, but that would also affect repository ${foreign}, which is not in the settings file`,
           },
     )
   if (scans && !isSet('auto_scan'))
@@ -180,12 +180,16 @@ async function planRetention(
     .join(', ')
   if (names === '') return []
   if (id !== '')
-    return [{ title: `the project has a retention policy already; add the rules for ${names} to it` }]
+    return [
+      {
+        title: `the Harbor project already has a retention policy; add the rules for repositories ${names} to it`,
+      },
+    ]
   const scope = { level: 'project', ref: getProperty(current, 'project_id') }
   const policy = { algorithm: 'or', rules, scope, trigger: { kind: 'Schedule', settings: { cron: '' } } }
   return [
     {
-      title: `add retention rules for ${names}, without a schedule`,
+      title: `add tag retention rules for repositories ${names}, without scheduling them`,
       apply: () => harbor.send('POST', '/retentions', policy),
     },
   ]
@@ -257,7 +261,12 @@ function planMirror(
     })
   }
   const what = `${direction === 'pull' ? 'from' : 'to'} ${new URL(url).host}/${remoteRepository}`
-  return [{ title: `add a replication of ${mirror.repository} ${what}, disabled and without a login`, apply }]
+  return [
+    {
+      title: `add a replication rule for repository ${mirror.repository} ${what}; the rule is disabled and has no credentials`,
+      apply,
+    },
+  ]
 }
 
 async function planMembers(

@@ -89,7 +89,11 @@ function parseLogin(
   if ([username ?? password, token, helper].filter(value => value !== undefined).length > 1)
     throw new Quit('usage', 'give only one of --username, --token and --credential-helper')
   if ((username === undefined) !== (password === undefined))
-    throw new Quit('usage', '--username and --password go together', '--username NAME --password env:NAME')
+    throw new Quit(
+      'usage',
+      '--username and --password must be given together',
+      '--username NAME --password env:NAME',
+    )
   if (helper !== undefined && !/^\w[\w.-]*$/.test(helper))
     throw new Quit(
       'usage',
@@ -174,5 +178,5 @@ export async function confirmAction(action: string, io: Io): Promise<void> {
       'add --yes to confirm in advance',
     )
   if (!/^\s*y(es)?\s*$/i.test(await io.question(`\n${action}? [y/N] `)))
-    throw new Quit('unanswered', 'not agreed to; nothing was changed')
+    throw new Quit('unanswered', 'the action was not confirmed; nothing was changed')
 }

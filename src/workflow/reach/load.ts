@@ -67,7 +67,7 @@ export async function loadValidPlaybook(
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined) {
     const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: displayName(diagnostic.file) }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
-    throw new Quit('invalid', `${file} cannot be used; nothing was done`)
+    throw new Quit('invalid', `the playbook ${file} cannot be used; nothing was done`)
   }
   const place = (findings: readonly Finding[]): readonly PlacedFinding[] =>
     findings.map(original => {

@@ -10,7 +10,7 @@ import type { Survey } from './survey.ts'
 export function applyMayFail(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
   if (mayFail === undefined) return playbook
   if (!Number.isInteger(mayFail) || mayFail < 0)
-    throw new Quit('usage', '--may-fail takes a whole number of hosts, 0 or more')
+    throw new Quit('usage', '--may-fail must be the number of hosts that are allowed to fail: 0 or more')
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
@@ -41,7 +41,7 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
       .filter(({ host }) => host === undefined || !unreachable.includes(host))
       .map(finding =>
         finding.code === 'RB0860'
-          ? { ...finding, help: 'run the same command again when these hosts are reachable' }
+          ? { ...finding, help: 'run the same command again once the failed hosts are reachable' }
           : finding,
       ),
   }

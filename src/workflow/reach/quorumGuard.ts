@@ -24,8 +24,8 @@ export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings
       code: MAJORITY_LOSS_CODE,
       severity: 'error',
       path: [],
-      message: `${step} would leave ${quorum.name} without a majority: only ${up} of ${members} members would be up`,
-      help: `repair a member that is down first; or, to proceed anyway, accept ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
+      message: `step ${step} would leave ${quorum.name} without a majority: only ${up} of ${members} members would be up`,
+      help: `first repair the cluster member that is down. To proceed anyway, accept finding ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []

@@ -274,7 +274,11 @@ function addCustomCommandModel(
 function readPinnedFile(path: string, sha256: Digest): string {
   const text = findPinnedText(readFileSync(path), sha256)
   if (text !== undefined) return text
-  throw new Quit('stale', `${path} was changed while the plan was rehearsed`, 'run the same command again')
+  throw new Quit(
+    'stale',
+    `the file ${path} was changed while the plan was being rehearsed`,
+    'run the same command again',
+  )
 }
 
 function pickAffirmativeAnswer(schema: Json): Json {

@@ -53,7 +53,10 @@ export function readSnapshot(file: string, io: Io): Snapshot {
   if (parsed.format !== 'runbook.facts/1' || typeof parsed.facts !== 'object' || parsed.seen === undefined)
     throw usageError('is not a snapshot (format runbook.facts/1)')
   if (digest(parsed.facts) !== parsed.digest)
-    throw new Quit('refused', `${file} was modified after it was created: its checksum does not match`)
+    throw new Quit(
+      'refused',
+      `the snapshot ${file} was modified after it was created: its checksum does not match`,
+    )
   return parsed as Snapshot
 }
 

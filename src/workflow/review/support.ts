@@ -85,7 +85,7 @@ function checkSupportEnd(
       severity: days < WARNING_DAYS ? 'warning' : 'note',
       message: `support of ${product} ${line} ${when}${limit}`,
       path: [section, 'version'],
-      help: `${advice}. Source of the date: ${source}`,
+      help: `${advice}. The end-of-support date comes from ${source}`,
     },
   ]
 }

@@ -30,7 +30,7 @@ export async function watchStatus(
       // Ctrl-C was pressed during a poll; do not wait for the hosts.
       if (report === undefined) {
         if (last !== undefined) return last
-        throw new Quit('interrupted', 'interrupted before the first status was read')
+        throw new Quit('interrupted', "runbook was interrupted before it had read the cluster's status")
       }
       last = report
       if (json)

@@ -252,7 +252,7 @@ export async function releaseRun(
     )
     if (alive) {
       const help = 'stop that run first, or wait until its lock expires'
-      throw new Quit('locked', `${formatLease(alive)}\nthat run is still active`, help)
+      throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
     }
     // A lease marked 'left' cannot be ended a second time, so take a new lease and release that.
     const held = await lockHosts(

@@ -38,7 +38,9 @@ export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise
     return now.digest !== origin.inputs.playbook
   } catch (error) {
     if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
-    io.err(`${origin.named} is now missing or invalid; the run continues with its original plan\n`)
+    io.err(
+      `the playbook ${origin.named} is now missing or invalid; the run continues with its original plan\n`,
+    )
     return false
   }
 }

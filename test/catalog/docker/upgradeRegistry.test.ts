@@ -135,18 +135,18 @@ describe('an engine upgrade of a host that clients are sent to', () => {
       const { findings } = await look(topology, now)
       return findings.filter(({ code }) => code === 'RB0824').map(({ message }) => message.split(',')[0])
     }
-    const lost = 'cannot be upgraded safely: the'
+    const lost = 'cannot be upgraded safely: runbook could not list the members of the'
     expect(
       await codes(now => {
         for (const host of ['d2', 'd3']) stopReplica(now, memberOn(now, host))
       }),
-    ).toEqual([`Docker Engine on d1 ${lost} registry does not report its members`])
+    ).toEqual([`Docker Engine on host d1 ${lost} registry`])
     expect(
       await codes(now => {
         for (const host of ['m2', 'm3'])
           Object.assign(getOsState(now, host).services['docker'] ?? {}, { active: false })
       }),
-    ).toEqual([`Docker Engine on m1 ${lost} swarm does not report its members`])
+    ).toEqual([`Docker Engine on host m1 ${lost} swarm`])
   })
 
   it('does not wait for the balancer to find a member up that was down for another reason', async () => {

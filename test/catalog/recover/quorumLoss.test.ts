@@ -132,7 +132,7 @@ it('leaves a locked manager that the others do not list to a person, who knows w
   estate.clockMs += 60_000
   const seen = await cluster.look(estate, products)
   expect(errors(seen)).toEqual([
-    expect.stringMatching(/^RB0840 the swarm on m2 is locked, and the swarm of m1 does not list/),
+    expect.stringMatching(/^RB0840 host m2 has swarm data that is locked, but it is not a node .*manager m1/),
   ])
   expect(findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
   const steps = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')

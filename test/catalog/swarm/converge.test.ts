@@ -60,8 +60,8 @@ describe('a swarm of plain engines', () => {
     expect(
       await refused(plainSwarm({ ...spec, dataPathPort: 4789, defaultAddrPool: ['10.0.0.0/8'] }), estate),
     ).toEqual([
-      'RB0813 the swarm was created with defaultAddrPool [10.20.0.0/16], but the playbook says [10.0.0.0/8]',
-      'RB0813 the swarm was created with dataPathPort 7789, but the playbook says 4789',
+      'RB0813 the swarm was created with the setting defaultAddrPool = [10.20.0.0/16], but the playbook says [10.0.0.0/8]',
+      'RB0813 the swarm was created with the setting dataPathPort = 7789, but the playbook says 4789',
     ])
   })
 
@@ -120,11 +120,11 @@ describe('a swarm of plain engines', () => {
     ensureEngineState(estate, 'w2').swarm = null
     startSwarm(estate, 'w2', '10.0.0.15')
     expect(await refused(plainSwarm(), estate)).toEqual([
-      'RB0840 w2 belongs to another swarm (managers: 10.0.0.15:2377), not to the swarm of m1',
+      'RB0840 host w2 belongs to another swarm (managers: 10.0.0.15:2377), not to the swarm of manager m1',
     ])
     const turned = plainSwarm({ managers: ['w1'], workers: ['m1', 'm2', 'm3'] })
     expect(await refused(turned, await standing(plainSwarm()))).toEqual([
-      "RB0848 m1, m2, m3 would be demoted, but none of the playbook's managers is a swarm manager yet",
+      "RB0848 demoting m1, m2, m3 would leave the swarm without a manager, because the playbook's new managers have not joined as managers yet",
     ])
   })
 

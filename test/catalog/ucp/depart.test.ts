@@ -155,7 +155,7 @@ describe('a standing cluster', () => {
         .map(({ code, message }) => `${code} ${message.split(',')[0] ?? ''}`)
     expect(await refused()).toEqual([])
     swarm(estate).networks = ['dtr-ol']
-    expect(await refused()).toEqual(['RB0834 w2 would be removed from the swarm without being inspected'])
+    expect(await refused()).toEqual(['RB0834 apply would remove w2 from the swarm'])
   })
 
   it('lets a worker go: drained, out by its own word, struck off, its host clean', async () => {

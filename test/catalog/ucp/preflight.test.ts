@@ -140,7 +140,7 @@ describe('preflight', () => {
     expect(foreign.map(({ host }) => host)).toEqual(['m3', 'w1', 'w2'])
     expect(foreign[0]).toMatchObject({
       message: expect.stringMatching(
-        /^m3 is already in a swarm \(managers: .*\), but the first manager, m1, is not in any swarm$/,
+        /^host m3 is already in a swarm \(managers: .*\), but the playbook's first manager, m1, is not in any swarm$/,
       ) as string,
       help: expect.stringMatching(/^where that is this cluster, .* `runbook recover FILE`/) as string,
     })

@@ -1,4 +1,4 @@
-# at 11: RB0117 plain word
+# at 11: RB0117 must be a string
 runbook: 1
 name: broken
 hosts:

@@ -168,10 +168,10 @@ it('creates the settings in Harbor, names accounts that it lacks, and changes no
     + ann: add ann as projectAdmin
     + dev: create the project, private, with scan on push
     + dev: make the tags of api immutable
-    + dev: add retention rules for web, without a schedule
+    + dev: add tag retention rules for repositories web, without scheduling them
     + dev: add a webhook to hooks.invalid for PUSH_ARTIFACT, disabled
-    + dev: add a replication of api to other.invalid/copy/api, disabled and without a login
-    + dev: add a replication of web from other.invalid/up/web, disabled and without a login
+    + dev: add a replication rule for repository api to other.invalid/copy/api; the rule is disabled and has no credentials
+    + dev: add a replication rule for repository web from other.invalid/up/web; the rule is disabled and has no credentials
     + dev: add ann as projectAdmin
     + dev: add bob as guest
     + dev: add robot as developer
@@ -224,7 +224,7 @@ it("follows edits of the file, but does not publish somebody else's repository",
   harbor.list('/repositories').push({ name: 'dev/theirs', description: '' })
   await importFile()
   expect(said.out).toContain(
-    '! by hand: dev: the project should be public, but that would also affect dev/theirs',
+    '! by hand: dev: the Harbor project should be public, but that would also affect repository dev/theirs, which is not in the settings file',
   )
   expect(said.out).toContain('+ dev: change bob from guest to maintainer')
   expect(harbor.list('/projects/dev/webhook/policies')).toMatchObject([

@@ -41,7 +41,7 @@ describe('supportOf', () => {
   it('names the later lines that do not end soon themselves, and who says so', () => {
     const [finding] = on('2026-12-20', runs('DTR', '2.7.6')).findings
     expect(finding?.help).toBe(
-      'upgrade to 2.10: write the version into dtr.version, `runbook plan FILE` shows the way. Source of the date: https://docs.mirantis.com/docker-enterprise',
+      'upgrade to 2.10: write the version into dtr.version, `runbook plan FILE` shows the way. The end-of-support date comes from https://docs.mirantis.com/docker-enterprise',
     )
   })
 

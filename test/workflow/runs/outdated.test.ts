@@ -79,7 +79,7 @@ it('settles a run in doubt by its old plan, says so, and names the apply', async
   expect(code).toBe(17)
   edit('site.yml')
   const resumed = await site.type(/runbook resume \S+ --assume \S+=done/.exec(text)?.[0] ?? '')
-  expect(resumed.text).toContain('this run continues with its original plan')
+  expect(resumed.text).toContain('the resumed run still follows its original plan')
   expect(resumed).toMatchObject({ code: 0, next: [APPLY] })
 })
 

@@ -13,7 +13,7 @@ export const undeliveredPage: RulePage = {
   code: 'RB0638',
   severity: 'error',
   title: 'This network does not let the shared IP address move between hosts',
-  why: "Cloud networks usually ignore the announcement with which a standby load balancer takes over the shared IP address. apply tests this when it sets up keepalived, and every later plan tests it again, by connecting to the address from the other load balancers. Before the first test, runbook goes by the machine's vendor: it refuses AWS, Azure and Google Cloud, and warns about providers where it depends on the network.",
+  why: 'The load balancers fail over by moving a shared IP address to another host, which most cloud networks do not allow. runbook tests the address once keepalived is set up, and again in every plan. Until then, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.',
   fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
   acceptable: true,
   sources: [

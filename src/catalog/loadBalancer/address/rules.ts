@@ -9,7 +9,7 @@ export const addressRulePages: readonly RulePage[] = [
     code: 'RB0631',
     severity: 'error',
     title: 'The shared IP address is invalid or already belongs to a host',
-    why: "The shared IP address moves between the load balancers on failover, so it must not be any host's own address. That host would keep answering for it.",
+    why: 'The shared IP address moves between the load balancers on failover. It must not be the permanent address of any host, or two machines would answer for it.',
     fix: "Take a free IP address of the balancers' network.",
   },
   {
@@ -24,7 +24,7 @@ export const addressRulePages: readonly RulePage[] = [
     code: 'RB0633',
     severity: 'warning',
     title: 'The load balancer does not listen on the shared IP address',
-    why: '`bind` makes the load balancer listen on a different address, so connections to the shared IP address are refused.',
+    why: "`bind` in the playbook's `loadBalancer` section names an address other than the shared IP address, so the load balancer would refuse connections to the shared address.",
     fix: 'Delete `bind`, or write the shared address there.',
     acceptable: true,
   },
