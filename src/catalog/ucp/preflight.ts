@@ -124,7 +124,7 @@ function checkVersionChange(
         severity: 'error',
         message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
         path,
-        help: `back up the swarm and UCP, and verify both backups. Then accept finding ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${forced ? '' : '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup'}`,
+        help: `back up the swarm and UCP, and verify both backups. Then accept ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${forced ? '' : '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup'}`,
       },
       topology,
       facts,
