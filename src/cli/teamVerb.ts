@@ -22,7 +22,7 @@ export const teamVerb: VerbEntry = {
     },
     {
       typed: 'request <file>',
-      does: 'Request a change, which a worker plans and, once it is approved, applies',
+      does: 'Request a change to the hosts. A worker process plans the change, and applies it once it is approved',
       words: { file: { describe: 'The playbook, as the workers have it in their folder' } },
       flags: ['prune', 'without', 'only', 'wait', 'as', 'database'],
       needs: 'a playbook',

@@ -81,7 +81,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'rehearse <file>',
-    does: 'Run a plan or drill on simulated hosts, with injected failures. Exits with 12 if the plan does not survive a failure, or 18 if a drill misses an objective',
+    does: 'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
     words: { file: { describe: 'The playbook, or a drill' } },
     flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'out', 'set'],
     instead: {
@@ -146,7 +146,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'import <file>',
-    does: 'Convert a launchpad.yaml (v1.1 to v1.6) or an Ansible playbook or inventory into a playbook, or a Chaos Toolkit experiment into a drill, and report how each line was converted',
+    does: 'Convert a file from another tool, and report how each line was converted. Ansible playbooks, Ansible inventories and launchpad.yaml (v1.1 to v1.6) become playbooks. Chaos Toolkit experiments become drills',
     words: {
       file: { describe: 'The file of Mirantis Launchpad, the playbook or inventory, or the experiment' },
     },
@@ -169,7 +169,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'update [file]',
-    does: 'Fetch the steps that playbooks use from git, pin them in runbook.lock, and show how the plans change',
+    does: 'Fetch the shared step files that playbooks include from git, pin their commits in runbook.lock, and show how the plans change',
     words: { file: { describe: 'A playbook, or a folder of playbooks; by default the current folder' } },
     flags: ['dry-run', 'locked', 'set'],
     instead: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
@@ -228,7 +228,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'abort [run] [step]',
-    does: 'Kill the commands that a run is executing on its hosts. Nothing is undone, and the outcome of their steps is then unknown (in doubt)',
+    does: 'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
     words: {
       ...someRun,
       step: { describe: 'Only the command of this step; by default all' },
@@ -245,7 +245,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'recover <scenario> [file]',
-    does: 'Recover from a failure with a recovery recipe. Without a recipe name, lists the recipes and shows which one applies',
+    does: 'Repair a broken cluster with a predefined recovery procedure (recipe). Without a recipe name, lists the recipes and shows which one applies',
     words: {
       scenario: { describe: 'The recipe, such as dtr-majority-loss; or the playbook, to list the recipes' },
       file: { describe: 'The playbook' },
@@ -322,7 +322,7 @@ export const verbTable: readonly VerbEntry[] = [
   drillVerb,
   {
     typed: 'exec <where>',
-    does: 'Run a command on a host, a role or all hosts: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
+    does: 'Run a command on one host, on all hosts of a role, or on all hosts. Usage: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
     words: { where: { describe: 'Roles and hosts, separated by commas, or all' } },
     flags: ['playbook', 'write', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     needs: 'a role or a host, and a command behind --',
@@ -330,7 +330,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     typed: 'lock <what> <file>',
-    does: 'Show, release or break the lock on the hosts, or freeze them against changes',
+    does: 'Show, release or break the lock that a run holds on the hosts, or freeze the hosts so that no run can change them',
     words: {
       what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
       ...playbook,
@@ -358,7 +358,7 @@ export const verbTable: readonly VerbEntry[] = [
   teamVerb,
   {
     typed: 'explain <what>',
-    does: 'Explain a finding code (such as RB0312), a kind of step or a host fact',
+    does: 'Explain an error or warning code (such as RB0312), a step type, or a fact that runbook reads from hosts',
     words: { what: { describe: 'Code, kind or fact' } },
     flags: [],
     needs: 'a code (RB0312), a kind of step or a fact',

@@ -167,7 +167,7 @@ export class TeamClient {
       workflowName: workflowNames.change,
     })
     if (found === undefined)
-      throw new Quit('usage', `there is no change '${id}'`, 'runbook team list shows them')
+      throw new Quit('usage', `no change request has the id '${id}'`, 'runbook team list shows them')
     return this.#change(found)
   }
 

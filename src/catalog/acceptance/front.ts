@@ -57,7 +57,8 @@ export const clientPullFact: Fact<PullResult> = {
     if (exit.code !== 0)
       return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'` }
     const [word] = exit.stdout.trim().split(' ')
-    if (word === 'broken') return { pulled: word, why: 'a manifest or layer does not match its digest' }
+    if (word === 'broken')
+      return { pulled: word, why: 'a manifest or layer of the pulled image does not match its digest' }
     const push = /^push (\d{3})$/m.exec(exit.stdout)?.[1]
     if (word === 'digest') return { pulled: 'whole', ...(push !== undefined && { push }) }
     return word === 'absent' ? { pulled: word } : undefined

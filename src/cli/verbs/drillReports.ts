@@ -165,7 +165,11 @@ export async function drillCheck(
   const counted = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
   const unknown = counted.find(mode => !drillModes.some(known => known === mode))
   if (unknown !== undefined)
-    throw new Quit('usage', `--count: '${unknown}' is not a drill mode`, `modes: ${drillModes.join(', ')}`)
+    throw new Quit(
+      'usage',
+      `--count takes a list of drill modes, and '${unknown}' is not one`,
+      `modes: ${drillModes.join(', ')}`,
+    )
   const drills = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
   let late = 0
   for (const file of files) {

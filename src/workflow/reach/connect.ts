@@ -128,6 +128,6 @@ async function promptOperator(
     ).trim()
     if (choices === undefined) return { by, answer: given }
     if (choices.includes(given)) return { by, answer: schema['type'] === 'boolean' ? given === 'yes' : given }
-    io.err(`type ${choices.join(' or ')}; Ctrl-C stops here, and the run can be resumed\n`)
+    io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
   }
 }
