@@ -7,6 +7,8 @@ import type { BenchHost, BenchHosts } from '../hosts.ts'
 
 const VERSION = '20.10.24'
 const MANAGERS = 3
+/** The hosts have no systemd. */
+const SYSTEMCTL = `#!/bin/sh\nprintf '%s\\n' LoadState=loaded ActiveState=active UnitFileState=enabled\n`
 
 type Body = { readonly [name: string]: unknown }
 
@@ -43,6 +45,7 @@ export async function serveFleet(
       })
       mkdirSync(host.inside('/root/bin'))
       copyFileSync('/bin/false', host.inside('/root/bin/docker'))
+      writeFileSync(host.inside('/root/bin/systemctl'), SYSTEMCTL, { mode: 0o755 })
       writeFileSync(host.inside('/root/.bashrc'), 'PATH=/root/bin:$PATH\n')
       await new Promise<void>(resolve => server.listen(host.inside('/run/docker.sock'), resolve))
       return server

@@ -5,7 +5,7 @@ import { must, sleep } from '../../test/lab/command.ts'
 import { type Lab, labDown, labUp } from '../../test/lab/harness.ts'
 import { switchName } from '../../test/lab/layout.ts'
 import { adminPassword, passwordVariable, writePlaybook } from '../../test/lab/playbook.ts'
-import { startHosts } from '../hosts.ts'
+import { type BenchHosts, startHosts } from '../hosts.ts'
 import { describeMachine } from '../machine.ts'
 import { measureCommand } from '../runs.ts'
 import { layWire } from '../wire.ts'
@@ -98,20 +98,31 @@ async function measureFleet(
   try {
     const { playbook, close } = await serveFleet(hosts, directory)
     try {
-      for (let round = 0; round < rounds; round++)
-        record({
-          verb: 'status',
-          on: 'fleet',
-          roundTripMs: 0,
-          hosts: {},
-          ...(await timeCommand('status', playbook, directory)),
-        })
+      for (let round = 0; round < rounds; round++) {
+        const timing = await timeCommand('status', playbook, directory)
+        const loginSeconds = await timeBareLogins(hosts, directory)
+        record({ verb: 'status', on: 'fleet', roundTripMs: 0, hosts: {}, loginSeconds, ...timing })
+      }
     } finally {
       close()
     }
   } finally {
     await hosts.down()
   }
+}
+
+async function timeBareLogins({ hosts, keyPath }: BenchHosts, directory: string): Promise<number> {
+  const bare = [
+    process.execPath,
+    join(import.meta.dirname, '..', 'bare.mjs'),
+    keyPath,
+    '/dev/null',
+    'true',
+    'together',
+  ]
+  const argv = [...bare, ...hosts.map(({ address }) => address)]
+  const { code, seconds } = await measureCommand('cpu', argv, join(directory, 'output'))
+  return code === 0 ? seconds : Number.NaN
 }
 
 function buildCommand(verb: Verb, playbook: string, directory: string): readonly string[] {

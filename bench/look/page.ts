@@ -25,6 +25,8 @@ export interface LookRun {
   readonly seconds: number
   readonly controllerCpu: number
   readonly hosts: { readonly [name: string]: HostTimes }
+  /** In the fleet: the seconds that the ssh2 library alone needs to log in to every host and run `true`. */
+  readonly loginSeconds?: number
   /** The reason why this run is invalid, if any. */
   readonly wrong?: string
 }
@@ -58,6 +60,7 @@ export function renderLookPage(results: LookResults): string {
     'Three managers, three replicas and a balancer, healthy and as the playbook says. Medians, with minimum and maximum.',
     '',
     ...renderTable(['', 's', 'at most', ''], listGoalRows(results)),
+    ...renderFleetFloor(selectRuns(runs, 'status', 'fleet', 0)),
     ...VERBS.flatMap(verb => renderHostTable(verb, selectRuns(runs, verb, 'lab', 0))),
   ].join('\n')
 }
@@ -93,6 +96,17 @@ function listGoalRows({ runs, managers, fleetSize }: LookResults): readonly (rea
 function buildGoalRow(title: string, values: readonly number[], most: number): readonly string[] {
   const verdict = values.length === 0 ? 'not measured' : median(values) <= most ? 'PASS' : 'short'
   return [title, formatSpread(computeSpread(values)), String(most), verdict]
+}
+
+function renderFleetFloor(runs: readonly LookRun[]): readonly string[] {
+  if (runs.length === 0) return []
+  const login = formatSpread(computeSpread(runs.flatMap(run => run.loginSeconds ?? [])))
+  const cpu = median(runs.map(run => run.controllerCpu)).toFixed(2)
+  return [
+    `The hosts with simulated engines share this machine's processors. Logging in to them with the ssh2 library alone takes ${login} s.`,
+    `For \`status\`, the controller used ${cpu} s of processor time.`,
+    '',
+  ]
 }
 
 function renderHostTable(verb: Verb, runs: readonly LookRun[]): readonly string[] {
