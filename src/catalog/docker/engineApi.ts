@@ -107,7 +107,7 @@ export function itemsOf(value: Json | undefined): readonly Json[] {
  * second count too, since they may have come after the last query. Argument: the query parameter with the filters.
  */
 const AWAIT_EVENT_SCRIPT = `${REQUIRE_STANDARD_SOCKET}
-${CURL} -sfN -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"
+${CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"
 [ $? = 23 ]`
 
 function wakeOnEvent(filters: { readonly [key: string]: readonly string[] }): readonly string[] {
