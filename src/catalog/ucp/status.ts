@@ -5,7 +5,7 @@ import { getSwarmOutage } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
 import { swarmOutageLabels, lookUpUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
 import { pickPrimaryManager, buildLicenseStoredCheck } from './cluster.ts'
-import { askLicense, askUcpNode, askUcpPing, askWebCertificate, getUcpVersion } from './facts.ts'
+import { askLicense, askUcpNode, askUcpPing, askWebCertificate } from './facts.ts'
 
 export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { ucp } = topology
@@ -47,8 +47,11 @@ function buildWorkerStatusRow(
 ): StatusRow {
   const row = buildNodeStatusRow('UCP worker', host, primaryManager, facts)
   if (!row.detail.startsWith('ready')) return row
-  const version = getUcpVersion(host, facts)
-  if (version === undefined) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
+  const node = lookUpAnswer(askUcpNode(host), facts)
+  if (node === undefined)
+    return { ...row, state: 'unknown', detail: 'ready; whether UCP runs could not be told' }
+  if (node === null) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
+  const { version } = node
   return {
     ...row,
     state: version === ucp.version ? row.state : 'degraded',

@@ -2,6 +2,8 @@ import { beforeAll, expect, it } from 'vitest'
 import { listContainersOnHost, ensureEngineState } from '../../../src/catalog/docker/estate.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { assessUcpHealth } from '../../../src/catalog/ucp/health.ts'
+import { buildUcpStatusRows } from '../../../src/catalog/ucp/status.ts'
+import type { Facts } from '../../../src/plan/fact.ts'
 import { type Built, built } from '../recover/onTwin.ts'
 
 let cluster: Built
@@ -35,4 +37,13 @@ it('names what stands still on a manager that is not well, but for what always e
   expect(state).toBe('degraded')
   expect(recipe).toContain('on m3: docker start ucp-auth-store ucp-controller')
   expect((await afterStop([], [])).recipe).toBeUndefined()
+})
+
+it('does not say that a worker lacks UCP if its engine could not be asked', async () => {
+  const { facts } = await cluster.look(structuredClone(cluster.stage.estate), products)
+  const rowWith = (changed: Facts) =>
+    buildUcpStatusRows(cluster.topology, changed).find(({ host }) => host === 'w1')
+  const unknown = new Map([...facts].filter(([key]) => key !== 'ucp.node@w1'))
+  expect(rowWith(unknown)).toMatchObject({ state: 'unknown' })
+  expect(rowWith(unknown.set('ucp.node@w1', null))).toMatchObject({ detail: 'ready, without UCP' })
 })
