@@ -56,6 +56,9 @@ def snapshot(case):
             state[f'{key} owner'] = f'{name_of(pwd.getpwuid, info.st_uid)}:{name_of(grp.getgrgid, info.st_gid)}'
             if stat.S_ISREG(info.st_mode):
                 text = open(path, 'rb').read().decode('latin1')
+                if name == 'authorized_keys':
+                    state[f'{key} blanks at line ends'] = text.count(' \n')
+                    text = text.replace(' \n', '\n')
                 state[f'{key} content'] = text.removesuffix('\n')
                 state[f'{key} last line end'] = text.endswith('\n')
     name = f'c{case}'

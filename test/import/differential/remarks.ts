@@ -15,6 +15,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, setup?: RegEx
   [/an end marker in that line counts/, TEXT, /END [\w ]+' >/],
   [/^if the file has several blocks/, TEXT, /([#;] BEGIN )[^]*\1/],
   [/^if a group has the name of a new account/, /^account$|^(home|other)\S* owner$/, /^groupadd/],
+  [/^lines of keys stay as they are written/, /authorized_keys blanks at line ends$/],
   [/^missing parents of the folder/, /^a(\/b)? (mode|owner)$/],
   [/^an existing file keeps its times/, /^second run$/],
   [/^the end of the pattern can match the line end/, TEXT],
