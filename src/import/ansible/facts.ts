@@ -12,9 +12,9 @@ export interface Reading {
   readonly remark: (text: string) => void
 }
 
-export const READ_BEFORE_THE_RUN =
+const READ_BEFORE_THE_RUN =
   'the result is read when the plan is made, so it does not show what earlier steps of the same run change'
-export const READ_BEFORE_EACH_USE =
+const READ_BEFORE_EACH_USE =
   'the result is read again before each step that uses it, so it changes if one of those steps changes it'
 
 /** The `facts:` of the playbook that is being written. */

@@ -57,8 +57,8 @@ def snapshot(case):
             if stat.S_ISREG(info.st_mode):
                 text = open(path, 'rb').read().decode('latin1')
                 if name == 'authorized_keys':
-                    state[f'{key} blanks at line ends'] = text.count(' \n')
-                    text = text.replace(' \n', '\n')
+                    state[f'{key} as written'] = text
+                    text = ''.join(sorted(text.replace(' \n', '\n').splitlines(True)))
                 state[f'{key} content'] = text.removesuffix('\n')
                 state[f'{key} last line end'] = text.endswith('\n')
     name = f'c{case}'

@@ -193,7 +193,7 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
       user: name,
     },
   })
-  task.scope.remark('lines of keys stay as they are written: Ansible rewrites all of them in its own form')
+  task.scope.remark('lines of keys stay as and where they are written: Ansible rewrites and reorders them')
   const isExclusive = args.flag('exclusive') === true
   if (isAbsent(args)) return edit('-vF')
   return [

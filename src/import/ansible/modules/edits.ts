@@ -77,7 +77,7 @@ function escapePattern(text: string): string {
 }
 
 const convertLineInFile: ModuleConverter = (args, task) => {
-  task.scope.remark(FINAL_LINE_END)
+  task.scope.remark(`${FINAL_LINE_END}, and a line with a Windows line end is not taken for the wanted line`)
   const state = readState(args)
   const target = readTarget(args, task)
   const search = args.text('search_string')
