@@ -170,8 +170,8 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0962',
     severity: 'error',
-    title: 'The playbook refuses this value or this host',
-    why: 'An expression called `refuse` or `oneOf`. `runbook import` writes these where it translated a task only for some values, or not at all, so that another value stops the plan instead of being ignored.',
+    title: "A check in the playbook rejects a variable's value or a host",
+    why: 'An expression in the playbook stopped the plan by calling the function `refuse` or `oneOf`. `runbook import` adds these calls where it could not fully convert an Ansible task, so that an unsupported value is not silently ignored.',
     fix: 'Change the value, or write the step that this case needs and remove the call.',
   },
   {

@@ -62,7 +62,9 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
   const committed = hash === undefined ? undefined : readGit(io.cwd, ['show', `${hash}:./${TEAM_FILE}`])
   if (hash !== undefined && committed !== undefined) {
     if (typeof local === 'string' && local.replaceAll('\r', '') !== committed.replaceAll('\r', ''))
-      io.err(`${TEAM_FILE} in this folder differs from that of ${branch}; only the committed one counts\n`)
+      io.err(
+        `your local ${TEAM_FILE} differs from the one on branch ${branch}; runbook uses only the committed version\n`,
+      )
     return { ...parseTeamFile(committed, `${branch}:${TEAM_FILE}`, io), source: describeCommit(hash, io.cwd) }
   }
   if (local === undefined) return undefined

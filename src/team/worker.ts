@@ -58,11 +58,11 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
     (error: unknown) =>
       error instanceof Quit
         ? error
-        : new Quit('unreachable', `this worker cannot go on: ${(error as Error).message}`),
+        : new Quit('unreachable', `the team worker process has to stop: ${(error as Error).message}`),
   )
   if (failure)
     io.err(`runbook: ${failure.message}\n${failure.help === undefined ? '' : `  = help: ${failure.help}\n`}`)
-  io.err('stopping; another worker will continue the unfinished changes\n')
+  io.err('this worker process is stopping; another worker will continue its unfinished changes\n')
   await stopAllChildren()
   process.exit(failure ? exits[failure.exit] : exits.ok)
 }
@@ -99,7 +99,7 @@ async function work(sdk: Dbos, url: string, branch: string, first: Configuration
   await publishSchedules(database, first, io)
   if (first.settings?.metrics !== undefined)
     void writeMetrics(url, resolve(io.cwd, first.settings.metrics), io)
-  io.err(`worker ${workerId} is ready; Ctrl-C ends it\n`)
+  io.err(`worker ${workerId} is ready; press Ctrl-C to stop it\n`)
   return Promise.race([
     watchWorkers(url, workerId, lock, sdk, io.err),
     repeatUntilBroken(POLL_INTERVAL_MS, createScheduleStarter(sdk, database, tick)),

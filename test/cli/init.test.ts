@@ -85,8 +85,8 @@ it('writes down where the host keys are, when it was told', async () => {
 
 it.each([
   ['m1', /ssh:\/\/USER@MANAGER/],
-  ['ssh://-oProxyCommand=x', /is no place/],
-  ['ssh://root@m1:99999', /is no place/],
+  ['ssh://-oProxyCommand=x', /is not a valid SSH address/],
+  ['ssh://root@m1:99999', /is not a valid SSH address/],
 ])('refuses --from %s', async (from, message) => {
   const refused = cluster.run(io => init({ ...args, from, out: 'other.yml' }, io))
   await expect(refused).rejects.toMatchObject({ exit: 'usage' })

@@ -113,7 +113,7 @@ describe('groups', () => {
     ],
     [
       `{ name: All, steps: [${file('one', 'before: docker, ')}] }`,
-      "RB0224 'before' stands on the group, not inside it",
+      "RB0224 'before' must be set on the group, not on a step inside it",
     ],
     [
       `{ name: All, steps: [${file('one')}] }, ${file('one')}`,

@@ -11,10 +11,10 @@ import { getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
 export const formerManagersPage: RulePage = {
   code: 'RB1210',
-  title: 'The only managers are hosts without a role in the playbook',
+  title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
   severity: 'error',
   acceptable: true,
-  why: "None of the playbook's managers is in a swarm, but other hosts of the playbook are managers of one. If that is this cluster, then it is not lost: founding a swarm, or restoring a backup, would start a second cluster beside it, without its newest data.",
+  why: 'The hosts that the playbook lists as managers are in no swarm, but its other hosts still manage one. If that swarm is this cluster, the cluster is not lost. Creating a new swarm or restoring a backup would start a second cluster beside it.',
   fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
 }
 
@@ -49,7 +49,7 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
     severity: 'error',
     path: [section, 'managers'],
     message: `none of the playbook's managers is in a swarm, but a swarm is still managed by ${former.join(', ')}`,
-    help: `keep ${former.join(', ')} in ${section}.managers until the new managers have joined`,
+    help: `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`,
   }
   return applyAcceptances(topology, [formerManagersPage], [finding])
 }

@@ -80,7 +80,7 @@ export async function requirePlanSeen(
     )
   if (named === undefined && io.interactive) {
     if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${short} as ${by}? [y/N] `))) return
-    throw new Quit('unanswered', 'not agreed to; nothing was signed')
+    throw new Quit('unanswered', 'the plan was not confirmed; nothing was signed')
   }
   if (named === undefined && before === undefined) return
   throw new Quit(

@@ -21,7 +21,11 @@ interface PageArgs extends PageFolders {
 export async function page(args: PageArgs, io: Io): Promise<number> {
   const { out, listen: port } = args
   if (out !== undefined && !/\.html?$/.test(out))
-    throw new Quit('usage', `--out ${out} would be overwritten with HTML`, 'name a file that ends in .html')
+    throw new Quit(
+      'usage',
+      `the file ${out}, given with --out, would be overwritten with an HTML page`,
+      'name a file that ends in .html',
+    )
   if (port !== undefined && (out !== undefined || !Number.isInteger(port) || port < 0 || port > 65_535))
     throw new Quit('usage', '--listen takes a port from 0 to 65535, and cannot be combined with --out')
   const url = await resolveDatabaseUrl(args.database, io)

@@ -119,7 +119,7 @@ describe('a registry on the twin', () => {
     })
     const errors = (port: number) => checkPlaybookRules(on(port)).filter(one => one.code === 'RB0709')
     expect(errors(443).map(one => one.message)).toEqual([
-      `port 443 of '${host}' is UCP's own (its controller)`,
+      `port 443 of '${host}' is reserved by UCP (its controller)`,
     ])
     expect(errors(4443)).toEqual([])
     const stage = stageOf(on(4443))
