@@ -1,4 +1,5 @@
 import { products } from '../../catalog/index.ts'
+import { lockableHosts } from '../../catalog/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Plan } from '../../plan/step.ts'
 import { fetchReplica, listReplicas } from '../../run/replicate.ts'
@@ -8,6 +9,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
+import { isExecId } from './lock.ts'
 import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
 import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
 import { connectWorld } from '../reach/connect.ts'
@@ -25,23 +27,39 @@ export async function connectToPlaybookHosts(
   return { playbook, sessions: openSessions(hosts, world.connect) }
 }
 
+/** Lists candidates as host and run id, best first. An unfinished run locks all hosts, but only two have its copy. */
+async function* listCopies(
+  host: string,
+  { topology }: ValidPlaybook,
+  sessions: Sessions,
+): AsyncIterable<readonly [host: string, id: string]> {
+  const [lease] = (await readLeases([host], sessions)).seen
+  const { run = '', name, drill } = lease?.holder ?? {}
+  const isUnfinished = lease?.state === 'interrupted' || lease?.state === 'held'
+  if (isUnfinished && name === topology.name && !drill && !isExecId(run)) {
+    yield [host, run]
+    const others = lockableHosts(topology).filter(other => other !== host)
+    for (const { host: reachable } of (await readLeases(others, sessions)).seen) yield [reachable, run]
+    return
+  }
+  // Prefer the host's last holder, because run ids are timestamps from different machines' clocks.
+  const ids = [...(await listReplicas(host, sessions))].reverse()
+  for (const id of ids.sort((a, b) => Number(b === run) - Number(a === run))) yield [host, id]
+}
+
 /**
- * Downloads a run from a host: the run that last held the host, or else the newest run of this playbook.
+ * Downloads the run that last held a host, or else the host's newest run of this playbook.
  * @returns the id of the run
  * @throws Quit if the host has no such run
  */
-export async function fetchRun(host: string, file: string, runsDir: string, io: Io): Promise<string> {
+export async function fetchRun(named: string, file: string, runsDir: string, io: Io): Promise<string> {
   const { playbook, sessions } = await connectToPlaybookHosts(file, io)
   const { hosts, name } = playbook.topology
-  if (hosts[host] === undefined)
-    throw new Quit('usage', `${file} has no host '${host}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
+  if (hosts[named] === undefined)
+    throw new Quit('usage', `${file} has no host '${named}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
   const otherNames = new Set<string>()
   try {
-    const { seen: leases } = await readLeases([host], sessions)
-    // Prefer the host's last holder, because run ids are timestamps from different machines' clocks.
-    const lastHolder = leases[0]?.holder?.run
-    const ids = [...(await listReplicas(host, sessions))].reverse()
-    for (const id of ids.sort((a, b) => Number(b === lastHolder) - Number(a === lastHolder))) {
+    for await (const [host, id] of listCopies(named, playbook, sessions)) {
       const download = async (part: string): Promise<Buffer | undefined> => {
         try {
           const content = await fetchReplica(host, `${id}/${part}.kept`, sessions)
@@ -83,12 +101,12 @@ export async function fetchRun(host: string, file: string, runsDir: string, io: 
   if (otherNames.size > 0)
     throw new Quit(
       'usage',
-      sanitizeOutput(`${host} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
+      sanitizeOutput(`${named} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
       'if you changed `name:` in the playbook, restore the old name and try again; otherwise this playbook belongs to another cluster',
     )
   throw new Quit(
     'usage',
-    `${host} keeps no run of ${name}`,
+    `${named} keeps no run of ${name}`,
     'two hosts have a copy of each run: the first host by name, and the next host (in another site, if there is one); try the other one. If no copy is left: ' +
       `check with ps that no host still runs its commands, then runbook lock break ${file} --reason WHY, and runbook plan ${file}`,
   )
