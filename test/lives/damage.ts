@@ -154,3 +154,12 @@ function setCertificatesEnd({ estate }: Site, year: number): void {
   for (const product of [twinDtr(estate), getSimulatedUcp(estate)])
     if (product) product.certificateEnds = `Jan  1 00:00:00 ${year} GMT`
 }
+
+/** Does what `docker node update --availability active ID` does. Returns false if no such node is drained. */
+export function activateNode({ estate }: Site, id: string): boolean {
+  const found = Object.keys(estate.hosts)
+    .map(host => findNodeOfHost(estate, host))
+    .find(member => member?.id === id && member.node.availability === 'drain')
+  if (found) found.node.availability = 'active'
+  return found !== undefined
+}

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Puts a fault into a guard, in a copy of the sources, and expects that at most 200 lives find it. */
+/** Puts a fault into a guard, in a copy of the sources, and expects that at most 200 lives find it. Arguments choose kinds. */
 const faults = [
   {
     name: 'a member that is down counts towards the majority',
@@ -37,11 +37,12 @@ process.once('exit', () => rmSync(copy, { recursive: true, force: true }))
 const parts = 'src schemas scripts playbooks package.json test/lives test/cli/heard.ts test/faults/random.ts'
 for (const part of parts.split(' ')) cpSync(join(root, part), join(copy, part), { recursive: true })
 
-for (const { name, file, right, wrong, kind, invariant } of faults) {
+const chosen = faults.filter(({ kind }) => process.argv.length === 2 || process.argv.includes(kind))
+for (const { name, file, right, wrong, kind, invariant } of chosen) {
   const source = readFileSync(join(root, file), 'utf8')
   if (!source.includes(right)) throw new Error(`${file} no longer has the guard: ${right}`)
   writeFileSync(join(copy, file), source.replace(right, wrong))
-  const flags = ['--kind', kind, '--lives', '200', '--events', '50', '--bail', ...process.argv.slice(2)]
+  const flags = ['--kind', kind, '--lives', '200', '--events', '50', '--bail', '--no-shrink']
   const { stdout } = spawnSync(
     process.execPath,
     ['scripts/runBundled.mjs', 'test/lives/lives.ts', ...flags],

@@ -5,6 +5,10 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: set swarm.managers ["m1","m2","m4"]; days-pass 40; apply --prune',
   'status names the recipe for two managers that return after they were given up':
     'swarm-ha: power-off m1; power-off m2; follow-advice',
+  'a lost controller is resumed from whichever host has the copy':
+    'registry-ha: set registry.port 5001; next-run controller-lost 9 0; apply; replace-disk lb1',
+  'a run without any copy ends with a way out':
+    'steps: set vars.release 2; next-run controller-lost 2 0; apply; replace-disk w1; replace-disk w2',
   'no backup is restored beside managers that have left the playbook':
     'swarm-ha: set swarm.managers ["m3","m4","m5"]; replace-disk m3',
 }

@@ -1,6 +1,6 @@
 import type { StatusReport } from '../../src/views/status.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
-import { listOutages, renewCertificates } from './damage.ts'
+import { activateNode, listOutages, renewCertificates } from './damage.ts'
 import { fileOf, savePlaybook } from './site.ts'
 import { KILLED, type Screen, type Terminal } from './terminal.ts'
 import { Violation } from './witness.ts'
@@ -72,7 +72,8 @@ async function typeAndFollow(terminal: Terminal, first: string, mostChanges: num
   for (let line: string | undefined = first; line !== undefined && changes < mostChanges;) {
     typed.add(line)
     const screen = await typeCommand(terminal, line)
-    if (screen.code === exits.usage) throw new Violation('advice', `${line} cannot be typed: ${screen.text}`)
+    if (screen.code === exits.usage && !screen.refusal.includes('If no copy is left'))
+      throw new Violation('advice', `${line} cannot be typed: ${screen.text}`)
     if (screen.effects > 0) changes++
     line = listAdvice(screen).find(next => !typed.has(next))
   }
@@ -118,6 +119,13 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     )
     return 'looks at a step in doubt'
   }
+  const [lockBreak] = /runbook lock break \S+\.yml --reason/.exec(text) ?? []
+  if (lockBreak !== undefined && listOutages(site).length === 0) {
+    await terminal.type(`${lockBreak} 'no command runs any more'`)
+    return 'breaks the lock of a lost run'
+  }
+  const [, drained] = /docker node update --availability active (\w+)/.exec(text) ?? []
+  if (drained !== undefined && activateNode(site, drained)) return 'ends a drain that was not intended'
   if (/(ENDED|ends in) \d+ days[^}]*"item":"[^"]*certificate/.test(text)) {
     renewCertificates(site)
     return 'renews a certificate'
