@@ -9,6 +9,10 @@ export const knownLives: { readonly [promise: string]: string } = {
     'registry-ha: set registry.port 5001; next-run controller-lost 9 0; apply; replace-disk lb1',
   'a run without any copy ends with a way out':
     'steps: set vars.release 2; next-run controller-lost 2 0; apply; replace-disk w1; replace-disk w2',
+  'a backup can be made before new managers have joined':
+    'swarm-ha: set swarm.managers ["m1","m2","m4"]; next-run killed 1 0; backup create',
+  'a broken-off backup does not wait for ever for a manager that was rebuilt':
+    'swarm-ha: next-run killed 1 0; backup create; replace-disk m3',
   'no backup is restored beside managers that have left the playbook':
     'swarm-ha: set swarm.managers ["m3","m4","m5"]; replace-disk m3',
 }

@@ -70,7 +70,11 @@ async function typeAndFollow(terminal: Terminal, first: string, mostChanges: num
   const typed = new Set<string>()
   let changes = 0
   for (let line: string | undefined = first; line !== undefined && changes < mostChanges;) {
-    typed.add(line)
+    if (typed.add(line).size > MOST_ROUNDS)
+      throw new Violation(
+        'advice',
+        `the advice goes in a circle: ${summarize(terminal.screens.slice(-MOST_ROUNDS))}`,
+      )
     const screen = await typeCommand(terminal, line)
     if (screen.code === exits.usage && !screen.refusal.includes('If no copy is left'))
       throw new Violation('advice', `${line} cannot be typed: ${screen.text}`)

@@ -38,7 +38,7 @@ export function createBackupContext(
   name: string,
 ): BackupContext | undefined {
   const { ucp, backup: spec } = topology
-  const nodes = getClusterSpec(topology)
+  const nodes = findJoinedCluster(topology, facts)
   if (!spec) return undefined
   const open = planRegistryBackup(topology, facts)
   const folder = `${spec.spool}/${name}`
@@ -110,6 +110,16 @@ export function createBackupContext(
     set,
     folder,
   }
+}
+
+/** Returns the playbook's swarm without the managers that have yet to join it or to be promoted. */
+function findJoinedCluster(topology: Topology, facts: Facts): ClusterSpec | undefined {
+  const cluster = getClusterSpec(topology)
+  const managers = (cluster?.managers ?? []).filter(
+    host =>
+      getSwarmField(facts, host, 'state') !== 'inactive' && getSwarmField(facts, host, 'worker') !== true,
+  )
+  return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
 }
 
 /** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
