@@ -17,6 +17,12 @@ export function lockableHosts(topology: Topology): HostName[] {
   return all.filter(host => named.has(host) || !jumpHosts.has(host))
 }
 
+/** Returns the hosts of a swarm's playbook that nothing in it uses. */
+export function listSpareHosts(topology: Topology): HostName[] {
+  const { named } = groupHostsByUse(topology)
+  return getClusterSpec(topology) ? usedHosts(topology).filter(host => !named.has(host)) : []
+}
+
 function groupHostsByUse(topology: Topology) {
   const { hosts, docker, registry, roles, steps = [], loadBalancer, backup, absent } = topology
   const named = new Set([

@@ -1,12 +1,12 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import type { FactRef, HostName } from '../../plan/step.ts'
+import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { askEngine, getSwarmField, getSwarmOutage } from '../docker/preflight.ts'
 import { askStoppedEngine } from '../docker/stoppedEngine.ts'
 import { askSwarm } from '../docker/swarmFacts.ts'
-import { usedHosts } from '../usedHosts.ts'
+import { listSpareHosts } from '../usedHosts.ts'
 import { getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
 export const formerManagersPage: RulePage = {
@@ -18,15 +18,8 @@ export const formerManagersPage: RulePage = {
   fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
 }
 
-function listHostsWithoutRole(topology: Topology): readonly HostName[] {
-  const { docker, roles } = topology
-  const hasRole = (host: HostName): boolean =>
-    docker.hosts.includes(host) || roles['loadBalancer']?.includes(host) === true
-  return getClusterSpec(topology) ? usedHosts(topology).filter(host => !hasRole(host)) : []
-}
-
 export function listFormerManagerQueries(topology: Topology): readonly FactRef[] {
-  return listHostsWithoutRole(topology).flatMap(host => [
+  return listSpareHosts(topology).flatMap(host => [
     askEngine(topology, host),
     askSwarm(host),
     askStoppedEngine(host),
@@ -37,7 +30,7 @@ export function listFormerManagerQueries(topology: Topology): readonly FactRef[]
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   if (!managers.every(host => getSwarmField(facts, host, 'state') === 'inactive')) return []
-  const former = listHostsWithoutRole(topology).filter(host =>
+  const former = listSpareHosts(topology).filter(host =>
     lookUpAnswer(askEngine(topology, host), facts)?.running === false
       ? lookUpAnswer(askStoppedEngine(host), facts)?.manager
       : getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host) === 'locked',
