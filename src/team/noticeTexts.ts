@@ -1,6 +1,6 @@
 import { readSavedPlan } from '../plan/saved.ts'
-import { noPaint } from '../views/layout.ts'
-import { renderPlan } from '../workflow/review/planFile.ts'
+import { renderPlanText } from '../views/text.ts'
+import { getPlanReport } from '../workflow/review/planFile.ts'
 import { exits } from '../workflow/terminal/exit.ts'
 import type { ChangeEvent } from './change.ts'
 import type { ScheduleResult } from './scheduledTask.ts'
@@ -21,10 +21,10 @@ export interface Notice {
 /** Chat services cut or refuse long messages. */
 const MAX_PLAN_LINES = 60
 
-export async function describeChangeEvent(event: ChangeEvent): Promise<Notice> {
+export function describeChangeEvent(event: ChangeEvent): Notice {
   const { id: change, request, plan, said } = event
   const name = `change ${change} (${request.file}, requested by ${request.by})`
-  const planText = plan === undefined ? '' : await renderShortPlan(plan)
+  const planText = plan === undefined ? '' : renderShortPlan(plan)
   const show = `runbook team show ${change}`
   if (event.kind === 'ended') {
     const { code } = event
@@ -67,8 +67,10 @@ export function describeScheduleNews(
 }
 
 /** Renders a saved plan as `runbook plan` does, and cuts it if it is very long. */
-export async function renderShortPlan(plan: string): Promise<string> {
-  const lines = (await renderPlan(readSavedPlan(plan), 'text', noPaint)).trimEnd().split('\n')
+export function renderShortPlan(plan: string): string {
+  const lines = renderPlanText(getPlanReport(readSavedPlan(plan)))
+    .trimEnd()
+    .split('\n')
   const omitted = lines.length - MAX_PLAN_LINES
   return [...lines.slice(0, MAX_PLAN_LINES), ...(omitted > 0 ? [`... and ${omitted} more lines`] : [])].join(
     '\n',

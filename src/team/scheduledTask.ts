@@ -58,7 +58,7 @@ export async function runScheduledTask(
           ...toScheduleResult(ended, ended.code === exits.changes ? listDriftedSteps(plan) : []),
           cluster: {
             ...describeCluster(plan),
-            ...(ended.code !== exits.ok && { plan: await renderShortPlan(plan) }),
+            ...(ended.code !== exits.ok && { plan: renderShortPlan(plan) }),
           },
         }
       }

@@ -79,7 +79,7 @@ async function work(sdk: Dbos, url: string, branch: string, first: Configuration
   const stages = createChangeStages(io, branch)
   DBOS.registerWorkflow(
     createChangeWorkflow(sdk, stages, async event => {
-      if (current.targets.size > 0) await post(await describeChangeEvent(event))
+      if (current.targets.size > 0) await post(describeChangeEvent(event))
     }),
     { name: workflowNames.change, maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS },
   )

@@ -13,7 +13,8 @@ export function approve(
   io: Io,
 ): number {
   const saved = loadSavedPlan(args.plan, io)
-  io.err(renderPlanText(getPlanReport(saved), io.errPaint))
+  const hint = `To see every command: runbook show ${quote(args.plan)} --commands`
+  io.err(renderPlanText(getPlanReport(saved), io.errPaint, { hint }))
   const by = args.as ?? localUserName()
   approvePlan(args.plan, saved, by, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
   io.out(`${by} approves plan ${saved.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)

@@ -5,8 +5,9 @@ import { readSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type ChangeDetails, TeamClient } from '../../team/requests.ts'
 import { describeStage } from '../../team/statusTexts.ts'
+import { renderPlanText } from '../../views/text.ts'
 import { signPlan } from '../../workflow/review/approvals.ts'
-import { renderPlan } from '../../workflow/review/planFile.ts'
+import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { describePlanChanges } from '../../workflow/review/stale.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -68,7 +69,8 @@ export async function requirePlanSeen(
   named: string | undefined,
   io: Io,
 ): Promise<void> {
-  io.err(await renderPlan(current, 'text', io.errPaint))
+  const hint = `To see every command: runbook team show ${id} --commands`
+  io.err(renderPlanText(getPlanReport(current), io.errPaint, { hint }))
   if (named !== undefined && current.digest.startsWith(named)) return
   const short = current.digest.slice(0, 12)
   const earlier = plans.map(readSavedPlan).filter(({ digest }) => digest !== current.digest)

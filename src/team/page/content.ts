@@ -4,7 +4,8 @@ import { buildSavedDrillReport } from '../../drills/reports.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
 import { noPaint, pluralize } from '../../views/layout.ts'
 import { describeSpareMembers, formatMembersUp } from '../../views/quorumText.ts'
-import { renderPlan } from '../../workflow/review/planFile.ts'
+import { renderPlanText } from '../../views/text.ts'
+import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { listRunIds, loadRun } from '../../workflow/runs/runFolder.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { isMajorityLost } from '../../plan/quorum.ts'
@@ -56,7 +57,7 @@ export async function readTeamPage(
     .filter(({ stage }) => stage === 'over')
     .reverse()
     .slice(0, MAX_ENTRIES)
-  const runs = [...(await Promise.all(ended.map(describeChange))), ...describeRuns(folders.runsDir)]
+  const runs = [...ended.map(describeChange), ...describeRuns(folders.runsDir)]
   const drills = describeDrills(folders.drillsDir, text => void warnings.push(text.trim()))
   const clusters = schedules.filter(({ does }) => does === 'drift').map(describeCluster)
   return {
@@ -71,7 +72,7 @@ export async function readTeamPage(
       {
         title: 'Open changes',
         ifEmpty: 'No change waits.',
-        entries: await Promise.all(open.map(describeChange)),
+        entries: open.map(describeChange),
       },
       { title: 'Runs', ifEmpty: 'Nothing has run yet.', entries: runs },
       { title: 'Drills', ifEmpty: 'No drill was carried out here yet.', entries: drills },
@@ -124,13 +125,13 @@ function describeCluster({
   }
 }
 
-async function describeChange(change: ChangeDetails): Promise<Entry> {
+function describeChange(change: ChangeDetails): Entry {
   const { id, stage, code, plan, digest = '' } = change
   const isWaiting = stage === 'to approve'
   const isFailed = code !== undefined && code !== exits.ok && code !== exits.unanswered
   const saved = plan === undefined ? undefined : readSavedPlan(plan)
-  const render = async (commands: boolean): Promise<string> =>
-    saved === undefined ? '' : renderPlan(saved, 'text', noPaint, { commands })
+  const render = (commands: boolean): string =>
+    saved === undefined ? '' : renderPlanText(getPlanReport(saved), noPaint, { commands })
   return {
     anchor: id,
     title: `${change.cluster}: ${change.file}`,
@@ -150,8 +151,8 @@ async function describeChange(change: ChangeDetails): Promise<Entry> {
     ],
     texts: [
       { title: 'How it ended', text: stage === 'over' ? change.said : '', isOpen: isFailed },
-      { title: 'Plan', text: await render(false), isOpen: isWaiting },
-      { title: 'Plan with every command', text: isWaiting ? await render(true) : '' },
+      { title: 'Plan', text: render(false), isOpen: isWaiting },
+      { title: 'Plan with every command', text: isWaiting ? render(true) : '' },
     ],
   }
 }
