@@ -25,6 +25,7 @@ const long = isLong
       'test/lab/advice*.lab.test.ts',
       'test/lab/migrate*.lab.test.ts',
       'test/lab/executable.lab.test.ts',
+      'test/lab/families*.lab.test.ts',
       // The lab by itself. What runs always is built on it.
       'test/lab/hosts.lab.test.ts',
       'test/lab/standins.lab.test.ts',

@@ -118,7 +118,7 @@ export const serviceErrorHints = [
   },
   {
     said: /bad option; for several filesystems|unknown filesystem type 'nfs4?'/i,
-    means: 'the host has no NFS client: install nfs-common, or nfs-utils on Red Hat',
+    means: 'the host has no NFS client: install nfs-common, nfs-utils on Red Hat, or nfs-client on SUSE',
   },
   {
     said: /read-only file system/i,
@@ -130,12 +130,31 @@ export const serviceErrorHints = [
     means: "the storage's quota is used up: raise it, or free space",
   },
   {
-    said: /Unable to locate package|has no installation candidate|Version '.*' for '.*' was not found|No match for argument/i,
+    said: /There are no enabled repos/,
     means:
-      "the host's package sources do not offer that package or version: `apt-cache madison NAME` or `yum list --showduplicates NAME` shows what they have",
+      'the host has no package source. RHEL gets its sources by `subscription-manager register`, which runbook does not do; elsewhere add a `packageSource` step',
   },
   {
-    said: /NO_PUBKEY|EXPKEYSIG/i,
+    said: /No repositories defined/,
+    means:
+      'the host has no package source. SLES gets its sources by `SUSEConnect --regcode CODE`, which runbook does not do; elsewhere add a `packageSource` step',
+  },
+  {
+    said: /This is a transactional-server|bootc system is configured to be read-only/,
+    means:
+      "the host's system is read-only, and runbook installs no packages there: use `transactional-update pkg install` or `rpm-ostree install`, reboot, then resume",
+  },
+  {
+    said: /System management is locked by the application/,
+    means: 'another zypper, YaST or PackageKit has held the lock for two minutes: wait for it, then resume',
+  },
+  {
+    said: /Unable to locate package|has no installation candidate|Version '.*' for '.*' was not found|No match for argument|Unable to find a match|No provider of '.*' found|Package '.*' not found/i,
+    means:
+      "the host's package sources do not offer that package or version: `apt-cache madison NAME`, `dnf list --showduplicates NAME` or `zypper search -s NAME` shows what they have",
+  },
+  {
+    said: /NO_PUBKEY|EXPKEYSIG|GPG check FAILED|Signature verification failed/i,
     means: 'the signing key of a package source is missing or has expired on that host',
   },
   {

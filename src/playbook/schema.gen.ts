@@ -505,7 +505,7 @@ export type GitAction =
     }
   | string
 /**
- * Packages from the hosts' own distribution (apt, dnf or yum): `names`, or `upgrade`.
+ * Packages from the hosts' own distribution (apt, dnf, yum or zypper): `names`, or `upgrade`.
  */
 export type PackageAction =
   | {
@@ -926,7 +926,7 @@ export interface EngineInstall {
   /**
    * Package manager of the hosts.
    */
-  manager: 'apt' | 'yum'
+  manager: 'apt' | 'dnf' | 'yum' | 'zypper'
   /**
    * Packages with their versions, as the package manager spells them.
    *
@@ -936,7 +936,7 @@ export interface EngineInstall {
    */
   packages: string[]
   /**
-   * Package source: a line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a yum repo file. Without it, the hosts' own sources must have the packages.
+   * Package source: a line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a .repo file for dnf, yum or zypper. Without it, the hosts' own sources must have the packages.
    */
   source?: string
   /**
@@ -2025,7 +2025,7 @@ export interface TemplateAction {
   validate?: ValidateCommand
 }
 /**
- * Where packages come from besides the distribution: a source for apt, dnf or yum, with its key.
+ * Where packages come from besides the distribution: a source for apt, dnf, yum or zypper, with its key.
  */
 export interface PackageSourceAction {
   /**

@@ -172,10 +172,10 @@ export interface DockerSpec {
   readonly hosts: readonly HostName[]
   /** Packages for installing Docker Engine. If absent, Docker must already be installed. */
   readonly install?: {
-    readonly manager: 'apt' | 'yum'
+    readonly manager: PackageManager
     /** Packages with versions in the package manager's syntax, such as 'docker-ee=5:19.03.15'. */
     readonly packages: readonly string[]
-    /** A line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a yum repo file. */
+    /** A line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a .repo file. */
     readonly source?: string
     readonly key?: LocalFile
   }
@@ -415,3 +415,5 @@ export type LoadBalancerSpec =
       readonly dtr?: Frontend
       readonly registry?: Frontend
     }
+
+export type PackageManager = 'apt' | 'dnf' | 'yum' | 'zypper'

@@ -29,6 +29,13 @@ export async function offerPackages(hosts: readonly LabHost[], fetch: string): P
   }
 }
 
+/** Returns shell lines that download Debian's packages, with all that `root` lacks for them, into the working folder. */
+export function downloadFromDebian(root: string, names: readonly string[]): string {
+  const status = `-o Dir::State::status=${root}/var/lib/dpkg/status`
+  const install = `apt-get install ${status} -o Dir::Cache::archives="$PWD" -y -q --no-install-recommends --download-only ${names.join(' ')}`
+  return `mkdir -p partial\n${install} || { apt-get update -q && ${install}; }`
+}
+
 /**
  * Offers Debian's own packages of these names, with all that the hosts lack for them, as the only source that apt knows. @param root what the hosts
  * are made of
@@ -38,9 +45,7 @@ export async function offerFromDebian(
   root: string,
   names: readonly string[],
 ): Promise<void> {
-  const status = `-o Dir::State::status=${root}/var/lib/dpkg/status`
-  const install = `apt-get install ${status} -o Dir::Cache::archives="$PWD" -y -q --no-install-recommends --download-only ${names.join(' ')}`
-  await offerPackages(hosts, `mkdir -p partial\n${install} || { apt-get update -q && ${install}; }`)
+  await offerPackages(hosts, downloadFromDebian(root, names))
   for (const host of hosts) {
     const put = await host.exec(`echo '${archiveSource}' >/etc/apt/sources.list && apt-get update -q`)
     if (put.code !== 0) throw new Error(`${host.name}: ${put.err}`)

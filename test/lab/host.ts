@@ -11,6 +11,7 @@ import {
   balancerNames,
   gateway,
   hostDirectory,
+  isRpmManager,
   keyPath,
   openRegistryName,
   portName,
@@ -19,6 +20,7 @@ import {
 } from './layout.ts'
 import type { ProcessId } from './process.ts'
 import { alive, readProcessId, removeGroup, setFreezer, signal } from './process.ts'
+import { chooseManager } from './rpmHosts.ts'
 import { diskOf, installStorageClient } from './storage.ts'
 
 const scripts = join(import.meta.dirname, 'host')
@@ -95,6 +97,7 @@ export async function makeDisk(
     await must(['chown', '-R', owner, join(upper, home)])
   }
   installStorageClient(of, host)
+  if (isRpmManager(host.release)) await chooseManager(upper, host.release)
   if (seed !== undefined) {
     await must(['cp', '-al', join(seed, 'overlay2'), join(directory, 'docker', 'overlay2')])
     await must(['cp', '-a', join(seed, 'image'), join(directory, 'docker', 'image')])
@@ -181,9 +184,10 @@ export async function ready(of: Layout, host: HostSpec, withinMs = 120_000): Pro
   await until(`sshd of ${host.name}`, withinMs, async () =>
     (await sshBanner(address(of, host))) ? true : undefined,
   )
-  await until(`dockerd of ${host.name}`, withinMs, async () =>
-    (await dockerPing(of, host)) ? true : undefined,
-  )
+  if (!isRpmManager(host.release))
+    await until(`dockerd of ${host.name}`, withinMs, async () =>
+      (await dockerPing(of, host)) ? true : undefined,
+    )
   return Date.now() - begin
 }
 

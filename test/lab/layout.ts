@@ -6,11 +6,17 @@ export interface HostSpec {
   readonly index: number
   /** `server` is the NFS server. A `client` has its export for DTR at `storageMount`. */
   readonly storage?: 'server' | 'client'
-  readonly release: DebianRelease
+  readonly release: DebianRelease | RpmManager
 }
 
 /** Debian 11, 12 and 13. A later systemd wants control groups that this lab does not have. */
 export type DebianRelease = 'bullseye' | 'bookworm' | 'trixie'
+
+/** Debian 12 with this package manager in place of apt: see rpmHosts.ts. Such a host starts without Docker Engine and NFS client. */
+export type RpmManager = 'dnf' | 'zypper'
+
+export const isRpmManager = (release: HostSpec['release']): release is RpmManager =>
+  release === 'dnf' || release === 'zypper'
 
 /**
  * Where a lab lives and what its parts are called. Every name begins with `prefix`, so several labs, with a different
@@ -74,10 +80,11 @@ export function layout(wanted: readonly string[] = defaultHosts): Layout {
 }
 
 /** @throws when there is no such release */
-function releaseOf(spelled: string): DebianRelease {
-  const [, release = 'bookworm'] = spelled.split('@')
-  if (release !== 'bullseye' && release !== 'bookworm' && release !== 'trixie')
-    throw new Error(`${spelled}: expected bullseye, bookworm or trixie`)
+function releaseOf(spelled: string): HostSpec['release'] {
+  const [, wanted = 'bookworm'] = spelled.split('@')
+  const releases = ['bullseye', 'bookworm', 'trixie', 'dnf', 'zypper'] as const
+  const release = releases.find(name => name === wanted)
+  if (release === undefined) throw new Error(`${spelled}: expected one of ${releases.join(', ')}`)
   return release
 }
 

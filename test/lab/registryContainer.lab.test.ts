@@ -8,28 +8,13 @@ import type { Lab } from './harness.ts'
 import { labDown } from './harness.ts'
 import { machineAddress, openRegistryName as name } from './layout.ts'
 import { whyNoLab } from './machine.ts'
+import { offerImageScript, registryImage as image } from './registryImage.ts'
 import { raiseExample, type Site } from './shipped.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
 const members = ['r1', 'r2', 'r3']
-const image = '127.0.0.1:5001/registry:2.8'
-
-/**
- * Debian's program as the official image has it, offered by a registry on the host itself: nothing else can be reached. Afterwards the host has
- * neither the image by that name nor the package.
- */
-const OFFER = `set -e
-dpkg-deb -x /srv/archive/docker-registry_*.deb /tmp/package
-mkdir -p /tmp/root/bin && cd /tmp/root && cp /tmp/package/usr/bin/docker-registry bin/registry
-ldd bin/registry | grep -o '/[^ ]*' | while read -r one; do cp --parents -L "$one" .; done
-tar -c . | docker import --change 'ENTRYPOINT ["/bin/registry"]' - lab/registry >/dev/null
-printf 'version: 0.1\\nstorage: { inmemory: {} }\\nhttp: { addr: "127.0.0.1:5001" }\\n' >/srv/offer.yml
-docker run -d --restart always --network host -v /srv/offer.yml:/offer.yml lab/registry serve /offer.yml
-docker tag lab/registry ${image}
-until docker push -q ${image}; do sleep 1; done
-docker rmi ${image}`
 
 describe.skipIf(reason !== undefined)('the open registry in containers on real hosts', () => {
   let lab: Lab
@@ -39,7 +24,15 @@ describe.skipIf(reason !== undefined)('the open registry in containers on real h
     // The lab's Debian 13 has an engine, but not Docker's client.
     site = await raiseExample('registry-ha.yml', { spare: ['c1'], quick: true })
     lab = site.lab
-    await Promise.all(members.map(host => lab.host(host).must(OFFER)))
+    await Promise.all(
+      members.map(host =>
+        lab
+          .host(host)
+          .must(
+            `dpkg-deb -x /srv/archive/docker-registry_*.deb /tmp/package\n${offerImageScript('/tmp/package')}`,
+          ),
+      ),
+    )
     await introduceRegistry(site, lab.host('c1'))
     tokens = await startTokenServer(site.env.ALICE_PASSWORD, machineAddress(lab.layout))
   })

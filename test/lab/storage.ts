@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readFileSync, statfsSync, writeFileSync } from
 import { join } from 'node:path'
 import { must } from './command.ts'
 import type { HostSpec, Layout } from './layout.ts'
-import { address, hostDirectory, storageMount } from './layout.ts'
+import { address, hostDirectory, isRpmManager, storageMount } from './layout.ts'
 
 /** The exports that the examples name. They belong to root, with mode 755, as after `mkdir` on a server. */
 const exportedFolders = ['/export/dtr', '/export/registry']
@@ -55,7 +55,8 @@ export function installStorageClient(of: Layout, host: HostSpec): void {
   const upper = join(hostDirectory(of, host.name), 'upper')
   const units = 'etc/systemd/system'
   for (const folder of ['usr/sbin', 'var/lib/lab']) mkdirSync(join(upper, folder), { recursive: true })
-  copyFileSync(join(import.meta.dirname, 'host/mount.nfs'), join(upper, 'usr/sbin/mount.nfs'))
+  if (!isRpmManager(host.release))
+    copyFileSync(join(import.meta.dirname, 'host/mount.nfs'), join(upper, 'usr/sbin/mount.nfs'))
   writeFileSync(
     join(upper, 'var/lib/lab/storage-server'),
     `NAME=${server.name}\nADDRESS=${address(of, server)}\n`,

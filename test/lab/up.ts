@@ -4,12 +4,13 @@ import { makeKeys, writeKnownHosts } from './access.ts'
 import { initOf, makeDisk, powerCut, powerOn, ready } from './host.ts'
 import { imageSeed } from './images.ts'
 import type { Layout } from './layout.ts'
-import { layout, sharedLock, spelled } from './layout.ts'
+import { isRpmManager, layout, sharedLock, spelled } from './layout.ts'
 import { locked } from './lock.ts'
 import { prepareMachine } from './machine.ts'
 import { renumberEngine } from './olderEngine.ts'
 import { removeGroup } from './process.ts'
 import { removeTree, rootFileSystem } from './root.ts'
+import { rpmRootFileSystem } from './rpmHosts.ts'
 import { lowerStorage, raiseStorage } from './storage.ts'
 import { lowerSwitch, raiseSwitch } from './switch.ts'
 
@@ -56,7 +57,13 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
       const root = await rootFileSystem(of, 'bookworm', say)
       const roots = new Map([['bookworm', root]])
       for (const { release } of of.hosts)
-        if (!roots.has(release)) roots.set(release, await rootFileSystem(of, release, say))
+        if (!roots.has(release))
+          roots.set(
+            release,
+            await (isRpmManager(release)
+              ? rpmRootFileSystem(of, root, say)
+              : rootFileSystem(of, release, say)),
+          )
       await raiseSwitch(of)
       await makeKeys(of)
       await raiseStorage(of)

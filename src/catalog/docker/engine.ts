@@ -1,5 +1,6 @@
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { DockerSpec } from '../../playbook/topology.ts'
+import { repositoryFolders } from '../os/rpm.ts'
 import { askEngine } from './preflight.ts'
 
 /** Checks that Docker Engine is running on the host in the playbook's version. */
@@ -35,7 +36,7 @@ export function addPackageRepositoryOps({
     )
   if (source !== undefined)
     ops.push({
-      write: '/etc/yum.repos.d/runbook-docker.repo',
+      write: `${repositoryFolders[manager]}/runbook-docker.repo`,
       content: `${source.trimEnd()}\n`,
       mode: '0644',
     })

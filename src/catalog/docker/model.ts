@@ -107,7 +107,7 @@ function simulatePackageInstall(
   const known = Object.keys(getOsState(estate, host).archive)
   const names = known.filter(name => paths.some(path => path.slice(folder.length + 1).startsWith(name)))
   const argv =
-    manager === 'yum' ? ['yum', 'install', ...names] : ['sh', '-c', '', 'runbook-apt', 'install', ...names]
+    manager !== 'apt' ? ['yum', 'install', ...names] : ['sh', '-c', '', 'runbook-apt', 'install', ...names]
   return within?.({ argv, env: {} })
 }
 

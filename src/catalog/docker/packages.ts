@@ -6,6 +6,7 @@ import { addPackageRepositoryOps } from './engine.ts'
 
 /**
  * Verifies and installs the packages in FOLDER, then deletes FOLDER. KEEP=yes forbids removing other packages.
+ * zypper looks for repositories in FOLDER, which has none: `--disable-repositories` would hide these packages too.
  * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package.
  */
 const INSTALL_SCRIPT = `${APT}
@@ -14,7 +15,8 @@ shift 3
 cd "$folder" || exit
 printf '%s\\n' "$@" | sha256sum --check --quiet - || { rm -rf -- "$folder"; exit 1; }
 export DEBIAN_FRONTEND=noninteractive
-if [ "$manager" = yum ]; then yum --assumeyes --quiet '--disablerepo=*' install ./*.rpm
+if [ "$manager" = zypper ]; then ZYPP_LOCK_TIMEOUT=120 zypper -q -n --reposd-dir "$folder" --no-gpg-checks install --no-force-resolution ./*.rpm
+elif [ "$manager" != apt ]; then "$manager" --assumeyes --quiet '--disablerepo=*' install ./*.rpm
 elif [ "$keep" = yes ]; then apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install ./*.deb
 else apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends install ./*.deb; fi || exit
 cd / && rm -rf -- "$folder"`

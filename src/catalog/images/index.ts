@@ -1,4 +1,3 @@
-import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import { releaseImagesFact } from './facts.ts'
 import { checkBundleAgainstHosts } from './findings.ts'
@@ -11,7 +10,8 @@ import { fetchImagesAfterEngines, fetchImagesBeforeEngines } from './plays.ts'
 /** Fetches the UCP and DTR images on all hosts in parallel. During an install, a host waits only for its own images. */
 export const images: Product = {
   name: 'images',
-  wanted: usesUcp,
+  // A swarm without UCP has no images to fetch, but the packages in its bundle are checked here.
+  wanted: ({ ucp, bundle }) => ucp !== undefined || bundle !== undefined,
   facts: [releaseImagesFact],
   asks: () => [],
   plays: { converge: fetchImagesAfterEngines },
@@ -36,8 +36,4 @@ export const imagesAhead: Product = {
   plays: { converge: fetchImagesBeforeEngines },
   kinds: [],
   model: () => undefined,
-}
-
-function usesUcp({ ucp }: Topology): boolean {
-  return ucp !== undefined
 }

@@ -27,7 +27,7 @@ export const balancerModel: CommandModel = (line, host, estate) => {
   if (addressResult) return addressResult
   const [program, ...args] = line.argv
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-install' && programNames.some(name => args.includes(name)))
+  if (scriptName === 'runbook-install' && programNames.some(name => args[3]?.startsWith(name)))
     return simulateInstall(args.slice(3), host)
   const tested = programNames.find(name =>
     programs[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]),
@@ -83,8 +83,9 @@ function simulateExternalCommand(estate: Estate, scriptName: string, product: st
   return exit(0)
 }
 
-function simulateInstall(names: readonly string[], host: string): ReturnType<CommandModel> {
-  const wanted = names.slice(0, names.length / 2)
+function simulateInstall(lists: readonly string[], host: string): ReturnType<CommandModel> {
+  // Debian's names come first: as one list of three, or in plans of earlier versions as the first half of the arguments.
+  const wanted = lists.slice(0, lists.length / 2).flatMap(list => list.split(' '))
   return {
     tookMs: 15_000,
     finish: now => {

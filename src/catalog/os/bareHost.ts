@@ -23,6 +23,10 @@ export interface OsState {
   archive: { [name: string]: { version: string; unit?: string } }
   /** Packages that cannot be installed. Any other package outside `archive` is assumed to be available, with a unit of the same name. */
   lacks?: string[]
+  /** Output of the probe of `os.packaging`. By default the host takes every package manager. */
+  packaging?: string
+  /** Output of the probe of `os.firewall`. By default the host has no rules. */
+  firewallRules?: string
 }
 
 /** Overrides for the default simulated host: 4 CPUs, 16 GB of memory, 100 GB free, curl, root access and no Docker Engine. */

@@ -1,15 +1,17 @@
 import type { Product } from '../product.ts'
 import { cgroupsFact } from './cgroups.ts'
 import { osFacts } from './facts.ts'
+import { firewallFact } from './firewall/fact.ts'
 import { listenerFact, listenerModel } from './listener.ts'
 import { osQuestions, osFindings, osFindingPages } from './preflight.ts'
+import { packagingFact } from './packaging.ts'
 import { osModel } from './model.ts'
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
 export const os: Product = {
   name: 'os',
   wanted: () => true,
-  facts: [...osFacts, listenerFact, cgroupsFact],
+  facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
   asks: osQuestions,
   plays: { converge: () => [] },
   quorums: () => [],

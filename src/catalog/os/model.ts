@@ -19,6 +19,8 @@ export const osModel: CommandModel = (line, host, estate) => {
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
   if (scriptName === 'runbook-os-machine') return exit(0, formatMachineOutput(os))
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
+  if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
+  if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
   if (scriptName === 'runbook-os-file') return simulateStat(estate, host, args[3] ?? '')
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = estate.hosts[host]
@@ -53,7 +55,9 @@ export const osModel: CommandModel = (line, host, estate) => {
     if (unit === 'docker' && os.services[unit]?.active === true) simulateEngineStop(estate, host)
   }
   if (program === 'systemctl') return simulateSystemctl(estate, host, args, onStop)
-  if (program === 'yum') return simulatePackageManager(os, program, args, onStop)
+  if (program === 'yum' || program === 'dnf') return simulatePackageManager(os, program, args, onStop)
+  if (scriptName === 'runbook-zypper-install')
+    return simulatePackageManager(os, 'zypper', ['install', ...args.slice(3)], onStop)
   if (program === 'sh' && args[2] === 'runbook-apt')
     return simulatePackageManager(os, 'apt-get', args.slice(3), onStop)
   if (program === 'rpm' && args[0] === '--import') {

@@ -7,6 +7,8 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { askCgroups, cgroupFindings, cgroupPage } from './cgroups.ts'
 import { askMachine, clockFact, diskFact } from './facts.ts'
+import { askFirewalls, closedPortPage, findClosedPorts } from './firewall/findings.ts'
+import { askPackaging, findPackagingProblems, packagingPages } from './packaging.ts'
 
 const MAX_CLOCK_SKEW_SECONDS = 1
 const ENGINE_DATA_PATH = '/var'
@@ -19,7 +21,7 @@ export function osQuestions(topology: Topology): readonly FactRef[] {
     ...(hosts.length > 1 && getClusterSpec(topology) !== undefined ? [factQuery(clockFact, host)] : []),
     ...(topology.docker.hosts.includes(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
   ])
-  return [...perHost, ...askCgroups(topology)]
+  return [...perHost, ...askCgroups(topology), ...askPackaging(topology), ...askFirewalls(topology)]
 }
 
 /** Returns the free megabytes on the file system with Docker's data, or undefined if unknown. */
@@ -33,6 +35,8 @@ export function osFindings(topology: Topology, facts: Facts): readonly Finding[]
     ...findMissingCurl(topology, facts),
     ...findNonRootLogins(topology, facts),
     ...cgroupFindings(topology, facts),
+    ...findPackagingProblems(topology, facts),
+    ...findClosedPorts(topology, facts),
     // Hostnames and clocks matter only in a swarm.
     ...(getClusterSpec(topology) === undefined
       ? []
@@ -200,4 +204,6 @@ export const osFindingPages: readonly RulePage[] = [
     fix: "Log in as root, or set sudo for the host: 'nopasswd', or a password by reference.",
   },
   cgroupPage,
+  closedPortPage,
+  ...packagingPages,
 ]

@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { Check, Command, HostName, Step, StepId, Value } from '../../plan/step.ts'
+import type { PackageManager } from '../../playbook/topology.ts'
 import { aptScript } from './apt.ts'
+import { RPM_INSTALL } from './rpm.ts'
 
 /** The host, section and dependencies of a step. */
 export interface StepPlacement {
@@ -91,14 +93,16 @@ export function enableAndStartOps(unit: string, timeoutSeconds: number): readonl
  *   Kubernetes to install Docker Engine's
  */
 export function installPackagesOps(
-  manager: 'apt' | 'yum',
+  manager: PackageManager,
   packages: readonly string[],
   replaces = false,
 ): readonly Step['run'][number][] {
-  if (manager === 'yum') {
-    return [
-      { exec: { argv: ['yum', '--assumeyes', '--quiet', 'install', ...packages] }, timeoutSeconds: 1200 },
-    ]
+  if (manager !== 'apt') {
+    const install =
+      manager === 'zypper'
+        ? ['sh', '-c', `${RPM_INSTALL}\nrpm_install "$@"`, 'runbook-zypper-install']
+        : [manager, '--assumeyes', '--quiet', 'install']
+    return [{ exec: { argv: [...install, ...packages] }, timeoutSeconds: 1200 }]
   }
   const apt = (...args: readonly string[]): Command => ({
     argv: ['sh', '-c', aptScript, 'runbook-apt', '--quiet', ...args],

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path'
 import type { Op, Value } from '../../plan/step.ts'
 import { APT } from '../os/apt.ts'
+import { HAS_APT } from '../os/rpm.ts'
 import { loadedCopyPath, ownFiles, registryPaths, UNIT } from './paths.ts'
 
 const folder = dirname(registryPaths.config)
@@ -24,7 +25,7 @@ export const installScript = `set -u
 version=$1
 export DEBIAN_FRONTEND=noninteractive
 ${APT}
-command -v apt-get >/dev/null || { echo 'runbook: only Debian and Ubuntu have the package docker-registry' >&2; exit 3; }
+${HAS_APT} || { echo 'runbook: only Debian and Ubuntu have the package docker-registry; set registry.image' >&2; exit 3; }
 offered() { apt-cache madison ${UNIT} | awk -F'|' '{ gsub(/ /, "", $2); print $2 }'; }
 fitting() { offered | while read -r one; do case $one in "$version"|"$version"[!0-9]*) echo "$one"; break ;; esac; done; }
 install() {

@@ -7,6 +7,7 @@ import { quote } from '../../plan/quote.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { BUNDLE_LIST } from '../../playbook/resolveBundle.ts'
 import { BUNDLED_CHECKOUTS_FOLDER, LOCK_FILE } from '../../playbook/stepLock.ts'
+import { pluralize } from '../../views/layout.ts'
 import { makeBundle } from '../../workflow/bundle/make.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { surveyOffline } from '../../workflow/reach/survey.ts'
@@ -39,11 +40,12 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const loaded = await loadValidPlaybook(args.file, io)
   const playbook = withoutBundle(loaded)
   const { topology } = playbook
-  if (!topology.ucp && pins.length === 0)
+  const hasInstallers = topology.ucp !== undefined || topology.docker.install !== undefined
+  if (!hasInstallers && pins.length === 0)
     throw new Quit(
       'refused',
-      `${args.file} has no UCP, so there are no images to bundle`,
-      'name a playbook with `ucp:`',
+      `${args.file} has neither UCP nor an engine to install, so there is nothing to bundle`,
+      'name a playbook with `ucp:` or `docker.install`',
     )
   const { folder: own, store } = loaded.topology.bundle ?? {}
   const folder =
@@ -51,7 +53,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const shown = relative(io.cwd, folder) || '.'
   bundleCheckouts(playbook.folder, pins, folder)
   for (const { git, version } of pins) io.out(`${shown}: steps ${version} of ${git}\n`)
-  if (!topology.ucp) {
+  if (!hasInstallers) {
     io.err(
       `copy ${shown} and ${LOCK_FILE} beside the playbook, where the folder must be named '${own ?? 'bundle'}'\n`,
     )
@@ -66,9 +68,9 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
     store && (await (await import('../../workflow/bundle/store.ts')).openBucket(store, playbook.folder, io))
   const { archives, packages } = await makeBundle(folder, [...releases.values()], topology, io)
   const bytes = [...archives, ...packages].reduce((sum, one) => sum + one.bytes, 0)
-  io.out(
-    `${shown}: ${archives.map(one => `${one.product} ${one.version}`).join(', ')}; ${formatBytes(bytes)}\n`,
-  )
+  const contents =
+    archives.map(one => `${one.product} ${one.version}`).join(', ') || pluralize(packages.length, 'package')
+  io.out(`${shown}: ${contents}; ${formatBytes(bytes)}\n`)
   const { install, version } = topology.docker
   if (install && packages.length === 0)
     io.err(

@@ -3,6 +3,7 @@ import type { PackageSpec } from '../../playbook/steps.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
+import { HAS_APT, RPM_INSTALL, RPM_TOOL } from '../../catalog/os/rpm.ts'
 import { getProperty } from '../../catalog/os/text.ts'
 import {
   type StepKind,
@@ -18,24 +19,33 @@ import { rebootNeededFact } from './reboot.ts'
 
 /** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
 const INSTALL_SCRIPT = `${APT}
-if command -v apt-get >/dev/null; then
+${RPM_INSTALL}
+if ${HAS_APT}; then
   export DEBIAN_FRONTEND=noninteractive
   install() { apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@"; }
   install "$@" && exit
   apt -q update && install "$@"
-elif command -v dnf >/dev/null; then exec dnf -q -y install $(printf '%s\\n' "$@" | sed 's/=/-/')
-elif command -v yum >/dev/null; then exec yum -q -y install $(printf '%s\\n' "$@" | sed 's/=/-/')
-else echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; fi`
+else rpm_install "$@"; fi`
+
+/** Shell function `rpm_remove NAME…`. Fails if another package needs one. Keeps their dependencies, which dnf removes by default. */
+const RPM_REMOVE = `rpm_remove() {
+  set -- $(rpm -qa --qf '%{NAME}\\n' "$@")
+  [ $# != 0 ] || return 0
+  rpm -e --test "$@" || return
+  if [ "$tool" = zypper ]; then rpm_tool remove --no-clean-deps "$@"; else rpm_tool --setopt=clean_requirements_on_remove=0 remove "$@"; fi
+}`
 
 /**
  * Replaces packages. Arguments: new packages, `--`, old packages. Fails if any other package would be removed. apt does both in
- * one transaction. With dnf the old packages are removed first.
+ * one transaction. With rpm the old packages are removed first.
  */
 const REPLACE_SCRIPT = `${APT}
+${RPM_INSTALL}
+${RPM_REMOVE}
 new=''
 while [ "$1" != -- ]; do new="$new $1"; shift; done
 shift
-if command -v apt-get >/dev/null; then
+if ${HAS_APT}; then
   export DEBIAN_FRONTEND=noninteractive
   old=$(dpkg-query -W -f='\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p')
   without=$(printf '%s\\n' "$old" | sed '/./s/$/-/')
@@ -49,29 +59,20 @@ if command -v apt-get >/dev/null; then
     exit 1
   done
   apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends install "$@"
-else
-  dnf=$(command -v dnf || command -v yum) || { echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; }
-  old=$(rpm -qa --qf '%{NAME}\\n' "$@")
-  # shellcheck disable=SC2086
-  if [ -n "$old" ]; then rpm -e --test $old && "$dnf" -q -y remove $old || exit; fi
-  # shellcheck disable=SC2046,SC2086
-  "$dnf" -q -y install $(printf '%s\\n' $new | sed 's/=/-/')
-fi`
+else rpm_remove "$@" && rpm_install $new; fi`
 
 /**
  * Removes packages. Passes only installed ones, because apt fails on an unknown name. Refuses to remove dependents, such as a
  * Docker Engine.
  */
 const REMOVE_SCRIPT = `${APT}
-if command -v apt-get >/dev/null; then
+${RPM_TOOL}
+${RPM_REMOVE}
+if ${HAS_APT}; then
   export DEBIAN_FRONTEND=noninteractive
   set -- $(dpkg-query -W -f='\${db:Status-Status} \${binary:Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p')
   dpkg --no-act -r "$@" >/dev/null && apt -q -y remove "$@"
-else
-  set -- $(rpm -qa --qf '%{NAME}\\n' "$@")
-  rpm -e --test "$@" || exit
-  if command -v dnf >/dev/null; then exec dnf -q -y remove "$@"; else exec yum -q -y remove "$@"; fi
-fi`
+else rpm_remove "$@"; fi`
 
 function draftPackageStep(
   spec: PackageSpec,
@@ -204,8 +205,8 @@ const simulatePackages: CommandSimulator = (line, host, estate) => {
 
 export const packageKind: StepKind<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
-  does: 'Uses apt, dnf or yum, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades, the plan lists each package with its old and new version, without updating the package index of the host. Exactly those versions are installed.',
-  care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. Upgrades with dnf and yum were written by their documentation, not tried.',
+  does: 'Uses apt, dnf, yum or zypper, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades, the plan lists each package with its old and new version, without updating the package index of the host. Exactly those versions are installed.',
+  care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. yum 3 (RHEL 7) follows its documentation and was not tried.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,
   touches: listPackageTouches,

@@ -1,6 +1,7 @@
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { exit } from '../../catalog/os/model.ts'
+import { HAS_APT, repositoryFolders } from '../../catalog/os/rpm.ts'
 import {
   parseScriptCall,
   scriptOp,
@@ -17,15 +18,17 @@ import { upgradesFact, versionsFact } from './upgrade.ts'
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 
 /**
- * Fetches the index of a package source. Arguments: source file, name. Deletes the file on failure, so that the step does not
+ * Fetches the index of a package source. Arguments: source file, name, and on SUSE the key. Deletes the file on failure, so that the step does not
  * count as done.
  */
 const REFRESH_SCRIPT = `${APT}
 file=$1 name=$2
-if command -v apt-get >/dev/null; then
+if ${HAS_APT}; then
   apt -q -o Dir::Etc::sourcelist="$file" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 -o APT::Update::Error-Mode=any update
+elif command -v zypper >/dev/null; then
+  { [ -z "$3" ] || rpm --import "$3"; } && ZYPP_LOCK_TIMEOUT=120 zypper -q -n refresh "$name"
 else
-  "$(command -v dnf || command -v yum)" -q -y --disablerepo='*' --enablerepo="$name" makecache
+  "$(command -v dnf || command -v yum)" -q -y --disablerepo='*' --enablerepo="$name" --setopt="$name.skip_if_unavailable=0" makecache
 fi && exit
 rm -f -- "$file"
 echo "the package source $name cannot be used, and was taken away again" >&2
@@ -40,14 +43,17 @@ function draftPackageSourceStep(
   const { machine } = read.scope
   if (machine === undefined)
     throw new UndecidedError(`where a package source is written depends on what ${host} is`)
-  const isRedHat = machine['family'] === 'redhat'
+  const isSuse = machine['family'] === 'suse'
+  const isRpm = isSuse || machine['family'] === 'redhat'
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9][a-z0-9-]*$/.test(name))
     throw invalidValue([...at, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
-  const file = isRedHat ? `/etc/yum.repos.d/${name}.repo` : `/etc/apt/sources.list.d/${name}.list`
-  const keyPath = isRedHat ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
+  const file = isRpm
+    ? `${repositoryFolders[isSuse ? 'zypper' : 'dnf']}/${name}.repo`
+    : `/etc/apt/sources.list.d/${name}.list`
+  const keyPath = isRpm ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
-  const allPaths = [file, keyPath, ...(isRedHat ? [] : [keyPath.replace(/asc$/, 'gpg')])]
+  const allPaths = [file, keyPath, ...(isRpm ? [] : [keyPath.replace(/asc$/, 'gpg')])]
   if (spec.state === 'absent')
     return {
       goal: allPaths.map(path => ({ fact: pathFact.name, host, args: { path }, is: null })),
@@ -57,8 +63,12 @@ function draftPackageSourceStep(
     }
   if (spec.url === undefined) throw invalidKeys(at, "a package source needs 'url'")
   const url = read.text(spec.url, [...at, 'url'])
-  if (!/^(https?|file):\/\/?[^\s/]\S*$/.test(url))
-    throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
+  if (!/^(https?:\/\/?|file:\/{1,3})[^\s/]\S*$/.test(url))
+    throw invalidValue(
+      [...at, 'url'],
+      `'${url}' is no address`,
+      'it begins with https://, http:// or file:///',
+    )
   const readWords = (given: readonly string[], part: keyof PackageSourceSpec): readonly string[] =>
     read.list(given, [...at, part]).map((word, i) => {
       if (/^[A-Za-z0-9.][A-Za-z0-9._/-]*$/.test(word)) return word
@@ -70,7 +80,7 @@ function draftPackageSourceStep(
     })
   const suites = readWords(spec.suites ?? [], 'suites')
   const components = readWords(spec.components ?? ['main'], 'components')
-  if (!isRedHat && suites.length === 0)
+  if (!isRpm && suites.length === 0)
     throw invalidKeys(
       at,
       "Debian and Ubuntu need 'suites'",
@@ -83,13 +93,15 @@ function draftPackageSourceStep(
     ...(key === undefined ? [] : [`signed-by=${key.path}`]),
   ]
   const prefix = options.length === 0 ? '' : `[${options.join(' ')}] `
-  const text = isRedHat
+  const text = isRpm
     ? [
         `[${name}]`,
         `name=${name}`,
         `baseurl=${url}`,
         'enabled=1',
         ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : ['gpgcheck=0']),
+        // Checks each package's signature, as dnf does. By default zypper also requires a signed index, which many sources lack.
+        ...(isSuse ? ['autorefresh=1', ...(key ? ['repo_gpgcheck=0', 'pkg_gpgcheck=1'] : [])] : []),
       ]
     : suites.map(
         suite => `deb ${prefix}${url} ${[suite, ...(suite.endsWith('/') ? [] : components)].join(' ')}`,
@@ -100,7 +112,7 @@ function draftPackageSourceStep(
     run: [
       ...(key?.run ?? []),
       { write: file, content, mode: '0644' },
-      scriptOp(REFRESH_SCRIPT, REFRESH_SCRIPT_NAME, [file, name], 600),
+      scriptOp(REFRESH_SCRIPT, REFRESH_SCRIPT_NAME, [file, name, ...(isSuse && key ? [key.path] : [])], 600),
     ],
     withinSeconds: 5,
     takes,
@@ -113,8 +125,8 @@ const simulateSourceRefresh: CommandSimulator = line =>
 
 export const packageSourceKind: StepKind<PackageSourceSpec> = {
   title: 'Add or remove a package source',
-  does: 'Writes the repository definition and its signing key for apt, dnf or yum, and fetches its index. If that fails, the definition is removed again.',
-  care: 'Without `key`, `keyUrl` or `signedBy`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
+  does: 'Writes the repository definition and its signing key for apt, dnf, yum or zypper, and fetches its index. If that fails, the definition is removed again.',
+  care: 'Without `key`, `keyUrl` or `signedBy`, apt refuses most sources, and the others install packages that nobody signed. `state: absent` leaves a key that rpm has imported: `rpm -e gpg-pubkey-ID` removes it.',
   draft: draftPackageSourceStep,
   touches: () => ({
     goalPaths: true,

@@ -18,17 +18,21 @@ import { systemFact } from './system.ts'
 
 /**
  * Prints `yes` if the host needs a reboot. Debian and Ubuntu signal this with /run/reboot-required, or by a kernel newer than
- * the last boot. On Red Hat, `needs-restarting -r` exits with 1 [needs-restarting(1)].
+ * the last boot. On SUSE, `zypper needs-rebooting` exits with 102 [zypper(8)]. On Red Hat, `needs-restarting -r` exits with 1
+ * [needs-restarting(1)], as it does after an error.
  */
 const REBOOT_NEEDED_SCRIPT = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
-if command -v needs-restarting >/dev/null; then
-  needs-restarting -r >/dev/null 2>&1
-  case $? in 0) echo no ;; 1) echo yes ;; *) echo 'needs-restarting -r failed' >&2; exit 3 ;; esac
+if command -v zypper >/dev/null; then
+  zypper -q needs-rebooting >/dev/null
+  case $? in 0) echo no ;; 102) echo yes ;; *) exit 3 ;; esac
   exit
 fi
 if ! command -v dpkg >/dev/null && command -v rpm >/dev/null; then
-  echo 'needs-restarting is not installed (package dnf-utils or yum-utils)' >&2
-  exit 3
+  if command -v needs-restarting >/dev/null; then tool=; else tool='dnf -C --disablerepo=*'; fi
+  said=$(set -f; LC_ALL=C $tool needs-restarting -r 2>&1)
+  case $?$said in 0*) echo no ;; 1*'Reboot is required'*) echo yes ;;
+  *) echo "needs-restarting -r failed (package dnf-plugins-core or yum-utils): $said" >&2; exit 3 ;; esac
+  exit
 fi
 while read -r name value more; do [ "$name" != btime ] || start=$value; done </proc/stat
 kernel=$(stat -L -c %Z /vmlinuz 2>/dev/null || stat -L -c %Z /boot/vmlinuz 2>/dev/null || echo 0)

@@ -5,6 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
+import { HAS_APT, RPM_TOOL } from '../../catalog/os/rpm.ts'
 import { getProperty } from '../../catalog/os/text.ts'
 import { parseScriptCall, scriptOp, type CommandSimulator, type StepDraft } from '../stepKind.ts'
 import { listStepEntries } from '../entries.ts'
@@ -16,18 +17,29 @@ const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
 
 /**
  * Lists the available upgrades. The package sources are read into a temporary folder, so the host's own lists stay as they are.
- * `check-update` exits with 100 when there are upgrades, and yum 3 continues a long row on indented lines.
+ * `check-update` exits with 100 when there are upgrades, and yum 3 continues a long row on indented lines. SUSE marks patches
+ * as security fixes, not packages, so a dry run of these patches names their packages.
  */
 const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
 trap 'rm -rf -- "$tmp"' EXIT
 export LC_ALL=C
-if command -v apt-get >/dev/null; then
+if ${HAS_APT}; then
   mkdir -p "$tmp/lists/partial" "$tmp/cache/archives/partial"
   own() { apt-get -q -o Dir::State::lists="$tmp/lists" -o Dir::Cache="$tmp/cache" -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@"; }
   own update >/dev/null && own -s --with-new-pkgs upgrade >"$tmp/all" || exit
   grep '^Inst ' "$tmp/all" || :
+elif command -v zypper >/dev/null; then
+  own() { ZYPP_LOCK_TIMEOUT=20 zypper -q -n --cache-dir "$tmp/cache" "$@"; }
+  own refresh >/dev/null && own list-updates >"$tmp/all" || exit
+  own --xmlout patch --dry-run --with-interactive --auto-agree-with-licenses --category security >"$tmp/security"
+  case $? in 0 | 102 | 103) ;; *) cat "$tmp/security" >&2; exit 1 ;; esac
+  awk -F ' *[|] *' '$1 == "v" { print $(NF - 3), $(NF - 2), $(NF - 1), $NF }' "$tmp/all" | while read -r name old version arch; do
+    from=other
+    if grep -qF -e "type=\\"package\\" name=\\"$name\\"" "$tmp/security"; then from=security; fi
+    echo "Inst $name.$arch [$old] ($version $from [rpm])"
+  done
 else
-  dnf=$(command -v dnf || command -v yum) || { echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; }
+  dnf=$(command -v dnf || command -v yum) || { echo 'this host has no apt-get, dnf, yum or zypper' >&2; exit 3; }
   own() { "$dnf" -q --setopt=cachedir="$tmp" "$@" check-update >"$tmp/new"; case $? in 0 | 100) ;; *) return 1 ;; esac; }
   list() {
     awk '/^Obsoleting/ { exit }
@@ -52,8 +64,9 @@ echo end`
  * dependencies, which `apt-get install` would mark as manually installed.
  */
 const UPGRADE_SCRIPT = `${APT}
+${RPM_TOOL}
 for one in "$@"; do set -- "$@" "\${one%% *}"; shift; done
-if command -v apt-get >/dev/null; then
+if ${HAS_APT}; then
   export DEBIAN_FRONTEND=noninteractive
   known=$(dpkg-query -W -f='\${Package}\\n\${binary:Package}\\n' 2>/dev/null)
   auto=$(apt-mark showauto; for one in "$@"; do printf '%s\\n' "$known" | grep -qxF -e "\${one%%=*}" || echo "\${one%%=*}"; done)
@@ -61,14 +74,14 @@ if command -v apt-get >/dev/null; then
   for one in "$@"; do
     if printf '%s\\n' "$auto" | grep -qxF -e "\${one%%=*}"; then apt-mark -q auto "\${one%%=*}" >/dev/null; fi
   done
+elif [ "$tool" = zypper ]; then rpm_refresh && rpm_tool install --no-force-resolution --no-recommends "$@"
 else
-  dnf=$(command -v dnf || command -v yum)
   for one in "$@"; do
     name=\${one%%=*}
     set -- "$@" "\${name%.*}-\${one#*=}.\${name##*.}"
     shift
   done
-  exec "$dnf" -q -y --refresh upgrade "$@"
+  rpm_refresh && rpm_tool upgrade "$@"
 fi`
 
 const LIST_INSTALLED_SCRIPT = `if command -v dpkg-query >/dev/null; then
@@ -134,7 +147,7 @@ function wantsUpgrade({ state, upgrade }: PackageSpec): boolean {
 }
 
 /** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
-const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.io|containerd)/
+const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.|moby-engine|containerd)/
 
 /** Upgrades to the exact versions found during planning. `names` is ignored if the step has `upgrade`. @throws UndecidedError */
 export function draftUpgrade(

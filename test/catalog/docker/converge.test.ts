@@ -56,7 +56,7 @@ describe('Docker Engine', () => {
     ])
   })
 
-  it.each(['apt', 'yum'] as const)(
+  it.each(['apt', 'yum', 'zypper'] as const)(
     'comes up by %s after every single fault',
     { timeout: 30_000 },
     async manager => {

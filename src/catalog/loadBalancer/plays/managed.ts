@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { installPackagesScript } from '../../storage/packages.ts'
+import { installByFamilyOp } from '../../os/packages.ts'
 import { addSharedAddressSteps } from '../address/plan.ts'
 import { askBalancer, findReplacedProgram, serversInStateCheck } from '../facts.ts'
 import { type ManagedSpec, type Pool, listPools } from '../pools.ts'
@@ -25,7 +25,7 @@ export function planManagedBalancer(context: Context, spec: ManagedSpec): readon
 function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
   const { debian, redHat, forSharedAddress } = programs[spec.kind].packages
   const extras = spec.address ? forSharedAddress : []
-  const names = [...debian, ...extras, ...redHat, ...extras]
+  const rpms = [...redHat, ...extras]
   // Only packages with the same name on all distributions can be checked.
   const wanted = [...debian.filter(name => redHat.includes(name)), ...extras]
   return {
@@ -36,12 +36,7 @@ function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName
     section,
     host,
     needs: context.after,
-    run: [
-      {
-        exec: { argv: ['sh', '-c', installPackagesScript, 'runbook-install', ...names] },
-        timeoutSeconds: 900,
-      },
-    ],
+    run: [installByFamilyOp({ debian: [...debian, ...extras], redHat: rpms, suse: rpms }, 900)],
     goal: wanted.map(name => ({ fact: 'os.package', host, args: { name }, is: {} })),
     withinSeconds: 10,
     takes: { p50Seconds: 15, p90Seconds: 90 },

@@ -4,7 +4,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
 import { markerText } from '../markers.ts'
 import { askMarkers, seesMarkersCheck, askStorageTools } from '../facts.ts'
-import { installPackagesScript } from '../packages.ts'
+import { installByFamilyOp } from '../../os/packages.ts'
 import { findDirectStorage, replicaHosts, type DirectStorage, writeMarkerCommand } from '../target.ts'
 
 const section = 'Shared storage'
@@ -56,12 +56,7 @@ function installNfsClientStep(context: Context, host: HostName): Step {
     section,
     host,
     needs: context.after,
-    run: [
-      {
-        exec: { argv: ['sh', '-c', installPackagesScript, 'runbook-install', 'nfs-common', 'nfs-utils'] },
-        timeoutSeconds: 600,
-      },
-    ],
+    run: [installByFamilyOp({ debian: ['nfs-common'], redHat: ['nfs-utils'], suse: ['nfs-client'] }, 600)],
     goal: [{ ...askStorageTools(host), is: { nfs: true } }],
     withinSeconds: 10,
     takes: { p50Seconds: 15, p90Seconds: 90 },

@@ -1,0 +1,67 @@
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { listPools } from '../../loadBalancer/pools.ts'
+import { listUcpPorts } from '../../ports.ts'
+import { getClusterSpec } from '../../swarm/clusterSpec.ts'
+
+/** Ports as `443/tcp`, or `vrrp`, that must be open on a host. */
+export interface NeededPorts {
+  readonly host: HostName
+  /** One of the hosts that connect, or undefined for clients. */
+  readonly from: HostName | undefined
+  readonly ports: readonly string[]
+}
+
+/** Source: https://docs.docker.com/engine/swarm/swarm-tutorial/#open-protocols-and-ports-between-the-hosts */
+const SWARM_NODE_PORTS = ['7946/tcp', '7946/udp', '4789/udp']
+
+/** UCP's ports that only the node itself connects to. */
+const UCP_LOCAL_PORTS = [6444, 9099, 10248, 12378]
+
+const tcp = (port: number): string => `${port}/tcp`
+
+export function listNeededPorts(topology: Topology): readonly NeededPorts[] {
+  return [...listClusterPorts(topology), ...listServerPorts(topology), ...listBalancerPorts(topology)]
+}
+
+function listClusterPorts(topology: Topology): readonly NeededPorts[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  const nodes = [...managers, ...workers]
+  return nodes.flatMap((host, i) => {
+    const from = nodes[i === 0 ? 1 : 0]
+    const role = i < managers.length ? 'manager' : 'worker'
+    const ucpPorts = topology.ucp ? Object.keys(listUcpPorts(topology.ucp.version, role)).map(Number) : []
+    const ports = [
+      ...(role === 'manager' ? [tcp(2377)] : []),
+      ...SWARM_NODE_PORTS,
+      ...ucpPorts.filter(port => !UCP_LOCAL_PORTS.includes(port)).map(tcp),
+    ]
+    return from === undefined ? [] : [{ host, from, ports }]
+  })
+}
+
+/** Lists the ports at which UCP, DTR and the open registry serve their balancer, or their clients. */
+function listServerPorts({ ucp, dtr, registry, loadBalancer }: Topology): readonly NeededPorts[] {
+  const balancers = loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
+  const servers = [
+    ...(ucp?.managers.map(host => ({ host, ports: [ucp.controllerPort] })) ?? []),
+    ...(dtr?.replicas.map(({ host, httpPort, httpsPort }) => ({ host, ports: [httpPort, httpsPort] })) ?? []),
+    ...(registry?.hosts.map(host => ({ host, ports: [registry.port] })) ?? []),
+  ]
+  return servers.map(({ host, ports }) => ({
+    host,
+    from: balancers.find(other => other !== host),
+    ports: ports.map(tcp),
+  }))
+}
+
+function listBalancerPorts(topology: Topology): readonly NeededPorts[] {
+  const { loadBalancer } = topology
+  if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
+  const ports = listPools(topology).map(({ port }) => tcp(port))
+  return loadBalancer.hosts.flatMap(host => {
+    const peer = loadBalancer.hosts.find(other => other !== host)
+    const sharing = loadBalancer.address && peer !== undefined ? [{ host, from: peer, ports: ['vrrp'] }] : []
+    return [{ host, from: undefined, ports }, ...sharing]
+  })
+}

@@ -1,0 +1,158 @@
+import {
+  type Action,
+  allMatch,
+  anyMatches,
+  isAlwaysDropped,
+  type Match,
+  matchInterface,
+  matchNetwork,
+  negateIf,
+  type Packet,
+  type Rule,
+} from './rules.ts'
+
+/** The parts of libnftables-json(5) that are read here. Each object has one of its members. */
+type Value = string | number | readonly Value[] | Expression
+interface Expression {
+  readonly meta?: { readonly key: string }
+  readonly ct?: { readonly key: string }
+  readonly payload?: { readonly protocol?: string; readonly field?: string }
+  readonly set?: readonly Value[]
+  readonly range?: readonly [Value, Value]
+  readonly prefix?: { readonly addr: string; readonly len: number }
+  readonly elem?: { readonly val: Value }
+}
+interface Statement {
+  readonly match?: { readonly op: string; readonly left: Expression; readonly right: Value }
+  readonly vmap?: {
+    readonly key: Expression
+    readonly data: string | { readonly set: readonly (readonly [Value, Statement])[] }
+  }
+  readonly jump?: { readonly target: string }
+  readonly goto?: { readonly target: string }
+}
+interface Entry {
+  readonly table?: {
+    readonly family: string
+    readonly name: string
+    readonly flags?: string | readonly string[]
+  }
+  readonly chain?: { readonly name: string; readonly hook?: string; readonly policy?: 'accept' | 'drop' }
+  readonly rule?: { readonly chain: string; readonly expr: readonly Statement[] }
+  readonly set?: { readonly name: string; readonly elem?: readonly Value[] }
+}
+
+export interface Table {
+  readonly name: string
+  readonly drops: (packet: Packet) => boolean
+}
+
+/** Reads the output of `nft -j list table`. @throws SyntaxError */
+export function readNftTable(json: string): Table {
+  const entries = (JSON.parse(json) as { readonly nftables: readonly Entry[] }).nftables
+  const { family = '', name = '', flags = [] } = entries.find(entry => entry.table)?.table ?? {}
+  const chains = new Map(
+    entries.flatMap(({ chain }) => (chain ? [[chain.name, [] as (readonly Statement[])[]]] : [])),
+  )
+  for (const { rule } of entries) if (rule) chains.get(rule.chain)?.push(rule.expr)
+  const sets = new Map(entries.flatMap(({ set }) => (set ? [[`@${set.name}`, set.elem ?? []]] : [])))
+  const inputs = entries.flatMap(({ chain }) => (chain?.hook === 'input' ? [chain] : []))
+  const drops = (packet: Packet): boolean => {
+    if (flags.includes('dormant') || !['inet', packet.isIpv6 ? 'ip6' : 'ip'].includes(family)) return false
+    const readChain = (chain: string) => chains.get(chain)?.flatMap(rule => testRule(rule, { packet, sets }))
+    // A packet has to pass every base chain: one chain's accept does not overrule another's drop.
+    return inputs.some(chain => isAlwaysDropped(readChain, chain.name, chain.policy ?? 'accept'))
+  }
+  return { name, drops }
+}
+
+interface Context {
+  readonly packet: Packet
+  readonly sets: ReadonlyMap<string, readonly Value[]>
+}
+
+function testRule(statements: readonly Statement[], context: Context): readonly Rule[] {
+  const tests: Match[] = []
+  const rules: Rule[] = []
+  for (const statement of statements) {
+    const { match, vmap } = statement
+    const action = readAction(statement)
+    if (action !== undefined) return [...rules, { matches: allMatch(tests), action }]
+    if (match) tests.push(testMatch(match, context))
+    else if (typeof vmap?.data === 'object')
+      for (const [right, verdict] of vmap.data.set) {
+        const matches = allMatch([...tests, testMatch({ op: '==', left: vmap.key, right }, context)])
+        if (!('continue' in verdict)) rules.push({ matches, action: readAction(verdict) ?? 'unknown' })
+      }
+    else if ('limit' in statement || 'quota' in statement || 'meter' in statement) tests.push(undefined)
+    // Any other statement, such as an extension of iptables, may be a test or a verdict.
+    else if (!('counter' in statement || 'log' in statement || 'mangle' in statement))
+      return [...rules, { matches: allMatch([...tests, undefined]), action: 'unknown' }]
+  }
+  return rules
+}
+
+function readAction(statement: Statement): Action | undefined {
+  if ('accept' in statement) return 'accept'
+  if ('drop' in statement || 'reject' in statement) return 'drop'
+  if ('return' in statement) return 'return'
+  const target = statement.jump ?? statement.goto
+  return target && { chain: target.target, isGoto: statement.goto !== undefined }
+}
+
+function testMatch({ op, left, right }: NonNullable<Statement['match']>, context: Context): Match {
+  const { packet } = context
+  const { protocol, field } = left.payload ?? {}
+  // A test of a header also tests that the packet has this header, whatever the operator.
+  const headers = [packet.protocol, packet.isIpv6 ? 'ip6' : 'ip', 'th', 'ether', undefined]
+  if (!headers.includes(protocol)) return false
+  if (!['==', '!=', 'in'].includes(op)) return undefined
+  const key = left.ct ? `ct ${left.ct.key}` : (left.meta?.key ?? field)
+  const elements = listElements(right, context)
+  return negateIf(
+    op === '!=',
+    elements && anyMatches(elements.map(element => testElement(key, element, packet))),
+  )
+}
+
+function listElements(value: Value, { sets }: Context): readonly Value[] | undefined {
+  if (typeof value === 'string' && value.startsWith('@')) return sets.get(value)
+  if (Array.isArray(value)) return value as readonly Value[]
+  return (typeof value === 'object' && (value as Expression).set) || [value]
+}
+
+const PROTOCOL_NUMBERS = { tcp: 6, udp: 17, vrrp: 112 }
+
+function testElement(key: string | undefined, element: Value, packet: Packet): Match {
+  const { range, prefix, elem }: Expression = typeof element === 'object' ? (element as Expression) : {}
+  if (elem) return testElement(key, elem.val, packet)
+  const text = prefix ? `${prefix.addr}/${prefix.len}` : typeof element === 'string' ? element : undefined
+  switch (key) {
+    case 'dport': {
+      const [first, last] = range ?? [element, element]
+      if (typeof first !== 'number' || typeof last !== 'number' || packet.port === undefined) return undefined
+      return packet.port >= first && packet.port <= last
+    }
+    case 'l4proto':
+    case 'protocol':
+    case 'nexthdr':
+      // `meta protocol` names the network protocol, `ip protocol` the transport protocol.
+      return [packet.protocol, PROTOCOL_NUMBERS[packet.protocol], packet.isIpv6 ? 'ip6' : 'ip'].some(
+        name => name === element,
+      )
+    case 'nfproto':
+      return element === (packet.isIpv6 ? 'ipv6' : 'ipv4')
+    case 'iif':
+    case 'iifname':
+      return text === undefined ? undefined : matchInterface(packet, text)
+    case 'saddr':
+    case 'daddr':
+      return matchNetwork(key === 'saddr' ? packet.source : packet.destination, text ?? '')
+    case 'ct state':
+      return element === 'new'
+    case 'ct status':
+      return false
+    default:
+      return undefined
+  }
+}

@@ -1,0 +1,85 @@
+import { parseCidr, parseIpv4, rangeContains } from '../../cidr.ts'
+
+/** The first packet of a connection to a host. A missing member may have any value. */
+export interface Packet {
+  readonly protocol: 'tcp' | 'udp' | 'vrrp'
+  readonly port: number | undefined
+  readonly isIpv6: boolean
+  readonly source: string | undefined
+  readonly destination: string | undefined
+  readonly interface: string | undefined
+}
+
+/** The result of a test on a packet, or undefined if it depends on something unknown, such as a rate limit. */
+export type Match = boolean | undefined
+
+/** `unknown` stands for an action that may accept the packet, such as a queue to a program. */
+export type Action =
+  | 'accept'
+  | 'drop'
+  | 'return'
+  | 'unknown'
+  | { readonly chain: string; readonly isGoto: boolean }
+
+/** A rule, already tested against one packet. */
+export interface Rule {
+  readonly matches: Match
+  readonly action: Action
+}
+
+/** Returns the rules of a chain, or undefined if there is no such chain. */
+export type ChainReader = (name: string) => readonly Rule[] | undefined
+
+export function allMatch(matches: readonly Match[]): Match {
+  return matches.includes(false) ? false : matches.includes(undefined) ? undefined : true
+}
+
+export function anyMatches(matches: readonly Match[]): Match {
+  return matches.includes(true) ? true : matches.includes(undefined) ? undefined : false
+}
+
+export function negateIf(isNegated: boolean, match: Match): Match {
+  return match === undefined ? undefined : match !== isNegated
+}
+
+/** Tests an address against `a.b.c.d` or `a.b.c.d/n`. IPv6 addresses are not compared. */
+export function matchNetwork(address: string | undefined, network: string): Match {
+  const [ip, range] = [parseIpv4(address ?? ''), parseCidr(network.includes('/') ? network : `${network}/32`)]
+  if (range?.bits === 0) return true
+  return ip === undefined || range === undefined ? undefined : rangeContains(range, ip)
+}
+
+/** Tests the packet's interface against a name, or a prefix that ends with `*` or `+`. */
+export function matchInterface({ interface: name }: Packet, pattern: string): Match {
+  if (name === undefined) return pattern === 'lo' ? false : undefined
+  return /[*+]$/.test(pattern) ? name.startsWith(pattern.slice(0, -1)) : name === pattern
+}
+
+type Outcome = 'accept' | 'drop' | 'return'
+
+/** True if the packet is dropped on every way through the chain. Rules that may or may not match are followed both ways. */
+export function isAlwaysDropped(readChain: ChainReader, start: string, policy: 'accept' | 'drop'): boolean {
+  const known = new Map<string, readonly Outcome[]>()
+  const followChain = (name: string): readonly Outcome[] => {
+    const cached = known.get(name)
+    if (cached !== undefined) return cached
+    // The kernel refuses loops between chains. Should a host print one, it ends here.
+    known.set(name, ['accept'])
+    const outcomes = followRules(readChain(name) ?? [{ matches: true, action: 'unknown' }])
+    known.set(name, outcomes)
+    return outcomes
+  }
+  const followRules = (rules: readonly Rule[]): readonly Outcome[] => {
+    const outcomes = new Set<Outcome>()
+    for (const { matches, action } of rules) {
+      if (matches === false) continue
+      const isJump = typeof action === 'object' && !action.isGoto
+      const results: readonly Outcome[] =
+        typeof action === 'object' ? followChain(action.chain) : [action === 'unknown' ? 'accept' : action]
+      for (const result of results) if (!isJump || result !== 'return') outcomes.add(result)
+      if (matches === true && !(isJump && results.includes('return'))) return [...outcomes]
+    }
+    return [...outcomes, 'return']
+  }
+  return followChain(start).every(outcome => (outcome === 'return' ? policy : outcome) === 'drop')
+}

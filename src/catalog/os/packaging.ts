@@ -1,0 +1,139 @@
+import { factQuery, lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { PackageManager, Topology } from '../../playbook/topology.ts'
+import { askEngine } from '../docker/preflight.ts'
+import { askBalancer } from '../loadBalancer/facts.ts'
+import { HAS_APT } from './rpm.ts'
+
+/** zypper itself takes a read-only root with transactional-update for a transactional system. ostree systems have the file. */
+const PROBE = `if ${HAS_APT}; then echo apt; fi
+for tool in dnf yum zypper; do if command -v $tool >/dev/null; then echo $tool; fi; done
+if [ -e /run/ostree-booted ]; then echo readOnly=rpm-ostree; fi
+if [ -e /usr/sbin/transactional-update ] && grep -q '^[^ ]* / [^ ]* ro[, ]' /proc/mounts; then echo readOnly=transactional-update; fi
+echo end`
+
+const MANAGERS: readonly PackageManager[] = ['apt', 'dnf', 'yum', 'zypper']
+
+type Packaging = { readonly managers: readonly PackageManager[]; readonly readOnly: string | null }
+
+export const packagingFact: Fact<Packaging> = {
+  name: 'os.packaging',
+  about:
+    "The host's package managers, and the tool that changes its system if that is read-only: {managers, readOnly}. Used only for findings.",
+  scope: 'host',
+  volatile: true,
+  quick: true,
+  probe: () => ({ argv: ['sh', '-c', PROBE, 'runbook-os-packaging'] }),
+  parse({ code, stdout }) {
+    const lines = stdout.split('\n')
+    if (code !== 0 || lines.at(-2) !== 'end') return undefined
+    const readOnly = /^readOnly=(.+)$/m.exec(stdout)?.[1] ?? null
+    return { managers: MANAGERS.filter(name => lines.includes(name)), readOnly }
+  },
+}
+
+export const packagingPages: readonly RulePage[] = [
+  {
+    code: 'RB1231',
+    title: 'A host lacks the package manager that the playbook names',
+    severity: 'error',
+    acceptable: true,
+    why: '`docker.install` names one package manager and its packages for all hosts that need an engine.',
+    fix: "Set `docker.install.manager` and `packages` for the hosts' family. With hosts of several families, install Docker Engine on the others yourself.",
+  },
+  {
+    code: 'RB1232',
+    title: 'Packages cannot be installed on a read-only system',
+    severity: 'error',
+    acceptable: true,
+    why: 'SLE Micro, openSUSE MicroOS, Fedora CoreOS and RHEL in image mode put packages into a new snapshot, which counts after a reboot. runbook does not do that.',
+    fix: 'Install the packages with `transactional-update pkg install` or `rpm-ostree install`, or in the image, and reboot. Then accept the finding if it remains.',
+    sources: ['https://github.com/openSUSE/transactional-update', 'https://coreos.github.io/rpm-ostree/'],
+  },
+  {
+    code: 'RB1233',
+    title: 'The program has no usable package on this family of systems',
+    severity: 'error',
+    acceptable: true,
+    why: "runbook installs the open registry from the package docker-registry of Debian and Ubuntu, and loads NGINX's stream module as Debian and Red Hat package it.",
+    fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
+  },
+]
+
+const find = createFindingFactory(packagingPages)
+
+function listBalancerHosts({ loadBalancer }: Topology): readonly HostName[] {
+  return loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
+}
+
+function listPackagedMembers({ registry }: Topology): readonly HostName[] {
+  return registry !== undefined && registry.image === undefined ? registry.hosts : []
+}
+
+/** Asks the hosts on which a product may install packages. */
+export function askPackaging(topology: Topology): readonly FactRef[] {
+  const { install, hosts } = topology.docker
+  const all = new Set([
+    ...(install ? hosts : []),
+    ...listPackagedMembers(topology),
+    ...listBalancerHosts(topology),
+  ])
+  return [...all].map(host => factQuery(packagingFact, host))
+}
+
+export function findPackagingProblems(topology: Topology, facts: Facts): readonly Finding[] {
+  const { docker, loadBalancer } = topology
+  const [members, balancers] = [new Set(listPackagedMembers(topology)), new Set(listBalancerHosts(topology))]
+  return askPackaging(topology).flatMap(({ host }) => {
+    const { managers = [], readOnly } = lookUpAnswer(factQuery(packagingFact, host), facts) ?? {}
+    const lacks = (manager: PackageManager): boolean => managers.length > 0 && !managers.includes(manager)
+    const install = lookUpAnswer(askEngine(topology, host), facts) === null ? docker.install : undefined
+    const newBalancer =
+      loadBalancer &&
+      loadBalancer.kind !== 'external' &&
+      balancers.has(host) &&
+      lookUpAnswer(askBalancer(loadBalancer.kind, host), facts) === null
+        ? loadBalancer.kind
+        : undefined
+    const found: Finding[] = []
+    if (readOnly && (install ?? newBalancer))
+      found.push(
+        find(
+          'RB1232',
+          ['hosts', host],
+          `${host} has a read-only system, where runbook cannot install ${install ? 'Docker Engine' : newBalancer}`,
+          `install it with ${readOnly}, and reboot ${host}`,
+        ),
+      )
+    else if (install && lacks(install.manager))
+      found.push(
+        find(
+          'RB1231',
+          ['docker', 'install', 'manager'],
+          `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${install.manager}`,
+          `write 'manager: ${managers[0] ?? ''}', and name the packages as that system does`,
+        ),
+      )
+    if (members.has(host) && lacks('apt'))
+      found.push(
+        find(
+          'RB1233',
+          ['registry'],
+          `${host} has no apt, and only Debian and Ubuntu have the package docker-registry`,
+          "set 'registry.image' to run the registry in a container",
+        ),
+      )
+    if (newBalancer === 'nginx' && managers.includes('zypper'))
+      found.push(
+        find(
+          'RB1233',
+          ['loadBalancer', 'kind'],
+          `${host} is of SUSE's family, where runbook cannot set up NGINX as a balancer`,
+          "write 'kind: haproxy'",
+        ),
+      )
+    return found.map(finding => ({ ...finding, host }))
+  })
+}
