@@ -137,7 +137,6 @@ export function buildClientSteps(
       steps.push({
         name: `Move ${name}`,
         hosts: [isService ? (wanted.ucp.managers[0] ?? '') : kubectlHost],
-        ...(steps.length > 0 && { after: (steps.at(-1) as { readonly name: string }).name }),
         risk: 'interrupts',
         command: isService ? buildServiceCommand(workload, image) : buildKubernetesCommand(workload, image),
       })
