@@ -46,7 +46,7 @@ export function compilePlan(
   }
 }
 
-/** Returns the facts that a plan's digest covers: all except secret and volatile facts. */
+/** Returns the host facts that go into a plan's digest: all except secrets and values that change on their own. */
 export function stableFacts(products: readonly Product[], facts: Facts): Facts {
   const excluded = new Set(
     products.flatMap(product =>
@@ -76,7 +76,10 @@ export function buildProductSteps(
     })
 }
 
-/** Lists all facts that planning needs: the inputs of plays, the plan's checks and the health checks. */
+/**
+ * Lists all host facts that planning needs: those for building the steps, for the steps' checks and for the
+ * health checks.
+ */
 export function listRequiredFacts(
   topology: Topology,
   products: readonly Product[],

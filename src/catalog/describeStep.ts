@@ -6,9 +6,9 @@ import { unlabelExternalCommand } from './loadBalancer/facts.ts'
 
 const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
 
-/** Kinds whose first command is copied from the playbook. */
+/** Step kinds whose first command is the user's own snapshot command from the playbook. */
 const SNAPSHOT_KINDS = ['backup.snapshot', 'restore.snapshot']
-/** Product steps whose title leaves out settings that a reviewer needs, such as mount options. */
+/** Built-in step kinds whose title omits settings that a reviewer needs, such as mount options. */
 const KINDS_WITH_VISIBLE_GOAL = ['registry.mount']
 
 export const stepDescriber: StepDescriber = {
@@ -29,7 +29,7 @@ function isOwnStep({ kind }: Step): boolean {
   return /^steps?\./.test(kind)
 }
 
-/** Returns the playbook's commands for snapshots and for an external load balancer that a product's step runs. */
+/** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
 function listProductStepCommands({ kind, run }: Step): readonly Command[] {
   const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
   return SNAPSHOT_KINDS.includes(kind)

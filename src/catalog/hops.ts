@@ -4,10 +4,10 @@ import { compareVersions, parseVersionNumbers } from '../plan/version.ts'
 export type UpgradePath =
   | { readonly kind: 'hops'; readonly versions: readonly string[] }
   | { readonly kind: 'downgrade' }
-  /** The upgrade must pass a minor version for which no release is known. */
+  /** The upgrade must pass through a minor version for which runbook knows no release to install. */
   | { readonly kind: 'no-station'; readonly line: string }
 
-/** Number of steps of a multi-version upgrade before and after the current steps. */
+/** Numbers of upgrade steps that come before and after the current ones, in an upgrade through several versions. */
 export interface SurroundingHops {
   readonly before: number
   readonly after: number
@@ -19,13 +19,16 @@ export const noSurroundingHops: SurroundingHops = { before: 0, after: 0 }
 export interface ReleaseLines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
-  /** For each minor version: the oldest release that can upgrade to it, and the stopover for older releases. */
+  /**
+   * For each minor version: the oldest release that can upgrade to it (`least`), and the release that older ones
+   * install first (`stop`).
+   */
   readonly entries?: { readonly [line: string]: { readonly least: string; readonly stop: string } }
 }
 
 /**
  * Returns the versions that an upgrade installs, including the target. Minor versions are never skipped.
- * @param newest the newest version on any host after an interrupted upgrade; no hop may be older
+ * @param newest the newest version on any host after an interrupted upgrade; no intermediate version may be older
  */
 export function findUpgradePath(
   { lines, stations, entries = {} }: ReleaseLines,
@@ -54,7 +57,8 @@ export function findUpgradePath(
       const entry =
         minorVersionOf(before) === minorVersionOf(version) ? undefined : entries[minorVersionOf(version)]
       if (!entry || compareVersions(before, entry.least) >= 0) return [version]
-      // If some hosts are already past the stopover, use their version, unless it is in the target minor version.
+      // If some hosts already run a release newer than the required intermediate one, use theirs.
+      // Skip it if it is in the target minor version.
       const stop = compareVersions(newest, entry.stop) > 0 ? newest : entry.stop
       return minorVersionOf(stop) === minorVersionOf(version) ? [version] : [stop, version]
     }),

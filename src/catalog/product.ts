@@ -5,15 +5,24 @@ import type { Check, FactRef, Follower, Json, Quorum, Step, StepId } from '../pl
 import type { Topology } from '../playbook/topology.ts'
 import type { CommandModel } from '../twin/estate.ts'
 
-/** The input of a play. Facts may decide how a step works (which replica to join), never whether it exists. */
+/**
+ * The input for building a product's steps.
+ * Host facts may decide how a step works (which replica to join), never whether it exists.
+ */
 export interface Context {
   readonly topology: Topology
   readonly facts: Facts
-  /** Ids of the earlier products' steps that must finish before this product's steps start. */
+  /**
+   * Ids of the steps of earlier products (such as Docker before UCP) that must finish before this product's steps
+   * start.
+   */
   readonly after: readonly StepId[]
 }
 
-/** A pure function that lists a procedure's steps. It lists all steps; those whose goal is already met are skipped. */
+/**
+ * A pure function that lists all steps of a procedure.
+ * Steps that are already done are included, and skipped at run time.
+ */
 export type Play = (context: Context, args?: Json) => readonly Step[]
 
 export interface StatusRow {
@@ -49,19 +58,31 @@ export interface Product {
   /** True if the playbook uses this product. */
   wanted(topology: Topology): boolean
   readonly facts: readonly Fact[]
-  /** Facts that `plays` and `findings` need in addition to the facts in the plan's checks. */
+  /** Returns extra host queries that planning needs, beyond those in the steps' own checks. */
   asks(topology: Topology): readonly FactRef[]
   readonly plays: { readonly converge: Play; readonly [name: string]: Play }
-  /** Groups that must keep a majority of their members. `facts` reveal members that the playbook does not list. */
+  /**
+   * Returns the groups that must keep a majority of their members, including members found on the hosts but not
+   * in the playbook.
+   */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
-  /** Groups of interchangeable members that need no majority. Only drills check that these groups are complete. */
+  /**
+   * Returns groups of interchangeable members that need no majority.
+   * Only failure drills check that all their members are up.
+   */
   readonly alike?: (topology: Topology) => readonly Quorum[]
   /** Checks that pass when the product is healthy. */
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]
-  /** Returns the overall health. Without this function, `status` shows only the product's rows. */
+  /**
+   * Returns the product's overall health for `runbook status`.
+   * If omitted, `status` shows only the product's detail rows.
+   */
   readonly health?: (topology: Topology, facts: Facts) => ProductHealth
-  /** Facts that only `status` reads. They change over time (ages, expiry dates), so plans exclude them. */
+  /**
+   * Returns host queries that only `runbook status` runs.
+   * Their answers change over time (ages, expiry dates), so plans exclude them.
+   */
   readonly reports?: (topology: Topology, facts: Facts) => readonly FactRef[]
   /** Validates the playbook without contacting any host (sizing, versions, names). */
   rules(topology: Topology): readonly Finding[]
@@ -71,13 +92,16 @@ export interface Product {
   /** A help page for each kind of step that the product creates. */
   readonly kinds: readonly KindPage[]
   readonly model: CommandModel
-  /** Inserts steps between those of other products. Only the playbook's custom steps use this. */
+  /**
+   * Inserts this product's steps between the steps of other products.
+   * Used only for the user-defined steps of a playbook.
+   */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** Lists the steps that `--only` did not select but that a change would trigger. */
+  /** Lists the `onChange` steps that `--only` did not select but that a selected step could trigger. */
   readonly followers?: (topology: Topology, facts: Facts) => readonly Follower[]
 }
 
-/** The steps that one product's `converge` play returned. */
+/** The steps that bring one product to the state described in the playbook. */
 export interface ProductSteps {
   readonly name: string
   readonly steps: readonly Step[]

@@ -74,7 +74,10 @@ export const rulePages: readonly RulePage[] = [
   ...new Map([...productPages.flat(), ...acceptPages].map(page => [page.code, page])).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
-/** Help pages of findings that need host facts. Offline validation cannot tell whether accepting them is needed. */
+/**
+ * Help pages of the findings that depend on the hosts' state.
+ * Offline validation cannot tell whether such a finding will occur.
+ */
 const hostFindingPages = [
   certificateRulePages,
   osFindingPages,

@@ -14,7 +14,10 @@ export const supportLines: { readonly [product in SupportedProduct]: readonly Su
 }
 
 export interface SupportEnd extends SupportLine {
-  /** If no date is published: the nearest later release line with a date, which serves as an upper bound. */
+  /**
+   * If no end-of-support date is published: the nearest later release line that has one.
+   * Its date serves as an upper bound.
+   */
   readonly later?: Required<SupportLine>
 }
 

@@ -32,7 +32,7 @@ function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, step
     name: `${topology.name}: ${name}`,
     from: { playbook: digest, facts: digest },
     hosts: topology.hosts,
-    // Faults take members down on purpose, so no quorum check may block them.
+    // A drill takes members down on purpose, so quorum checks must not block its steps.
     quorums: [],
     steps,
   }

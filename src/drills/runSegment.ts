@@ -33,7 +33,7 @@ export interface DrillSegment {
   readonly emit: (event: Event) => void
   readonly signal: AbortSignal
   readonly io: Io
-  /** Hosts that no other run has locked since this drill last held them. */
+  /** Hosts that no other run has locked since this drill last locked them. */
   readonly continued?: ReadonlySet<HostName>
   /** Returns the saved plan of a phase that has already started. */
   readonly kept: (phase: string) => Plan | undefined

@@ -11,7 +11,7 @@ export interface CommandLine {
   readonly env: { readonly [name: string]: string }
   /** True if the command returns immediately, so the host does not need to enforce a timeout. */
   readonly quick?: true
-  /** A cheaper way to the result of a probe. A session may ignore the shortcut. */
+  /** HTTP requests that give the same result as this read-only command at less cost. A session may ignore them. */
   readonly shortcut?: Shortcut
 }
 
@@ -31,7 +31,7 @@ export interface ExecOptions {
 
 export interface ProbeOptions {
   readonly timeoutMs: number
-  /** Receives the host's lease, which is read in the same round trip just before the probes run. */
+  /** Receives the state of the host's lock, which is read in the same round trip just before the commands run. */
   readonly onLease?: (lease: LeaseStatus) => void
 }
 
@@ -43,8 +43,8 @@ export interface Session {
   /** Runs read-only commands in one round trip and returns their results in the same order. */
   probe(lines: readonly CommandLine[], options: ProbeOptions): Promise<readonly Exit[]>
   /**
-   * Runs a read-only command that blocks until something happens. Returns 'ended' if the command ended with 0, 'expired'
-   * after the timeout, and 'failed' if the host cannot hold an answer open.
+   * Runs a read-only command that blocks until something happens (a long poll).
+   * Returns 'ended' on exit code 0, 'expired' after the timeout, and 'failed' if the host cannot run such a command.
    */
   hold?(line: CommandLine, timeoutMs: number): Promise<'ended' | 'expired' | 'failed'>
   /** Runs a command that changes the host. The result has `code: undefined` if the outcome is unknown. */

@@ -6,7 +6,10 @@ import type { Step } from './step.ts'
 /** The type of change that a step makes, as shown in the summary of a merge request. */
 export type ChangeType = 'create' | 'update' | 'delete'
 
-/** Returns 'create' if nothing of the unmet goal exists yet, 'delete' if the goal is an absence, and 'update' otherwise or when unknown. */
+/**
+ * Classifies a step as 'create' if nothing that it sets up exists yet, 'delete' if it removes something, and
+ * otherwise 'update'.
+ */
 export function classifyChange(step: Step, facts: Facts): ChangeType {
   const unmet = step.goal.filter(check => !checkHolds(check, facts))
   if (unmet.length === 0) return 'update'

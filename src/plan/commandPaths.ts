@@ -101,7 +101,8 @@ function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | un
     return isPlain ? { reads: paths, writes: [] } : undefined
   }
   const operands = words.filter(word => !/^-[A-Za-z]+$/.test(word))
-  // An option's value, as in `mkdir -m 0755`, is taken for a relative path, which makes the caller give up.
+  // An option's value, as in `mkdir -m 0755`, looks like a relative path.
+  // The caller then safely treats the command's effects as unknown.
   const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
   if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
   if (Object.hasOwn(WRITING_PROGRAMS, program)) return { reads: [], writes: files }

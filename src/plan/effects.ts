@@ -8,22 +8,25 @@ export function isPlaybookAction({ kind }: Pick<Step, 'kind'>): boolean {
   return kind.startsWith('step.')
 }
 
-/** The changes that a step makes on a host, worked out once for all later checks. */
+/** The changes that a step makes on a host. Computed once, then compared with the checks of all later steps. */
 export interface Effects {
   readonly step: Step
   /** Undefined if the step may change anything. */
   readonly touches: Touches | undefined
-  /** Paths whose state after the step is known: null if removed, else the expected answer. */
+  /** Paths whose state after the step is known: null if the path is removed, otherwise its expected status. */
   readonly results: readonly { readonly path: string; readonly is: Json }[]
   /** Paths that the step writes directly, to an unknown state. */
   readonly writes: readonly string[]
-  /** All of `writes`, plus the paths in `touches`. */
+  /** All paths that the step may change: `writes` plus the paths in `touches`. */
   readonly paths: readonly string[]
-  /** The text of commands that are too complex to tell which paths they write. */
+  /** The text of commands that are too complex to determine which paths they write. */
   readonly text: string
 }
 
-/** A product's step may start programs, but does not change the files of playbook steps unless it writes them directly. */
+/**
+ * The assumed effects of a built-in step: it may start programs, but changes user-managed files only by writing
+ * them directly.
+ */
 const PRODUCT_TOUCHES: Touches = { programs: { spare: [] } }
 
 /** Returns the effects of a step for each host that it changes. */
@@ -58,7 +61,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
   return [...hosts].map(host => [host, effects] as const)
 }
 
-/** Returns the commands of a step without the bookkeeping of `onChange`. */
+/** Returns a step's commands, without those that only maintain the marker files for `onChange`. */
 export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[] {
   return run.flatMap(op => ('exec' in op ? (stripNoteHandling(op.exec) ?? []) : []))
 }

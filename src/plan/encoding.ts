@@ -30,7 +30,10 @@ export function decodeText(content: Uint8Array): string {
   return toUtf8(content).toString()
 }
 
-/** Returns the text that a plan pinned by this digest: the file as it is, or converted to UTF-8. Undefined if the file has changed. */
+/**
+ * Returns the file's text in the form that has this digest: unchanged, or converted to UTF-8. Undefined if the
+ * file has changed.
+ */
 export function findPinnedText(content: Buffer, sha256: Digest): string | undefined {
   return [content, toUtf8(content)]
     .find(bytes => createHash('sha256').update(bytes).digest('hex') === sha256)

@@ -13,24 +13,30 @@ export interface Exit {
   readonly timedOut?: true
   /** The user aborted the command and its process group was killed. `code` is undefined. */
   readonly aborted?: true
-  /** The command was already aborted at the first poll, so the abort may date from an earlier run. */
+  /** The command was already aborted when first polled, so an earlier run may have aborted it. */
   readonly atOnce?: true
   /** The command was still running, long past its timeout, when runbook gave up. `code` is undefined. */
   readonly atWork?: true
-  /** For a fact query: when it was sent and answered, by the controller's clock. */
+  /** For a host query: the times at which it was sent and answered, by the clock of the machine that runs runbook. */
   readonly asking?: { readonly askedMs: number; readonly answeredMs: number }
 }
 
-/** A read-only command, with optional ways to run the command less often. Plans show only the command. */
+/**
+ * A read-only command that queries a host, with optional optimizations for running it less often.
+ * Plans show only the command.
+ */
 export type Probe = Command & {
   readonly shortcut?: Shortcut
-  /** A read-only command that blocks until the probe's result may have changed, and then ends with 0. */
+  /**
+   * A read-only command that blocks until the query's result may have changed, then exits with 0. Lets a wait
+   * poll again at once.
+   */
   readonly wake?: readonly string[]
 }
 
 /**
- * A read-only probe of a host, and the parser for its output. `parse` returns null for "does not exist" and undefined for
- * "could not tell". Never confuse the two.
+ * A piece of host state, defined by a read-only command and a parser for its output.
+ * `parse` returns null for "does not exist" and undefined for "could not tell". Never confuse the two.
  */
 export interface Fact<Answer extends Json = Json> {
   readonly name: string
@@ -42,9 +48,12 @@ export interface Fact<Answer extends Json = Json> {
   readonly scope: 'host' | 'cluster'
   /** The answer changes on its own, like a clock or free disk space. It may produce findings but is not part of the plan's digest. */
   readonly volatile?: true
-  /** The probe returns immediately, so it runs without a timeout. A timeout would cost the host two extra processes. */
+  /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
-  /** Shell commands that extract each `pick` from the probe's output, for the printed runbook. */
+  /**
+   * For each field of the answer, a shell command that extracts it from the raw output.
+   * Used in the printed manual procedure.
+   */
   readonly picks?: { readonly [pick: string]: string }
   /** Names what is being waited for in progress messages, such as 'UCP on m2'. */
   subject?(args: Json | undefined, host: HostName): string
@@ -53,17 +62,20 @@ export interface Fact<Answer extends Json = Json> {
   probe(args: Json | undefined): Probe
   /** @param masked hides secrets in quoted output. Call it before truncating, or part of a secret could remain visible */
   parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
-  /** Returns patterns with which the host can evaluate a check itself, or undefined if only `parse` can. */
+  /**
+   * Returns shell patterns with which the host can evaluate a check itself, or undefined if the output must be
+   * parsed by `parse`.
+   */
   shellCheck?(args: Json | undefined, is: Json): ShellCheck | undefined
 }
 
-/** Known or expected answers by `factKey`. A missing key means unknown. */
+/** Known or expected answers to host queries, keyed by `factKey`. A missing key means that the answer is unknown. */
 export type Facts = ReadonlyMap<string, Json>
 
 /**
- * A fact query that carries its answer's type. `answer` exists only for the compiler.
- * Declare answer types as aliases, because interfaces are not assignable to Json. Members added later must be optional, because
- * snapshots store old answers.
+ * A host query that carries the type of its answer. The `answer` property exists only for the compiler.
+ * Declare answer types as type aliases, because interfaces are not assignable to Json.
+ * Fields added later must be optional, because snapshots store old answers.
  */
 export type Question<Answer extends Json> = FactRef & { readonly answer?: Answer }
 

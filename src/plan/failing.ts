@@ -2,7 +2,7 @@ import { comesFromPlaybook } from './only.ts'
 import type { HostName, Plan, Step, StepId } from './step.ts'
 import { createExcludedHostDependencyFinder } from './without.ts'
 
-/** Tracks the failed hosts of groups that tolerate failures (`Step.mayFail`). */
+/** Tracks the failed hosts of step groups that tolerate some failures (`mayFail`). */
 export class FailedHosts {
   /** Failed hosts by group name. */
   readonly #hosts = new Map<string, Set<HostName>>()
@@ -23,8 +23,9 @@ export class FailedHosts {
 /**
  * Returns the steps that can continue after some hosts have failed. Pure.
  *
- * A step that needs a failed host is postponed to the next run, and so are its dependents. The exception is a step that also
- * runs on healthy hosts: its dependents continue. Product steps never continue, because each relies on all earlier steps.
+ * A step that needs a failed host is postponed to the next run, and so are its dependents.
+ * If the same step also runs on healthy hosts, its dependents continue.
+ * Built-in product steps never continue, because each relies on all earlier steps.
  */
 export function listContinuableSteps(
   plan: Plan,
@@ -36,7 +37,7 @@ export function listContinuableSteps(
     plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost),
   )
   const postponed = new Set<StepId>()
-  /** Postponed steps that do not block their dependents, mapped to their own dependencies. */
+  /** Postponed steps that do not block their dependents, each mapped to the dependencies that those dependents inherit. */
   const bypassed = new Map<StepId, readonly StepId[]>()
   const continuable: Step[] = []
   for (const step of plan.steps) {

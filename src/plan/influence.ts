@@ -3,15 +3,20 @@ import { OWED_FACT } from './owed.ts'
 import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
-/** The effect of a step on a later check. 'may': unknown beforehand. 'makes' and 'breaks': the check then certainly holds, or fails. */
+/**
+ * How a step affects a later check. 'may': the effect is unknown. 'makes': the check will pass. 'breaks': the
+ * check will fail.
+ */
 export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /**
- * Returns the effect of a step on a check of the later playbook step `asking`, on the same host. Steps declare what they touch.
- * The arguments of the check tell what it is about: a command (`argv`), a `path`, the network (`port`, `url`) or a `name`.
+ * Predicts how a step affects a check of a later user-defined step on the same host.
+ * Compares what the step declares that it changes with the check's subject: a command (`argv`), a `path`, the
+ * network (`port`, `url`) or a `name`.
  */
 export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
-  // `Step.leaves` predicts owed restarts, and a precondition is no reason to run a step.
+  // Ignore pending `onChange` triggers, which are predicted separately, and preconditions, which never cause a
+  // step to run.
   if (check.fact === OWED_FACT || laterStep.requires.some(({ fact }) => fact === check.fact)) return 'none'
   const { touches } = effects
   if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
@@ -19,7 +24,8 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
   if (Array.isArray(argv))
     return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
   const path = getPathOfCheck(check)
-  // A mount point is among the paths that its step touches, and is checked as a mount, not as a file.
+  // A mount step lists its mount point among its changed paths, but checks it as a mount.
+  // Do not treat that as a file check.
   const checksForeignFile = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
   for (const result of checksForeignFile ? effects.results : []) {
     const verdict = compareResult(result, path ?? '', check)
@@ -42,7 +48,8 @@ function mayChangeCommandResult(
   const changedPaths = [...paths, ...results.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // Assume that other programs do not change a file that the checked step writes itself. Playbook commands might.
+  // Assume that programs started by other steps do not change a file that the checked step writes itself.
+  // User commands still might.
   const ownFiles = touches.commands
     ? []
     : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
@@ -56,7 +63,7 @@ function mayChangeFile({ touches, paths, text }: Effects, path: string, check: C
   const mustExist = wantsPresence(check)
   if (paths.some(other => isInFolder(path, other) || (!mustExist && isInFolder(other, path)))) return true
   if (touches?.programs !== undefined && isVolatile(path)) return true
-  // Any command may remove the path that `creates` names.
+  // Any command might delete the path in a step's `creates`, even without mentioning it.
   return text !== '' && (check.is === true || mentionsPath(text, path, mustExist))
 }
 
@@ -75,7 +82,8 @@ function mayChangeSetting(
   )
     return true
   if (subject !== undefined && containsWordStartingWith(text, subject)) return true
-  // A setting can also change through the files that store it, which its step lists in `touches`.
+  // A setting can also change through the files that store it.
+  // The step that manages the setting lists those files in `touches`.
   return (laterStep.touches?.paths ?? []).some(
     store =>
       results.some(
@@ -87,7 +95,10 @@ function mayChangeSetting(
   )
 }
 
-/** True if the check mentions a name that the step touches, or wants something absent that the step may bring along. */
+/**
+ * True if the step may affect a check about a package or account: the step changes that name, or may add
+ * something that the check wants absent.
+ */
 function mayChangeNamedObject({ touches }: Effects, check: Check): boolean {
   if (touches?.addsUnknown && !wantsPresence(check)) return true
   const names = touches?.names
@@ -97,7 +108,7 @@ function mayChangeNamedObject({ touches }: Effects, check: Check): boolean {
   )
 }
 
-/** Judges a check of `path` by the known state of one path after the step. */
+/** Predicts a check on `path`, given the known state of one path that the step changes. */
 function compareResult(result: Effects['results'][number], path: string, check: Check): Influence {
   const isWanted = wantsPresence(check)
   const asksExistence = check.is === true
@@ -106,7 +117,7 @@ function compareResult(result: Effects['results'][number], path: string, check: 
     return isWanted && getMember(check.args, 'state') !== 'absent' ? 'breaks' : 'makes'
   }
   if (path !== result.path) {
-    // The content is unknown behind a changed link, and in a folder from an archive or a repository.
+    // Files below a changed symlink, an extracted archive or a git checkout have unknown content.
     const hidesContent = result.is === 'same' || getMember(result.is, 'target') !== undefined
     if (hidesContent && isInFolder(path, result.path)) return 'may'
     if (!isInFolder(result.path, path)) return 'none'
@@ -114,12 +125,12 @@ function compareResult(result: Effects['results'][number], path: string, check: 
   }
   if (!isWanted) return 'breaks'
   if (asksExistence) return 'makes'
-  // Two steps that edit lines of one file do not conflict, or the playbook is refused.
+  // Assume that line edits of one file do not affect each other, because validation rejects conflicting edits.
   if (getMember(check.args, 'text') !== undefined) return result.is === 'same' ? 'none' : 'may'
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // `same` refers to a secret text, which cannot be compared here.
+    // The field `same` stands for content with a secret, which cannot be compared here.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'

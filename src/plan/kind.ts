@@ -16,23 +16,23 @@ export interface KindPage {
   readonly interrupts?: string
   /** Like `interrupts`, but only for steps whose `risk` is not 'none'. */
   readonly mayInterrupt?: string
-  /** The step loses no data, so its `risk` is not 'irreversible', but runbook cannot take it back either. */
+  /** True if runbook cannot undo the step, although the step loses no data and so is not rated 'irreversible'. */
   readonly permanent?: true
   /** References for the page: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }
 
-/** The products' knowledge about steps. The views of a plan need it, and know no product themselves. */
+/** Describes steps for the plan's output. This keeps product-specific knowledge out of the rendering code. */
 export interface StepDescriber {
-  /** Names the service that the step interrupts, if the step's kind is known to interrupt one. */
+  /** Returns the name of the service that the step interrupts, if any. */
   interruption(step: Step): string | undefined
   /** True if the step's kind is `permanent`. */
   isPermanent(step: Step): boolean
-  /** Returns the commands of the step that the playbook's author wrote. */
+  /** Returns the step's commands that the user wrote in the playbook. */
   playbookCommands(step: Step): readonly { readonly label: string; readonly command: Command }[]
   /**
-   * Describes the state that the step brings about, where the title does not.
-   * @param diffed paths whose content the view shows as a difference
+   * Describes the state that the step produces, if its title does not already say so.
+   * @param diffed paths whose changes are already shown as a diff
    */
   goalLines(step: Step, facts: Facts, diffed: ReadonlySet<string>): readonly string[]
 }

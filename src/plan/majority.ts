@@ -28,9 +28,10 @@ export interface BrokenQuorum {
 }
 
 /**
- * Returns the quorums that would lose their majority, or fall further below it, while the step runs. Empty quorums are skipped.
+ * Returns the quorums that would lose their majority, or fall further below it, while the step runs.
+ * Empty quorums are skipped.
  * A healthy quorum of one or two members may lose one member, since it could never be changed otherwise.
- * @param others the `during` checks of the steps that run at the same time
+ * @param others the outages caused by other steps that run at the same time
  */
 export function findBrokenQuorums(
   step: Pick<Step, 'during'>,

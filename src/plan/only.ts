@@ -6,13 +6,19 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
-/** Returns the hosts that the plan skips although they were wanted. Hosts that `--only` did not select are not included. */
+/**
+ * Returns the hosts that the plan skips although they should have been included.
+ * Hosts that `--only` did not select do not count.
+ */
 export function listMissingHosts({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
   const hosts = without?.hosts ?? []
   return only === undefined ? hosts : hosts.filter(host => only.hosts.includes(host))
 }
 
-/** Returns the unselected `onChange` steps that will be pending after the plan has run: certainly (`sure`) or possibly (`may`). */
+/**
+ * Returns the `onChange` steps that `--only` excludes and that this plan will trigger, either certainly (`sure`)
+ * or possibly (`may`).
+ */
 export function listPendingFollowers(
   { only, steps }: Pick<Plan, 'only' | 'steps'>,
   outlooks: readonly StepForecast[],

@@ -41,7 +41,10 @@ export function listStepHosts(step: Step): readonly HostName[] {
   return [step.host, ...step.run.flatMap(remoteHost)]
 }
 
-/** Returns the resources that a step holds exclusively while it runs: its hosts and its lane. A barrier holds none. */
+/**
+ * Returns the resources that a step holds exclusively while it runs: its hosts and its named lock (lane).
+ * A step that only waits holds none.
+ */
 export function listExclusiveResources(step: Step): readonly string[] {
   if (step.barrier) return []
   const hosts = new Set(listStepHosts(step))

@@ -1,26 +1,35 @@
 import type { Check, Command, HostName, Op, Step } from './step.ts'
 
 /**
- * Notes are marker files that implement `onChange`. Before a step changes anything, it writes a note for each step that must
- * follow, and the follower deletes its notes when done. A pending restart therefore survives a crash or a change of controller.
- * A note is the file `STEP/CAUSE` under /var/lib/runbook/owed (root) or ~/.runbook/owed, and contains the id of the run.
+ * `onChange` is implemented with marker files on the hosts, called notes.
+ * Before a step changes anything, it writes a note for each step that it triggers.
+ * The triggered step deletes its notes when done.
+ * A pending restart therefore survives a crash of runbook, and is seen from any machine.
+ * A note is the file `STEP/CAUSE` under /var/lib/runbook/owed (root) or ~/.runbook/owed, and contains the id of
+ * the run.
  */
 
 /**
- * The name of a follower's notes on one host, such as 'dtr-ha/time-service@w1'. A reboot's name ends in '+boot', and its notes
- * are kept in /run, which every reboot clears.
+ * Names the marker files that record a pending `onChange` step on one host, such as 'dtr-ha/time-service@w1'.
+ * For a reboot the name ends in '+boot', and the files are kept in /run, which every reboot clears.
  */
 export type NoteName = string
 
-/** Name of the fact that lists the pending notes of a step. */
+/** Name of the host query that lists the marker files of a pending `onChange` step. */
 export const OWED_FACT = 'step.owed'
 
-/** Shell code that sets `runbook_owed` to the notes folder: under /var/lib/runbook if the user owns that, else under the home folder. */
+/**
+ * Shell code that sets `runbook_owed` to the folder for `onChange` marker files: under /var/lib/runbook if the
+ * user owns that, else under the home folder.
+ */
 export const SET_NOTES_FOLDER =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
 export const REBOOT_NOTES_FOLDER = '/run/runbook/owed'
 
-/** Writes notes. An existing note is kept, so that it names the run since which the step has been pending. */
+/**
+ * Writes the marker files of pending `onChange` steps.
+ * An existing file is kept, so that it names the run that first triggered the step.
+ */
 const WRITE_NOTE_SCRIPT = `${SET_NOTES_FOLDER}
 run=$1 cause=$2
 shift 2
@@ -58,7 +67,7 @@ export function writeNotesOp(cause: string, steps: readonly NoteName[]): Op {
   }
 }
 
-/** Returns an operation that deletes a step's notes on the host `on`. */
+/** Returns an operation that deletes the marker files of a pending `onChange` step on the host `on`. */
 export function clearNotesOp(host: HostName, step: NoteName): Op {
   return {
     exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, step] },
@@ -67,7 +76,7 @@ export function clearNotesOp(host: HostName, step: NoteName): Op {
   }
 }
 
-/** Wraps a command so that it deletes the step's notes on its host if it succeeds. */
+/** Wraps a command so that, on success, it deletes the marker files that record the step as pending. */
 export function clearNotesOnSuccess(command: Command, step: NoteName): Command {
   return {
     ...command,
@@ -75,7 +84,10 @@ export function clearNotesOnSuccess(command: Command, step: NoteName): Command {
   }
 }
 
-/** Returns the command without its note handling, or undefined if it only handles notes. */
+/**
+ * Returns the command without the code that maintains `onChange` marker files, or undefined if the command does
+ * nothing else.
+ */
 export function stripNoteHandling(command: Command): Command | undefined {
   switch (command.argv[3]) {
     case WRITE_NOTE_SCRIPT_NAME:

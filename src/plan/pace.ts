@@ -1,6 +1,6 @@
 import type { Step } from './step.ts'
 
-/** The durations of one step kind in earlier runs, as factors of the catalog's estimate (`takes.p50Seconds`). */
+/** How long steps of one kind took in earlier runs, as multiples of the built-in estimate (`takes.p50Seconds`). */
 export interface Pace {
   readonly p50: number
   readonly p90: number
@@ -11,7 +11,7 @@ export interface Pace {
 /** Measured durations by step kind. */
 export type Paces = { readonly [kind: string]: Pace }
 
-/** The duration of one step, as a factor (`share`) of the catalog's estimate. */
+/** The measured duration of one step, as a multiple (`share`) of the built-in estimate. */
 export interface DurationSample {
   readonly kind: string
   readonly share: number

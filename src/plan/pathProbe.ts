@@ -1,6 +1,6 @@
 /**
- * The standard probes of a path. Their command lines are fixed, so that a host can recognize many of them and answer them in
- * one batch.
+ * The standard queries about a path.
+ * Their command lines are fixed, so that a host can recognize many of them and answer them in one batch.
  * - there: prints `there`.
  * - path: prints type, mode, owner and group.
  * - file: like `path`, plus the sha256 of a regular file.

@@ -13,23 +13,27 @@ export interface StepForecast {
   readonly step: StepId
   /** 'run': the step is needed. 'hold': its goal is already met. 'depend': the outcome is known only at run time. */
   readonly will: 'run' | 'hold' | 'depend'
-  /** For 'depend': earlier steps that may meet this step's goal as a side effect. */
+  /** If the outcome is known only at run time: earlier steps that may make this step unnecessary as a side effect. */
   readonly after?: readonly StepId[]
-  /** For 'depend': earlier steps that may break this step's goal, which is met now. */
+  /**
+   * If the outcome is known only at run time: earlier steps that may make this step necessary, although it is not
+   * needed now.
+   */
   readonly changedBy?: readonly StepId[]
-  /** Earlier steps whose changes trigger this step (`Step.leaves`). */
+  /** Earlier steps whose changes trigger this step through `onChange`. */
   readonly because?: readonly StepId[]
   /** Steps that must run before a value that this step uses is known. */
   readonly knownAfter?: readonly StepId[]
-  /** The margin of each quorum while the step runs. */
+  /** For each quorum: how many members are up, and how many more may fail, while the step runs. */
   readonly lowest: { readonly [quorum: string]: Margin }
-  /** The margin of each quorum after the step. */
+  /** For each quorum: how many members are up, and how many more may fail, after the step. */
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
 /**
- * Predicts each step of a plan by applying the goals to the facts in order. Pure. An unknown fact stays unknown until an
- * earlier step determines it.
+ * Predicts whether each step of a plan will run, by applying each step's expected result to the host facts in order.
+ * Pure.
+ * An unknown fact stays unknown until an earlier step determines it.
  */
 export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
@@ -79,7 +83,7 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   })
 }
 
-/** Discards answers to checks that use a late value, since that value will change. An answer of "does not exist" stays valid. */
+/** Discards the answers to checks whose arguments are known only at run time. An answer of "does not exist" stays valid. */
 function dropStaleLateAnswers({ goal, onlyFor = [] }: Step, expectedFacts: Map<string, Json>): void {
   const affected = [...onlyFor, ...goal.filter(check => expectedFacts.get(factKey(check)) !== null)]
   for (const check of affected) if (containsLateValue(check.args)) expectedFacts.delete(factKey(check))
@@ -90,13 +94,19 @@ function containsLateValue(value: Json | undefined): boolean {
   return 'pick' in value || Object.values(value).some(containsLateValue)
 }
 
-/** Tracks how the steps that will run affect the checks of later playbook steps. */
+/** Tracks how the steps that will run affect the checks of later user-defined steps. */
 class EffectTracker {
   readonly #effects = new Map<HostName, Effects[]>()
-  /** For each fact key, the number of effects on its host when a step last ensured that fact. */
+  /**
+   * For each fact: how many changes its host had seen when a step last verified that fact.
+   * Only later changes can affect it.
+   */
   readonly #settled = new Map<string, number>()
 
-  /** Applies earlier effects to the expected answers of a step's goal, and returns the steps that may change those answers. */
+  /**
+   * Updates the expected results of a step's checks for the changes of earlier steps.
+   * Returns the steps whose effect on them is uncertain.
+   */
   on(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
@@ -120,25 +130,26 @@ class EffectTracker {
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
       getOrCompute(this.#effects, host, () => []).push(effects)
-    // A step's goal is verified when it finishes, even if the step had nothing to do.
+    // Treat the step's checks as passing from here on: they are verified when it finishes, even if it had nothing
+    // to do.
     for (const check of step.goal)
       this.#settled.set(factKey(check), this.#effects.get(check.host)?.length ?? 0)
   }
 }
 
-/** Tracks the `onChange` notes that steps leave for later steps. */
+/** Tracks which steps trigger later steps through `onChange`. */
 class PendingNoteTracker {
-  /** The steps that leave a note, by fact key. */
+  /** The triggering steps, keyed by the fact that reports the pending trigger. */
   readonly #by = new Map<string, StepId[]>()
 
-  /** Returns the steps whose notes may make this step's goal unmet. */
+  /** Returns the earlier steps that may trigger this step through `onChange`. */
   against({ goal }: Step, expectedFacts: Facts): readonly StepId[] {
     if (this.#by.size === 0) return []
     const missing = goal.filter(check => !checkHolds(check, expectedFacts))
     return [...new Set(missing.flatMap(check => this.#by.get(factKey(check)) ?? []))]
   }
 
-  /** Records a step's notes: as present if the step will run, and as unknown if it only may run. */
+  /** Records the triggers that a step sets: as certain if the step will run, and as unknown if it only may run. */
   add({ id, leaves = [] }: Step, will: StepForecast['will'], expectedFacts: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
@@ -150,7 +161,7 @@ class PendingNoteTracker {
   }
 }
 
-/** Returns the earlier steps that may meet this step's unmet checks as a side effect, according to `mayFollow`. */
+/** Returns the earlier steps whose side effects may make this step unnecessary (see `Step.mayFollow`). */
 function findStepsThatMaySatisfyGoal(
   { mayFollow }: Step,
   unmet: readonly Check[],
@@ -172,7 +183,7 @@ function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
-/** Predicts whether a step is needed according to its `onlyFor` checks. */
+/** Predicts whether a step is needed, judging only by its `onlyFor` condition. */
 function forecastWhetherStepIsNeeded(
   step: Step,
   expectedFacts: Map<string, Json>,
@@ -180,14 +191,14 @@ function forecastWhetherStepIsNeeded(
   influences: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // `onlyFor` holds goals of playbook steps, so evaluate it like the goal of a playbook step.
+  // `onlyFor` contains checks of user-defined steps, so evaluate it as if it were such a step.
   const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
   const mayChange = influences.on(conditionStep, expectedFacts).length > 0
   const { will } = forecastStepFromGoal(conditionStep, expectedFacts, guessedFactKeys)
   return will === 'hold' && mayChange ? 'depend' : will
 }
 
-/** A step certainly runs only if both its goal and its `onlyFor` say so. */
+/** Combines two predictions. A step certainly runs only if its own checks and its `onlyFor` condition both require it. */
 function combineForecasts(
   goalForecast: ReturnType<typeof forecastStepFromGoal>,
   needed: StepForecast['will'],
@@ -196,7 +207,7 @@ function combineForecasts(
   return { ...goalForecast, will: needed }
 }
 
-/** Predicts a step from its goal alone. `decided` lists the checks that are known to fail. */
+/** Predicts whether a step will run, using only its own checks. `decided` lists the checks that are known to fail. */
 function forecastStepFromGoal(
   step: Step,
   expectedFacts: Facts,

@@ -15,8 +15,8 @@ export interface Margin {
 const NONE: ReadonlySet<string> = new Set()
 
 /**
- * Counts the members of a quorum. A voter of unknown membership counts as a member that is down.
- * @param guessed keys of facts that are only predicted, so that a member they do not mention is unknown
+ * Counts the members of a quorum. A host whose membership is unknown counts as a member that is down.
+ * @param guessed keys of predicted facts; a member missing from such a fact counts as unknown
  */
 export function countQuorum(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
   let members = 0

@@ -2,13 +2,13 @@
 export interface RehearsalResult {
   /** The initial state of the simulated hosts: 'bare hosts', or the playbook that was applied to them. */
   readonly from: string
-  /** Number of steps that were not rehearsed because their goal was already met. */
+  /** Number of steps that were not simulated because they had nothing to do. */
   readonly held?: number
   /** Number of steps with user-written commands that cannot be simulated and were assumed to succeed. */
   readonly taken?: number
   /** Number of host calls in the run without failures. */
   readonly calls: number
-  /** Number of possible failures: every call, in every way that it can fail. */
+  /** Number of failures that could be injected: each remote call, times each way in which it can fail. */
   readonly faults: number
   /** Number of failures that were injected, each followed by a resume. */
   readonly injected: number
@@ -16,7 +16,7 @@ export interface RehearsalResult {
   readonly pairs?: number
   /** The random seed, if only a sample of the failures was injected. */
   readonly seed?: number
-  /** Number of runs that correctly stopped for a person to check a step. */
+  /** Number of simulated runs that correctly stopped so that a person could check a step's outcome. */
   readonly inDoubt: number
   /** One line for each run that a resume could not complete. */
   readonly stuck: readonly string[]

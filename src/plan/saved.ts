@@ -10,8 +10,9 @@ import type { Digest, HostName, Json, Plan } from './step.ts'
 export type FactSource = 'live' | 'snapshot' | 'offline'
 
 /**
- * A plan file that can be reviewed, approved and applied. It contains no secrets. `digest` covers `plan`, which includes the
- * digest of `facts`, so it pins both. Timestamps are outside the digest.
+ * A plan file that can be reviewed, approved and applied. It contains no secrets.
+ * `digest` covers `plan`, which in turn contains the digest of `facts`, so neither can change unnoticed.
+ * Timestamps are not covered.
  */
 export interface SavedPlan {
   readonly format: 'runbook.saved-plan/1'
@@ -27,11 +28,14 @@ export interface SavedPlan {
   readonly mayFail?: number
   /** Overrides for the playbook's variables, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /** The non-volatile facts that the plan is based on, by `factKey`. */
+  /**
+   * The host state that the plan is based on, keyed by `factKey`.
+   * Excludes values that change on their own, such as clocks.
+   */
   readonly facts: { readonly [key: string]: Json }
   /** The digest of each host's facts, used to tell which host has changed. */
   readonly perHost: { readonly [host: HostName]: Digest }
-  /** `inherited` marks the findings that the playbook in `after` has too. */
+  /** The plan's errors and warnings. `inherited` marks those that the previously applied playbook (`after`) has too. */
   readonly findings: readonly {
     readonly finding: Finding
     readonly place?: string
@@ -40,8 +44,11 @@ export interface SavedPlan {
   /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**
-   * The current content of managed files by `host:path`, or null for a missing file. For steps that edit a file, the diff by step
-   * id. Notes on steps are under `getNoteKey`. Secrets, and lines that only the file's owner may read, are masked.
+   * Data read from the hosts for displaying changes:
+   * - By `host:path`: the current content of a managed file, or null if the file is missing.
+   * - By step id: the diff of a step that edits a file.
+   * - By `getNoteKey`: a remark about a step.
+   * Secrets, and lines that only the file's owner may read, are masked.
    */
   readonly present: { readonly [file: string]: string | null }
   /** The SSH host key of each host, as 'ssh-ed25519 SHA256:…'. A different key at apply time means a different host. */
@@ -50,7 +57,10 @@ export interface SavedPlan {
   readonly paces?: Paces
   /** The time at which the facts were read, as RFC 3339 in UTC. */
   readonly seen?: { readonly at: string }
-  /** For an offline plan: the playbook assumed to be applied already. By default the hosts are assumed to be empty. */
+  /**
+   * For a plan made offline: the playbook that is assumed to be applied already.
+   * If absent, the hosts are assumed to be empty.
+   */
   readonly after?: string
   /** The result of the rehearsal on simulated hosts, if one was requested. */
   readonly rehearsed?: RehearsalResult

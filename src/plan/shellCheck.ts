@@ -1,22 +1,23 @@
 import type { Exit } from './fact.ts'
 
 /**
- * Shell `case` patterns with which a host evaluates a check itself, saving a round trip. They match `CODE|STDOUT|FIRST LINE OF
- * STDERR`, with trailing newlines removed from the output.
- * The patterns may be inconclusive but must never disagree with the fact's parser. A test enforces that.
+ * Shell `case` patterns with which a host evaluates a check itself, saving a round trip.
+ * They match `CODE|STDOUT|FIRST LINE OF STDERR`, with trailing newlines removed from the output.
+ * The patterns may be inconclusive but must never disagree with the TypeScript parser of the same output.
+ * A test enforces that.
  */
 export interface ShellCheck {
   /** Matches only results for which the check holds. */
   readonly holds: string
   /** Match only conclusive results. They are tried after `holds`, so a match means that the check fails. */
   readonly known: readonly [string, string]
-  /** The probe returns immediately and runs without a timeout. */
+  /** True if the command returns immediately and so needs no timeout. */
   readonly quick?: true
 }
 
 export type ShellVerdict = 'holds' | 'lacks' | 'unknown'
 
-/** Returns the verdict that the host would reach for this result. A timeout is inconclusive. */
+/** Evaluates the shell patterns against a command's result, as the host would. A timeout is inconclusive. */
 export function judgeAnswer(
   { holds, known }: ShellCheck,
   { code, stdout, stderr, timedOut }: Exit,

@@ -8,17 +8,24 @@ export interface HttpResponse {
 }
 
 /**
- * HTTP requests that tell the same as a probe's command at less cost. The requests of all probes with the same `curl` and
- * standard input share one process and one connection. If the requests fail, the probe's own command runs.
+ * HTTP requests that give the same result as a read-only command at less cost.
+ * Requests with the same `curl` command and standard input are combined into one process and one connection.
+ * If the requests fail, the original command runs instead.
  */
 export interface Shortcut {
-  /** A command that passes further arguments to curl. The command fails if the shortcut does not apply on the host. */
+  /**
+   * A wrapper command that forwards additional arguments to curl.
+   * It fails if the HTTP requests cannot be used on this host.
+   */
   readonly curl: readonly string[]
   readonly urls: readonly string[]
-  /** True if the shortcut saves nothing unless several probes share the curl. */
+  /** True if the HTTP requests are faster only when combined with those of other queries. */
   readonly onlyIfShared?: true
-  /** Returns the result that the probe's command would have had, or undefined if only the command can tell. */
+  /**
+   * Converts the HTTP responses to the result of the original command.
+   * Undefined means that the original command must run.
+   */
   toExit(responses: readonly HttpResponse[]): Exit | undefined
-  /** Like `toExit`, for output that the `curl` command printed in place of the responses. */
+  /** Like `toExit`, but for the case that the `curl` wrapper printed something else instead of HTTP responses. */
   toExitWithoutResponses?(stdout: string): Exit | undefined
 }

@@ -15,12 +15,15 @@ export function showValue(value: Value): string {
   return `"${showValue(value.json)}"`
 }
 
-/** True if the `pick` is an unevaluated playbook expression about a host without facts. */
+/** True if `pick` is a playbook expression that was left unevaluated because nothing is known about the host. */
 function isExpression(pick: string): boolean {
   return /\b(machine|facts)\b/.test(pick)
 }
 
-/** Formats a command as a shell line. Secrets and late values appear as references, and invisible characters are escaped. */
+/**
+ * Formats a command as a shell line.
+ * Secrets and run-time values appear as references, and invisible characters are escaped.
+ */
 export function showCommand(command: Command): string {
   const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showArgument(value)}`)
   const line = [...env, ...command.argv.map(showArgument)].join(' ')

@@ -136,7 +136,7 @@ export interface ImageRegistry {
   readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
   /** A bearer token, in place of `login`. */
   readonly token?: { readonly secret: string }
-  /** Name of a credential helper on the controller, in place of `login`. It is asked again when its login expires. */
+  /** Name of a local Docker credential helper to use instead of `login`. It is called again when its credentials expire. */
   readonly helper?: string
   /**
    * Path of a vendor API that lists repositories and creates them before the first push. Defaults to the catalog of the
@@ -156,17 +156,23 @@ export interface ImageCopy {
   readonly also: readonly string[]
   /** Repositories or tags to skip, such as 'team/app' or 'team/app:1.0'. */
   readonly except: readonly string[]
-  /** Limits the copy to these repositories. Like in `except`, `*` stands for any text. */
+  /** Limits the copy to these repositories. As in `except`, `*` is a wildcard. */
   readonly only?: readonly string[]
   /** Renames repositories by the first rule that matches, such as 'a/*=team/a-*'. Repositories without a rule are skipped. */
   readonly map?: readonly string[]
-  /** Applies `map` from right to left. `except` and `only` then refer to the names in the target registry. */
+  /**
+   * True to apply the renaming rules in `map` from right to left.
+   * `except` and `only` then refer to names in the target registry.
+   */
   readonly reverse?: true
-  /** Leaves a tag alone if it names an image in the target registry that the source registry does not have. */
+  /** Keeps a tag in the target registry if it points to an image that the source registry does not have. */
   readonly keepNewer?: true
   /** Repeats the copy until the source registry has received nothing new for this long. */
   readonly quietSeconds?: number
-  /** Marks the final copy, which starts only when every reachable member of the source registry refuses pushes. */
+  /**
+   * Marks the final copy of a migration, which starts only when every reachable host of the source registry
+   * refuses pushes.
+   */
   readonly last?: true
   /** The host under which the copy is reported. The copy itself runs on the controller. */
   readonly on?: HostName
@@ -212,7 +218,7 @@ export type Risk = 'none' | 'interrupts' | 'irreversible'
 
 /** The changes that a step may make on its host, used to predict later steps. An empty object means no changes. */
 export interface Touches {
-  /** The step brings the paths of its goal into the state that the goal describes. */
+  /** True if the step changes the paths that its `goal` checks, to exactly the state described there. */
   readonly goalPaths?: true
   /** Other files and folders that the step may change, including their content. */
   readonly paths?: readonly string[]
@@ -228,7 +234,11 @@ export interface Touches {
   readonly commands?: true
 }
 
-/** One step of a plan. If `requires` holds, `run` makes `goal` hold. `during` describes the state while the step runs. */
+/**
+ * One step of a plan.
+ * If the preconditions (`requires`) hold, the operations (`run`) bring about the desired state (`goal`).
+ * `during` describes the temporary state while the step runs.
+ */
 export interface Step extends Change {
   readonly id: StepId
   /** The kind, such as 'web.join'. Selects the `explain` page and the duration history. */
@@ -242,17 +252,20 @@ export interface Step extends Change {
   readonly during: readonly Check[]
   readonly risk: Risk
   /**
-   * The step is irreversible because it deletes data, although the playbook does not declare that. Product backups do not cover
-   * such data.
+   * True if the step is irreversible because it deletes data, although the playbook does not declare that.
+   * runbook's backups do not cover such data.
    */
   readonly inferredRisk?: true
-  /** If absent, a playbook step may change anything, and a product's step changes only its own files. */
+  /**
+   * What the step may change.
+   * If absent, a user-defined step may change anything, and a built-in step only its own files.
+   */
   readonly touches?: Touches
   /** Whether to repeat `run` or ask the user when an earlier attempt's outcome is unknown. */
   readonly inDoubt: 'repeat' | 'ask'
   /** Number of retries after `run` fails. Defaults to 0. */
   readonly retries?: number
-  /** Steps with the same lane never run at the same time, for example because the product's installer takes a lock. */
+  /** A named lock: steps with the same lane never run at the same time, for example because they use the same installer. */
   readonly lane?: string
   /** Steps on the same host that may run concurrently with this one. Listing the pair on either step is enough. */
   readonly beside?: readonly StepId[]
@@ -261,21 +274,22 @@ export interface Step extends Change {
   /** The change that rolls the step back. Absent if there is none. */
   readonly undo?: Change
   /**
-   * Goal checks that may become true as a side effect of earlier steps on these hosts, as when a balancer resumes sending to a
-   * restarted server. If only these checks are unmet, the plan shows the step as conditional.
+   * Checks of this step that may start to pass as a side effect of earlier steps on these hosts.
+   * For example, a balancer resumes sending to a restarted server by itself.
+   * If only these checks fail, the plan shows the step as "only if still needed".
    */
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
-  /** Checks that become true when the step runs, apart from its goal: the `onChange` notes for later steps. */
+  /** Side effects of the step, as checks: the marker files that trigger later `onChange` steps. */
   readonly leaves?: readonly Check[]
   /** The step is needed only while one of these checks fails. For example, a host is drained only if a later step will change it. */
   readonly onlyFor?: readonly Check[]
-  /** Steps that must run before a playbook fact that this step uses has a value. */
+  /** Steps that must run first, because this step uses a playbook fact that can be read only after them. */
   readonly knownAfter?: readonly StepId[]
   /** Number of hosts in the group that may fail without stopping the other hosts. Defaults to 0. */
   readonly mayFail?: { readonly group: string; readonly hosts: number }
   /** The step has no goal to check, so it runs on every apply. */
   readonly opaque?: true
-  /** A `when` condition that could not be evaluated during planning. `ask` is the query that would decide it. */
+  /** A `when` condition that could not be evaluated during planning. `ask` is the host query needed to evaluate it. */
   readonly given?: { readonly condition: string; readonly ask: FactRef }
   /** The step only waits for its `needs`, so that many later steps can share one dependency. Its host is never contacted. */
   readonly barrier?: true
@@ -292,7 +306,10 @@ export interface Voter {
 export interface Quorum {
   readonly name: string
   readonly voters: readonly Voter[]
-  /** The user's reason for allowing a step to break the majority. Such a step runs alone. If absent, no step may. */
+  /**
+   * The user's reason for allowing a step to take this quorum below its majority. Such a step runs alone. If
+   * absent, this is forbidden.
+   */
   readonly mayBreak?: string
 }
 
@@ -334,15 +351,15 @@ export interface PlanSelection {
   readonly chosen: readonly string[]
   /** The hosts that may be changed. */
   readonly hosts: readonly HostName[]
-  /** Unselected `onChange` steps that a change on the selected hosts can trigger. */
+  /** The `onChange` steps that were not selected, but that a change on the selected hosts can trigger. */
   readonly follow: readonly Follower[]
 }
 
-/** An `onChange` step on one host. `owed` is the name of its notes (see plan/owed.ts). */
+/** An `onChange` step on one host. `owed` names the marker files that record it as pending (see plan/owed.ts). */
 export interface Follower {
   readonly owed: string
   readonly name: string
   readonly host: HostName
-  /** The id of the run since which the step has been pending. */
+  /** The id of the run that triggered the step, if it is already pending. */
   readonly since?: string
 }

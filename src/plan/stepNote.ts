@@ -1,6 +1,9 @@
 import type { Step } from './step.ts'
 
-/** Returns the key in a saved plan's `present` of the host's note on a step, such as the packages that come along. */
+/**
+ * Returns the key under which a saved plan stores a remark about a step, such as the extra packages that an
+ * install pulls in.
+ */
 export function getNoteKey({ id }: Pick<Step, 'id'>): string {
   return `note ${id}`
 }

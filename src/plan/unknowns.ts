@@ -9,13 +9,13 @@ export interface RuntimeValue {
   readonly pick: string
   /** The step after which the value is known at the latest. */
   readonly step: StepId
-  /** 'while' if the step that uses the value also produces it. */
+  /** 'while' if the value becomes known during the very step that uses it. */
   readonly when: 'after' | 'while'
   /** The steps that use the value, in plan order. */
   readonly usedBy: readonly StepId[]
 }
 
-/** Facts about the operating system and playbook facts exist before any step has run. */
+/** Name prefixes of the facts that exist before any step has run: operating system facts and the playbook's own facts. */
 const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
 
 /**
@@ -53,7 +53,7 @@ export function findRuntimeValues(plan: Plan, outlooks: readonly StepForecast[])
   return [...found.values()]
 }
 
-/** Indexes the steps seen so far by the facts that their goals check. */
+/** Indexes the steps seen so far by the host facts that they establish. */
 class ProducerIndex {
   readonly #first = new Map<string, StepId>()
   readonly #last = new Map<string, StepId>()

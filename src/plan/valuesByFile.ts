@@ -4,10 +4,10 @@ import type { Json } from './step.ts'
 
 export type NamedValues = { readonly [name: string]: Json }
 
-/** The key that marks a variable as a `FileChoice`. Its `${{` makes the variable count as an expression. */
+/** The key that marks a variable as a `FileChoice`. It contains `${{`, so that the variable is treated as an expression. */
 const CHOICE_KEY = '${{ varsFiles }}'
 
-/** The possible values of one variable. The host's file is known only after the host has answered. */
+/** The candidate values of a variable whose file depends on the host. The file is chosen once the host has been queried. */
 export type FileChoice = {
   /** File names with expressions, in order of preference. */
   readonly names: readonly string[]
@@ -25,12 +25,12 @@ export function getFileChoice(value: unknown): FileChoice | undefined {
   return isObject(value as Json) ? (value as { readonly [CHOICE_KEY]?: FileChoice })[CHOICE_KEY] : undefined
 }
 
-/** Lays values over lower ones. The merge is shallow: nested maps are replaced, not combined. */
+/** Merges variables over those of lower precedence. The merge is shallow: nested maps are replaced, not combined. */
 export function overlayValues(lower: NamedValues, upper: NamedValues): NamedValues {
   return { ...lower, ...withFallbacks(upper, lower) }
 }
 
-/** Gives each `FileChoice` in `values` the lower value of the same name as its fallback. */
+/** Gives each host-dependent variable (`FileChoice`) a fallback: the value of the same name with lower precedence. */
 export function withFallbacks(values: NamedValues, lower: NamedValues): NamedValues {
   return Object.fromEntries(
     Object.entries(values).map(([name, value]) => [

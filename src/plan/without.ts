@@ -21,7 +21,7 @@ export const withoutPages: readonly RulePage[] = [
   },
 ]
 
-/** A quorum that has no majority without the excluded hosts, and a step that would still change it. */
+/** A quorum that has no majority without the excluded hosts, together with a planned step that would still disturb it. */
 export interface EndangeredQuorum {
   readonly quorum: string
   /** The highest number of voters that can be up. */
@@ -48,7 +48,8 @@ export interface ReducedPlan {
 export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
   const { only } = plan
   if (excluded.length === 0 && only === undefined) return { plan, endangered: [] }
-  // With `--only`, an unselected host such as a balancer may be reachable for playbook steps. For products it still counts as excluded.
+  // With `--only`, user-defined steps may still contact an unselected host, such as a balancer.
+  // Built-in steps treat it as excluded.
   const excludedForProducts =
     only === undefined
       ? excluded
@@ -58,7 +59,10 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     createExcludedHostDependencyFinder(plan, excludedForProducts),
   ]
   const needs = (step: Step): string | undefined => (comesFromPlaybook(step) ? needsOut : needsBeyond)(step)
-  /** True if a step whose goal is met can be dropped, because checking it again would need an excluded host. */
+  /**
+   * True if an already satisfied step can be dropped from the plan, because verifying it again would need an
+   * excluded host.
+   */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
     (only !== undefined &&
@@ -67,15 +71,18 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const isMet = (step: Step): boolean =>
     step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts))
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : needs(step)]))
-  /** Number of steps with each id prefix that need no excluded host. */
+  /** For each step id prefix, the number of steps that can run without the excluded hosts. */
   const runnableCounts = new Map<string, number>()
   for (const step of plan.steps)
     if (reasons.get(step.id) === undefined)
       runnableCounts.set(stepIdPrefix(step), (runnableCounts.get(stepIdPrefix(step)) ?? 0) + 1)
   const left = new Map<StepId, string>()
-  /** Steps that their dependents bypass, mapped to the dependencies that replace them. */
+  /** Steps that others must no longer depend on, each mapped to the dependencies to use instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()
-  /** Product steps skipped because of `--only`. Playbook steps do not wait for them and rely on their own `requires`. */
+  /**
+   * Built-in steps skipped because of `--only`.
+   * User-defined steps do not wait for them, and rely on their own preconditions.
+   */
   const ignored = new Map<StepId, readonly StepId[]>()
   const steps: Step[] = []
   for (const step of plan.steps) {
@@ -96,7 +103,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (reason === undefined) {
       steps.push({ ...step, needs: dependencies.filter(need => !left.has(need)) })
-      // Dependents of this step must still be blocked by the skipped step before it.
+      // This step comes after a skipped step, so its dependents must inherit the dependency on the skipped step.
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
@@ -174,7 +181,10 @@ function stepIdPrefix({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
-/** Returns the names by which a quorum's checks refer to excluded voters: keys that no other voter has. */
+/**
+ * Returns the member ids of the quorum's excluded hosts.
+ * An id is a key that appears in only one member's membership check.
+ */
 function listMemberIdsOfExcludedVoters({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
   const listExpectedKeys = ({ is }: Check): readonly string[] =>
@@ -209,7 +219,7 @@ function listAwaitedChecks(step: Step): readonly Check[] {
   return step.run.flatMap(op => ('await' in op ? op.await : []))
 }
 
-/** Returns the hosts that a step's operations run on or read late values from. */
+/** Returns the hosts that a step's operations run on, or read run-time values from. */
 function listOpHosts(step: Step): readonly HostName[] {
   const hosts: HostName[] = []
   const visit = (value: unknown): void => {

@@ -11,7 +11,7 @@ export interface LocalFileAccess {
   readonly text: (file: string, path: Path) => { readonly pinned: LocalFile; readonly text: string }
   /** Hashes a local file of any size, text or binary. */
   readonly copy: (file: string, path: Path) => LocalFile
-  /** Lists the files that a name containing expressions could refer to, and returns them as `text` and `copy` take them. */
+  /** Lists the files that a name with expressions could refer to, as paths that can be passed to `text` and `copy`. */
   readonly like: (name: string, path: Path) => readonly string[]
   /** The folder of the step file with a trailing slash, or '' in the playbook itself. */
   readonly folder: string
@@ -32,7 +32,10 @@ type ActionResolvers = {
   ) => Omit<Extract<ActionSpec, { kind: Kind }>, 'kind'>
 }
 
-/** Applies the defaults of each kind of action, and pins the local files that the action names. */
+/**
+ * For each kind of action, a function that applies its defaults and records the hashes of the local files that it
+ * names.
+ */
 const RESOLVERS: ActionResolvers = {
   command: keys => ({ timeoutSeconds: 600, ...keys }),
   file({ source, prune: _, ...rest }, path, { copy, like, lineEnds, folder }) {

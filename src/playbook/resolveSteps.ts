@@ -78,11 +78,13 @@ export function resolveSteps(
       sources.listContents(),
       given.map(assignment => assignment.replace(/^.*?=/, '')),
     ]
-    // A string may name a file for another purpose, such as a private key, so an unusable file is no error here.
+    // Silently skip files that are unusable here.
+    // A playbook string may name a file for another purpose, such as a private key.
     const named = findFilesNamedByValues(name, values, read).filter(
       file => read(file) === 'too big' || pinFile(file, 'text', path, read, find).findings.length === 0,
     )
-    // A wildcard for the whole name would pin everything beside the playbook, including saved plans.
+    // If the whole name is one expression, a wildcard would match every file beside the playbook, including saved
+    // plans. Prefer the named files.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }

@@ -60,7 +60,10 @@ export class Sources {
     return source
   }
 
-  /** Returns the folder with the pinned files of a repository, or reports why there is none. */
+  /**
+   * Returns the local folder with a git repository's files at the locked commit.
+   * Reports an error if there is no such folder.
+   */
   locate({ git, version }: GitSource, path: Path, findings: Finding[]): string | undefined {
     const found = getOrCompute(this.#checkouts, `${git} ${version}`, () => {
       this.gitSources.push({ git, version })
@@ -71,7 +74,11 @@ export class Sources {
     return undefined
   }
 
-  /** True unless `file` is outside the repository that `from` comes from, where the lock file does not pin it. Reports that. */
+  /**
+   * Checks that a step file from a git repository refers only to files in that repository, since the lock file
+   * covers no others.
+   * Otherwise reports an error and returns false.
+   */
   mayName(from: string, file: string, path: Path, findings: Finding[]): boolean {
     const folders = [...this.#checkouts.values()].filter(folder => typeof folder === 'string')
     const root = folders.find(folder => from.startsWith(`${folder}/`))
@@ -95,7 +102,7 @@ export class Sources {
     return [...this.#known.values()].map(source => source?.root.value)
   }
 
-  /** Records that the content below this playbook path comes from a separate file. */
+  /** Records that the content below this playbook path was loaded from a separate file. */
   mount(at: Path, source: Source): void {
     this.#mounts.push({ at, source })
   }

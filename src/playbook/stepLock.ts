@@ -1,4 +1,8 @@
-/** Step files from git repositories. `runbook.lock` pins each one, and its files lie beside the playbook. Nothing here fetches. */
+/**
+ * Reads step files that come from git repositories.
+ * `runbook.lock` records each commit, and the files are stored beside the playbook.
+ * This module never fetches.
+ */
 import { posix } from 'node:path'
 import { digest } from '../plan/canonical.ts'
 import { decodeText } from '../plan/encoding.ts'
@@ -7,7 +11,7 @@ import type { ReadLocal } from './localFile.ts'
 export const LOCK_FILE = 'runbook.lock'
 /** The folder beside the playbook that holds the files of each pinned commit. */
 export const CHECKOUTS_FOLDER = 'runbook.steps'
-/** The same folder inside an offline bundle. */
+/** The folder inside an offline bundle that holds the files of each pinned git commit. */
 export const BUNDLED_CHECKOUTS_FOLDER = 'steps'
 export const MAX_CHECKOUT_ENTRIES = 1000
 
@@ -29,7 +33,7 @@ export function isSameSource(first: GitSource, second: GitSource): boolean {
   return first.git === second.git && first.version === second.version
 }
 
-/** Returns no pins if there is no lock file, and undefined if the file is damaged. */
+/** Reads the entries of the lock file. Returns an empty list if there is no lock file, and undefined if it is damaged. */
 export function readPins(read: ReadLocal): readonly Pin[] | undefined {
   const content = read(LOCK_FILE)
   if (typeof content === 'string') return content === 'missing' ? [] : undefined

@@ -60,7 +60,7 @@ function loadFile(file: string, path: Path, { sources, find, findings }: LoadCon
   return []
 }
 
-/** Loads every file that the names could refer to, and leaves the choice to each host. */
+/** Loads every variable file that the names could refer to. Which file applies is decided later, per host. */
 function loadChoice(names: readonly string[], path: Path, context: LoadContext): readonly Layer[] {
   const { sources, find, findings } = context
   const candidates = [...new Set(names.flatMap(name => sources.listExisting(name)))]

@@ -12,22 +12,22 @@ import { toFailure, type StepContext } from './stepContext.ts'
 /** Maximum total size of the file contents and stdin in one batch. */
 const MAX_BATCH_BYTES = 256 * 1024
 
-/** A step together with its wire form, in which all references are resolved. */
+/** A step together with the form in which it is sent to the host, with all references resolved. */
 interface BoundStep {
   readonly step: Step
   readonly sent: BatchStep
 }
 
 /**
- * Runs consecutive steps of one host with a single message (batchable.ts selects them). For each step the host checks
- * the goal, runs the ops and checks again. The host stops at the first step that does not complete, and the
- * controller finishes that step in the normal way.
+ * Runs consecutive steps of one host with a single message (batchable.ts selects them). For each step the host
+ * checks the goal, runs the ops and checks again. The host stops at the first step that does not complete, and
+ * the controller finishes that step in the normal way.
  *
  * A batch is as safe as single steps:
- * - One `sent-ahead` record that lists all steps is on disk before the message is sent. Results are synced with the
- *   next intent. If results are lost, the steps are in doubt. `came-back` lists the steps that never started.
- * - The host continues only if a fact's `shellCheck` is conclusive. The controller parses every other answer, so an
- *   unknown state never leads to an effect.
+ * - One `sent-ahead` record that lists all steps is on disk before the message is sent. Results are synced with
+ *   the next intent. If results are lost, the steps are in doubt. `came-back` lists the steps that never started.
+ * - The host continues only if it can evaluate a check conclusively. Other results go back to runbook, so an
+ *   unknown state never leads to a change.
  * - Each command has a timeout and a job name, so no command starts twice.
  * - The host checks its lease before every action.
  * - No step has a late value, lane, question, quorum impact, or a command longer than 30 s.
@@ -112,7 +112,10 @@ export async function runBatch(
   return []
 }
 
-/** Binds the leading steps that fit into one message. Stops at a step that fails to bind, which runStep reports. */
+/**
+ * Resolves the references of as many leading steps as fit into one message.
+ * Stops at a step that cannot be resolved; runStep reports the error.
+ */
 async function bindLeadingSteps(
   steps: readonly Step[],
   attempts: (step: StepId) => number,

@@ -36,7 +36,8 @@ export class BatchTracker {
     already: (index, exits, wasConnectionLost) =>
       this.handle(index, tracked => {
         this.verifyGoal(tracked.step, exits)
-        // After a lost connection this run may have started the step, so report the step as "changed".
+        // After a lost connection, this run itself may have done the step, so report it as "changed" rather than
+        // "already".
         if (wasConnectionLost) this.startStep(tracked)
         this.completeStep(index, tracked.step, tracked.hasStarted ? 'changed' : 'already')
       }),
@@ -77,7 +78,7 @@ export class BatchTracker {
     try {
       onReport(tracked)
     } catch (error) {
-      // The session's reader must not crash. stop() rethrows the error after the wait for the host has ended.
+      // Do not throw here, which would crash the SSH session's reader. stop() rethrows the error later.
       this.isListening = false
       this.listenerError = { error }
     }
@@ -108,7 +109,7 @@ export class BatchTracker {
     const { step, lastLines } = tracked
     const { record, cache, world } = this.context
     const planned = step.run[op]
-    // A resent message repeats the results of earlier ops.
+    // Ignore results that were already recorded: after a reconnect, the host repeats the results of earlier operations.
     if (planned === undefined || op < tracked.endedOpCount || exit.code === undefined) return
     cache.invalidate(step.host)
     const location = { host: step.host, op, shown: showOp(planned) }
@@ -129,7 +130,7 @@ export class BatchTracker {
     this.failure = { why: 'exit', ...location, code: exit.code, lastLines }
   }
 
-  /** Verifies the host's verdict on a goal with the fact's own parser. */
+  /** Double-checks a result that the host evaluated in shell, by parsing the raw output here. */
   private verifyGoal(step: Step, exits: readonly Exit[]): void {
     const facts = this.context.cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
     const unmet = step.goal.find(check => !checkHolds(check, facts))

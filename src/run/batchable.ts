@@ -4,15 +4,16 @@ import type { World } from './world.ts'
 
 /** Longest timeout of a batched command. Longer commands run as separate jobs, which survive a lost connection. */
 export const SHORT_COMMAND_SECONDS = 30
-/** Maximum steps per batch. Limits how many steps are in doubt after a crash, and how long a stop takes. */
+/** Maximum steps per batch. Limits how many steps have an unknown outcome after a crash, and how long stopping takes. */
 const MAX_BATCH_STEPS = 100
 
 /**
- * Returns `first` and the following steps of the same host that can be sent in one batch, in plan order. Returns an
- * empty list if `first` must run individually.
+ * Returns `first` and the following steps of the same host that can be sent in one batch, in plan order.
+ * Returns an empty list if `first` must run individually.
  *
- * A step qualifies if its host can evaluate all its checks, its ops are short and local, and no quorum or lane
- * depends on its timing. A step without a goal qualifies too, because its job name keeps it from starting twice.
+ * A step qualifies if the host can evaluate all its checks, its commands are short and local, and no quorum or
+ * lock depends on its timing.
+ * A step without checks qualifies too, because hosts never start the same named job twice.
  */
 export function selectBatch(
   first: Step,

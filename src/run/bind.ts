@@ -2,7 +2,7 @@ import type { CommandLine } from '../hosts/session.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import type { World } from './world.ts'
 
-/** A late value is unavailable: its fact could not be read, or lacks the requested field. */
+/** Thrown if a value needed at run time is unavailable: the host query failed, or its answer lacks the requested field. */
 export class UnboundValueError extends Error {
   override readonly name = 'Unbound'
   readonly ref: FactRef

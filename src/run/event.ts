@@ -4,7 +4,7 @@ import type { DrillEvent } from './drillEvent.ts'
 export type Failure =
   /**
    * 'unobservable': a required fact could not be read.
-   * 'interrupted': the controller could not continue (a missing secret or file, an unanswered question).
+   * 'interrupted': runbook itself could not continue (a missing secret or file, an unanswered question).
    * `refused` is set if the op certainly had no effect.
    */
   | {
@@ -49,7 +49,7 @@ export type Failure =
       readonly afterSeconds: number
       readonly lastLines: readonly string[]
     }
-  /** Another controller took the host's lock. The op did not start, and this controller must stop. */
+  /** Another runbook process took the host's lock. The operation did not start, and this run must stop. */
   | { readonly why: 'fenced'; readonly host: HostName; readonly detail: string; readonly help: string }
   /** The op started, but its result is unknown. */
   | {
@@ -63,12 +63,15 @@ export type Failure =
     }
 
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
-/** 'already': the goal was met and nothing ran. 'changed': this run met the goal. 'assumed': set with `--assume`. */
+/**
+ * 'already': nothing needed to be done. 'changed': this run made the change. 'assumed': the operator declared it
+ * done with `--assume`.
+ */
 export type StepResult = 'already' | 'changed' | 'assumed'
 
 /**
- * A step that was not started because a quorum would have lost its majority, with the counts that would have
- * resulted.
+ * A step that was held back because it would have cost a quorum its majority, with the member counts that it
+ * would have caused.
  */
 export interface HeldStep {
   readonly step: StepId
@@ -97,8 +100,9 @@ export type Event = { readonly at: string } & (
       readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
     }
   /**
-   * Intent record for a batch of steps, written before the batch is sent. The host runs the steps in order and stops
-   * at the first that does not complete. Separate events report each step's result.
+   * Announces a batch of steps, and is written to the journal before the batch is sent.
+   * The host runs the steps in order and stops at the first that does not complete.
+   * Separate events report each step's result.
    */
   | {
       readonly kind: 'sent-ahead'
@@ -106,8 +110,8 @@ export type Event = { readonly at: string } & (
       readonly steps: readonly { readonly step: StepId; readonly attempt: number }[]
     }
   /**
-   * Lists the steps of a batch that never started. A resume also records this event for the steps that were queued
-   * behind an incomplete step.
+   * Lists the steps of a batch that never started.
+   * On resume, this includes the steps that were queued after an unfinished step.
    */
   | { readonly kind: 'came-back'; readonly host: HostName; readonly steps: readonly StepId[] }
   | { readonly kind: 'step-started'; readonly step: StepId; readonly attempt: number }
@@ -140,7 +144,7 @@ export type Event = { readonly at: string } & (
       readonly by: string
       readonly answer: Json
     }
-  /** An operator declared whether a step in doubt had completed. */
+  /** An operator declared whether a step with an unknown outcome had completed. */
   | { readonly kind: 'assumed'; readonly step: StepId; readonly done: boolean; readonly by: string }
   | { readonly kind: 'step-done'; readonly step: StepId; readonly how: StepResult }
   | { readonly kind: 'step-failed'; readonly step: StepId; readonly failure: Failure }

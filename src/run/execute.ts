@@ -27,17 +27,18 @@ export interface ExecuteOptions {
   readonly emit: (event: Event) => void
   /** Requests a stop: no new step starts, running commands finish, and read-only steps are cancelled. */
   readonly signal: AbortSignal
-  /** The operator's verdict on a step in doubt (`--assume`). */
+  /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
-  /** Hosts that no other run has locked since this run. A job that such a host does not know never started. */
+  /** Hosts that no other run has locked since this run. If such a host has no record of a job, the job never started. */
   readonly continued?: ReadonlySet<HostName>
   /** Limits each batch to one step. */
   readonly oneByOne?: boolean
   /** Sessions to use and leave open. By default the run opens and closes its own. */
   readonly sessions?: Sessions
   /**
-   * Called whenever no step is running. The arguments, the hosts and the plan fully determine the rest of the run, so
-   * they can serve as a checkpoint. Both arguments are mutated after the call. Throwing stops the run.
+   * Called whenever no step is running.
+   * The arguments, the hosts and the plan fully determine the rest of the run, so they can serve as a checkpoint.
+   * Both arguments are mutated after the call. Throwing stops the run.
    */
   readonly atRest?: (run: Run, cache: FactCache) => void
 }

@@ -7,22 +7,26 @@ import type { Sessions, World } from './world.ts'
 /** Caches facts during a run and tracks which of them are still valid. */
 export interface FactCache {
   /**
-   * Returns the latest value of every fact, even if stale. Good enough to count quorums, but not to decide on an
-   * effect.
+   * Returns the latest value of every fact, even if stale.
+   * Good enough for counting quorums, but not for deciding to change a host.
    */
   latest(): Facts
-  /** True if all these facts are cached and no effect of this run can have changed them. */
+  /** True if all these facts are cached, and no change made by this run can have affected them. */
   isFresh(refs: readonly FactRef[]): boolean
   /** Queries the hosts, bypassing the cache. */
   ask(refs: readonly FactRef[]): Promise<Observed>
-  /** Parses, stores and returns the answers from a batch. The values count as stale, since more effects may follow. */
+  /**
+   * Parses, stores and returns the query results from a batch.
+   * They are marked stale, since later steps of the batch may change the host.
+   */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
-  /** Marks the facts that an effect on this host may change as stale. Call before and after each effect. */
+  /** Marks as stale the facts that a change on this host may affect. Call before and after each change. */
   invalidate(host: HostName): void
 }
 
 /**
- * Creates a cache in which a 'host' fact is valid until an effect on its host, and a 'cluster' fact until any effect.
+ * Creates a cache of host state.
+ * A 'host' fact stays valid until its host is changed, and a 'cluster' fact until any host is changed.
  * A run that changes nothing therefore queries each host only once.
  */
 export function createFactCache(
@@ -36,7 +40,7 @@ export function createFactCache(
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
     world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
-  /** Epoch in which each fact was read. Omits facts whose query overlapped an effect. */
+  /** The value of the change counter at which each fact was read. Omits facts that were read while a change was running. */
   const readInEpoch = new Map<string, number>()
   for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
   /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */
@@ -59,8 +63,8 @@ export function createFactCache(
         const epoch = epochs[i]
         if (value === undefined) latest.delete(key)
         else latest.set(key, value)
-        // If an effect started during the query, the answer may be outdated. Return the answer, but do not mark it
-        // valid.
+        // If a change started during the query, the answer may be outdated.
+        // Return the answer, but do not mark it valid.
         if (value !== undefined && epoch !== undefined && epoch === epochOf(ref)) readInEpoch.set(key, epoch)
         else readInEpoch.delete(key)
       }

@@ -11,23 +11,23 @@ export interface Effect {
   readonly shown: string
 }
 
-/** Comparison of the effects that a run started with the effects in its plan. */
+/** Comparison of the commands and file writes that a run started with those in its plan. */
 export interface Fidelity {
   readonly planned: number
   readonly asPlanned: number
-  /** Effects that were planned but not started, because the run ended early or the goal was already met. */
+  /** Commands and file writes that were planned but not started, because the run ended early or they were not needed. */
   readonly missing: readonly Effect[]
   /** Effects that were started but not planned. */
   readonly unplanned: readonly Effect[]
-  /** Counts of the steps planned as "if needed": `begun` steps ran, `spared` steps met their goal without running. */
+  /** Counts of the steps planned as "if needed": `begun` steps ran, and `spared` steps turned out to be unnecessary. */
   readonly ifNeeded: { readonly begun: number; readonly spared: number }
   /** Number of effects that were started again, for example because their result was unknown. */
   readonly repeated: number
 }
 
 /**
- * Compares the effects that a run started with its plan. A step whose forecast is 'depend', or that has no forecast,
- * counts as planned if the step was started.
+ * Compares the commands and file writes that a run started with its plan.
+ * A conditional step counts as planned if it was started.
  */
 export function compareRunWithPlan(
   plan: Plan,
@@ -47,7 +47,7 @@ export function compareRunWithPlan(
   const will = new Map(outlooks?.map(outlook => [outlook.step, outlook.will]))
   const ifNeeded = (outlooks ?? []).filter(outlook => outlook.after !== undefined)
   const needed = ifNeeded.filter(outlook => touched.has(outlook.step)).length
-  // Steps that the run never reached count as neither needed nor spared.
+  // Count only completed steps, since it is unknown whether steps that the run never reached were needed.
   const completed = new Set(events.flatMap(event => (event.kind === 'step-done' ? [event.step] : [])))
   const spared = ifNeeded.filter(({ step }) => completed.has(step) && !touched.has(step)).length
   const planned = plan.steps

@@ -9,15 +9,15 @@ export interface StepRun {
   readonly state: StepState
   /** Attempt number, which is part of the job names on the hosts. 0 if the step never started. */
   readonly attempt: number
-  /** Indexes of this attempt's ops that are known to have succeeded. */
+  /** Indexes of the operations that are known to have succeeded in this attempt. */
   readonly ended: readonly number[]
-  /** Index of the op that started and is not known to have ended. */
+  /** Index of the operation that has started and is not known to have ended. */
   readonly open?: number
-  /** True if any op of any attempt may have reached a host. */
+  /** True if any operation of any attempt may have reached a host. */
   readonly touched: boolean
   /** Set if the step was sent in a batch and the host has not reported on it. The step may have started. */
   readonly sent?: true
-  /** `attemptKey` of the preceding step in the batch. Kept until the host reports on this step. */
+  /** Identifies the step attempt that precedes this step in its batch. Cleared when the host reports on this step. */
   readonly behind?: string
   readonly how?: StepResult
   readonly startedAt?: string
@@ -97,7 +97,10 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
 type StepMap = Map<StepId, StepRun>
 type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 
-/** Prepares a resume: steps that may have started are now in doubt, and failed steps may be retried. */
+/**
+ * Prepares a resume: steps that may have started are marked as having an unknown outcome, and failed steps may be
+ * retried.
+ */
 function resetUnfinishedSteps(steps: StepMap): StepMap {
   for (const [id, step] of steps) {
     if (step.state === 'running' || step.state === 'in-doubt') {
@@ -129,7 +132,7 @@ function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, ste
     const { sent, behind, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
     if (step.state === 'waiting' ? !sent : behind === undefined)
       throw new Error(`${id} cannot come back: it was not sent ahead`)
-    // Reuse the attempt number, because the host already knows the jobs by that name.
+    // Reuse the attempt number, because it is part of the job names that the host already knows.
     const attempt = step.attempt - 1
     steps.set(id, step.state === 'waiting' ? step : { ...NOT_STARTED, attempt, touched: attempt > 0 })
   }
@@ -155,7 +158,7 @@ function advanceStep(
         attempt: event.attempt,
         ended: again ? step.ended : [],
         ...(again && step.open !== undefined && { open: step.open }),
-        // In a batch, the host is already running the first op.
+        // For a batched step, mark the first operation as started, because the host is already running it.
         ...(step.sent && { open: 0 }),
         touched: step.touched || step.sent === true,
         startedAt: step.startedAt ?? event.at,
@@ -175,7 +178,7 @@ function advanceStep(
     }
     case 'answered': {
       const step = requireStepState(run, event.step, event, ['running'])
-      // The answer "no" leaves the op unfinished, so a resume asks again.
+      // If the operator answers "no", leave the question unfinished, so that a resume asks it again.
       return event.answer === false ? step : { ...step, ended: [...step.ended, event.op] }
     }
     case 'assumed': {
@@ -186,14 +189,14 @@ function advanceStep(
     }
     case 'step-done': {
       const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
-      // Report "changed" if an earlier attempt may have met the goal.
+      // Report "changed" instead of "already" if an earlier attempt may have made the change.
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
       return { ...closeOpenOp(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
       const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       const state = isOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
-      // A host that is locked by another controller rejects the op, so no op is open.
+      // A host locked by another runbook process rejects the operation, so nothing is left running there.
       const before =
         event.failure.why === 'fenced'
           ? closeOpenOp(step)
@@ -207,7 +210,7 @@ function advanceStep(
   }
 }
 
-/** Returns the state of a batched step whose first op may have started on its host. */
+/** Returns the state of a batched step whose first operation may have started on its host. */
 function markPossiblyStarted({ attempt, ended, behind }: StepRun): StepRun {
   const inDoubt = { state: 'in-doubt', attempt: attempt + 1, ended, open: 0, touched: true } as const
   return behind === undefined ? inDoubt : { ...inDoubt, behind }
@@ -218,7 +221,7 @@ function clearFailure(step: StepRun): StepRun {
   return { ...closeOpenOp(step), ...(open !== undefined && { open }) }
 }
 
-/** Returns the step without its open op and without a failure. */
+/** Returns the step's state with its running operation and its failure cleared. */
 function closeOpenOp(step: StepRun, succeededOps: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {

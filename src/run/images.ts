@@ -33,7 +33,7 @@ export interface CopyResult {
   readonly broken: readonly SkippedImage[]
   /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
-  /** Tags that `keepNewer` left alone. Absent if there are none. */
+  /** Tags that were not overwritten because of `keepNewer`. Absent if there are none. */
   readonly kept?: readonly string[]
 }
 

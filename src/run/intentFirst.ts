@@ -4,7 +4,8 @@ import type { Store } from './store.ts'
 import type { Sessions } from './world.ts'
 
 /**
- * Wraps sessions so that each effect waits until the journal is on disk. Effects on many hosts share one fsync.
+ * Wraps sessions so that each change to a host waits until the journal is on disk.
+ * Changes on many hosts share one fsync.
  * @param settled the journal's `settled` method
  */
 export function syncBeforeEffects(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {

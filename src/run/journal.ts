@@ -34,8 +34,8 @@ export interface Journal {
 }
 
 /**
- * True if the event need not be synced, because a resume could recover the information from the hosts. The intent of
- * an effect is always synced in a separate record.
+ * True if the event needs no fsync, because a resume could recover the information from the hosts.
+ * The record that announces a change is always synced separately.
  */
 function canSkipSync(event: Event): boolean {
   return (
@@ -73,7 +73,10 @@ const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
 export function openJournal(path: string, past?: JournalContents, defersSync = false): Journal {
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
-  /** Steps of each host's current batch. Their intent is on disk, so their results need no fsync of their own. */
+  /**
+   * The steps of each host's current batch.
+   * The batch was already synced to the journal, so their results need no fsync of their own.
+   */
   const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
   const isBatched = (event: Event): boolean =>
     'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))
@@ -109,7 +112,7 @@ function openBufferedFile(path: string, validBytes: number | undefined) {
     try {
       flush()
     } catch {
-      // The next append throws this error.
+      // Ignore the error here. The next append throws it.
     }
   }
   const sync = async (): Promise<void> => {

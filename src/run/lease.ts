@@ -13,10 +13,13 @@ import {
 } from './leaseState.ts'
 import { type Clock, monotonicMs, type Sessions } from './world.ts'
 
-/** The leases that a run holds on all its hosts. */
+/** The locks (leases) that a run holds on all its hosts. */
 export interface Lease {
   readonly fences: ReadonlyMap<HostName, Fence>
-  /** Hosts whose lease passed directly from an earlier part of this run, with no other holder or reboot in between. */
+  /**
+   * Hosts whose lock was taken over directly from an earlier part of this run, with no other holder or reboot in
+   * between.
+   */
   readonly continued: ReadonlySet<HostName>
   /** Sends a heartbeat to every host. Returns a host whose lease was lost, if any. Unreachable hosts are ignored. */
   beat(): Promise<HostName | undefined>
@@ -24,7 +27,7 @@ export interface Lease {
 }
 
 export interface LeaseEndResult {
-  /** Hosts on which the lease could not be ended. The lease expires there by itself. */
+  /** Hosts whose lock could not be released. The lock expires there by itself. */
   readonly untold: readonly HostName[]
   /** Hosts that another controller had already taken over. */
   readonly lost: readonly HostName[]
@@ -39,20 +42,20 @@ export interface LeaseSnapshot {
 
 export interface TakeLeaseOptions {
   readonly nonce: string
-  /** Ids of the runs being resumed or rolled back. Their interrupted leases may be taken over. */
+  /** Ids of the runs being resumed or rolled back. The host locks that they left behind may be taken over. */
   readonly continues: readonly string[]
   /** True if the holder's process is known to have exited. */
   readonly isGone: (holder: Holder) => boolean
-  /** True if this run is allowed despite the freeze. */
+  /** True if this run may proceed although the hosts are under a change freeze. */
   readonly mayPass?: (freeze: Holder) => boolean
-  /** Lifts the freeze permanently, instead of restoring it after the run. */
+  /** Lifts the change freeze permanently, instead of restoring it after the run. */
   readonly thaws?: true
   /** How long to wait for a lease that another controller holds. */
   readonly waitSeconds: number
   readonly onWait: (blocked: HostLease) => void
   readonly clock: Clock
   readonly signal?: AbortSignal
-  /** An earlier snapshot of the leases, which saves one round trip. */
+  /** An earlier snapshot of the hosts' locks. Passing it saves one round trip. */
   readonly before?: LeaseSnapshot
   /** Called after a failed attempt with the hosts that did not respond, and so may still be locked. */
   readonly onUnsure?: (hosts: readonly HostName[]) => void
@@ -67,10 +70,10 @@ export type TakeLeaseResult =
   | { readonly blocked: HostLease }
 
 const RETRY_MS = 2_000
-/** Time within which a competing controller releases its leases after failing to get all of them. */
+/** Time within which a competing runbook process releases its host locks after failing to get all of them. */
 const WITHDRAW_WITHIN_MS = 2_000
 const POLL_MS = 100
-/** Maximum lease age at which a host certainly still has its job records. */
+/** Maximum age of a host's lock at which the host is certain to still have the run's job records. */
 const JOB_RETENTION_SECONDS = 30 * 86_400
 
 /**
@@ -120,7 +123,7 @@ async function readLeasesOrThrow(
   return states
 }
 
-/** Returns the leases from the earlier snapshot, if the snapshot covers all hosts and all of them can be acquired. */
+/** Returns the lock states from the earlier snapshot, if it covers all hosts and shows all of them as available. */
 function readLeasesIfAllAvailable(
   hosts: readonly HostName[],
   options: TakeLeaseOptions,
@@ -134,7 +137,10 @@ function readLeasesIfAllAvailable(
     : undefined
 }
 
-/** True if the competing holder is gone or withdraws shortly. False if the holder keeps the lease or finishes a run. */
+/**
+ * Waits briefly for a competing process to give up its lock.
+ * Returns false if that process keeps the lock or completes a run.
+ */
 async function waitForLeaseWithdrawal(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
@@ -165,7 +171,7 @@ async function tryTakeAll(
   /** Previous holders whose runs are unfinished. */
   const unfinishedRuns = new Map<HostName, Holder>()
   const unsure = new Set<HostName>()
-  /** Freezes to restore when this run releases its hosts. */
+  /** Change freezes to restore when this run releases its hosts. */
   const freezes = new Map<HostName, SuspendedFreeze>()
   const audit = JSON.stringify({
     at: holder.since,
@@ -191,7 +197,7 @@ async function tryTakeAll(
       )
     if (seen.nonce !== nonce || seen.ended !== undefined) {
       untouched = false
-      // Another controller took the lease in the meantime. Retry if that controller has already released it.
+      // Another process locked the host in the meantime. Retry if that process has already released it.
       const now = interpretLease(host, seen)
       return now.epoch !== epoch && canTakeLease(now, options) ? take(now) : now
     }
@@ -249,11 +255,14 @@ async function takeEach(
 
 interface SuspendedFreeze {
   readonly freeze: Holder
-  /** Time at which the freeze's remaining duration was read, by the run's clock. */
+  /** Time at which the remaining duration of the change freeze was read, by the run's clock. */
   readonly fromMs: number
 }
 
-/** Returns the freeze that is active on a host or suspended for the current holder, with its remaining duration. */
+/**
+ * Returns a host's change freeze with its remaining duration, whether the freeze is active or suspended for the
+ * current run.
+ */
 function findActiveFreeze({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
   if (state === 'frozen' && holder !== undefined)
     return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
@@ -309,7 +318,10 @@ function createLease(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /** Builds the end record. A normal release restores the freeze that was suspended for this run. */
+      /**
+       * Builds the record that ends a host's lock.
+       * A normal release restores any change freeze that was suspended for this run.
+       */
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? under?.freezes.get(host) : undefined
         if (under === undefined || frozen === undefined) return JSON.stringify(how)
@@ -325,7 +337,7 @@ function createLease(
           try {
             const seen = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
             if (seen.trouble !== undefined) untold.push(host)
-            // If the request was resent, a newer lease may have been taken legitimately after the first request.
+            // If the release was resent, another run may legitimately have locked the host after the first request.
             else if (seen.epoch === epoch ? seen.ended !== record : seen.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error
@@ -353,7 +365,7 @@ export async function endLease(
   })
 }
 
-/** Wraps sessions so that hosts reject effects once this run has lost its lease. */
+/** Wraps sessions so that hosts reject changes once this run has lost its lock. */
 export function fenceSessions(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
   return {
     async to(name) {

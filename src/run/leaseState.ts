@@ -5,7 +5,7 @@ import type { Sessions } from './world.ts'
 
 /** Describes the holder of a lease. Stored on the hosts, so it contains no secrets. */
 export interface Holder {
-  /** 'frozen' blocks changes to the host without a run being active. */
+  /** 'frozen' means a change freeze: the host is locked although no run is active. */
   readonly state: 'held' | 'frozen'
   /** Id of the run. Empty for a freeze. */
   readonly run: string
@@ -20,26 +20,26 @@ export interface Holder {
   readonly from: string
   /** Link to the CI job, if a CI system started the run. */
   readonly ci?: string
-  /** Identifies the controller's process. `table` identifies the machine's boot and PID namespace. */
+  /** Identifies the runbook process that holds the lock. `table` identifies the machine's boot and PID namespace. */
   readonly process: { readonly table: string; readonly pid: number }
   /** Start time in RFC 3339. For display only, because the holder's clock may differ from other clocks. */
   readonly since: string
   readonly reason?: string
   readonly ttlSeconds?: number
-  /** Operations that are allowed during the freeze. */
+  /** Operations that are allowed during the change freeze. */
   readonly allows?: readonly string[]
-  /** The freeze that is suspended for this run, with its remaining duration. The freeze is restored after the run. */
+  /** The change freeze that is suspended for this run, with its remaining duration. It is restored after the run. */
   readonly frozen?: Holder
 }
 
 /** Record of how a lease ended. The host keeps the record until the next lease. */
 export interface LeaseEnding {
   /**
-   * 'left': the run is unfinished and blocks other runs.
-   * 'withdrawn': the lease was released immediately, because another host could not be locked.
+   * 'left': the run is unfinished and blocks other runs. 'withdrawn': the lock was released at once, because
+   * another host could not be locked.
    */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /** An earlier unfinished run or freeze, which blocks other runs again now that this lease has ended. */
+  /** An earlier unfinished run or change freeze, which blocks other runs again now that this lock has ended. */
   readonly before?: Holder
   readonly at: string
   readonly who: string
@@ -55,7 +55,10 @@ export interface HostLease {
   readonly ageSeconds?: number
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
-  /** Set if another controller held the host after `holder`. A reboot before that can no longer be detected. */
+  /**
+   * Set if another process has locked the host after `holder` did.
+   * Reboots before that later lock can no longer be detected.
+   */
   readonly since?: true
 }
 
@@ -65,7 +68,7 @@ export const STALE_SECONDS = 90
 /** Interprets a host's raw lease record. @throws SyntaxError if runbook did not write the record */
 export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
   const { epoch, ageSeconds } = status
-  // An empty record is left over from a power loss. No controller can act under such a lease.
+  // An empty lock record is left over from a power loss. No process can be acting under that lock.
   if (epoch === 0 || status.record === '') return { host, state: 'free', epoch }
   const holder = JSON.parse(status.record) as Holder
   const base = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }

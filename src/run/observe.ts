@@ -20,7 +20,7 @@ const MAX_REASON_LENGTH = 200
 
 /**
  * Reads facts from all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
- * @param onLease receives each host's lease as it was just before the host answered
+ * @param onLease receives each host's lock state from just before the queries
  * @param isNested true if the results are inputs to another query; nested queries cannot depend on further facts
  */
 export async function readFactsFromHosts(
@@ -39,7 +39,7 @@ export async function readFactsFromHosts(
     if (before === undefined) byHost.set(ref.host, [ref])
     else before.push(ref)
   }
-  /** Queries for late values, shared between all facts that need the same value. */
+  /** Queries for values that other queries need as arguments. Shared, so that each value is read only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
   const late: LateFactReader = async (ref, pick) => {
     const key = factKey(ref)
@@ -61,7 +61,7 @@ export async function readFactsFromHosts(
   await Promise.all(
     [...byHost].map(async ([host, questions]) => {
       try {
-        // Bind all queries first, so that their secrets are registered for masking before any output arrives.
+        // Resolve all queries first, so that their secrets are registered for masking before any output arrives.
         const queries = (await Promise.all(questions.map(prepare))).flat()
         if (queries.length === 0) return
         const session = await sessions.to(host)
@@ -114,10 +114,13 @@ export interface FactQuery {
   readonly commandKey: string
 }
 
-/** Cache of bound queries. Polling repeats the same queries, and their references do not change during a run. */
+/** Cache of resolved queries. Polling repeats the same queries, and their references do not change during a run. */
 const queryCache = new WeakMap<World, Map<string, FactQuery>>()
 
-/** Builds the command that reads a fact. @throws UnboundValueError if a late value is unavailable */
+/**
+ * Builds the command that reads a fact.
+ * @throws UnboundValueError if an argument that must be read from a host is unavailable
+ */
 export async function buildFactQuery(
   ref: FactRef,
   world: World,
@@ -138,7 +141,7 @@ export async function buildFactQuery(
   const { shortcut } = probe
   const line: CommandLine = { ...bound, ...(fact.quick && { quick: true }), ...(shortcut && { shortcut }) }
   const question = { ref, key, fact, line, commandKey: JSON.stringify(line) }
-  // Do not cache a query with late values, which must be read again each time.
+  // Do not cache a query whose arguments are read from a host, because they must be read again each time.
   if (lateRefs.length === 0) cache.set(key, question)
   return question
 }
@@ -177,7 +180,7 @@ function requireFact(ref: FactRef, world: World): Fact {
   return fact
 }
 
-/** Late-value reader for queries that must not depend on other facts. */
+/** Always throws. Used for queries whose arguments must not depend on other queries. */
 export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }

@@ -7,7 +7,7 @@ import type { Sessions } from './world.ts'
 export interface JournalReplica {
   /**
    * Queues bytes for replication and returns immediately. Never throws.
-   * @param beforeEffect true if an effect is about to be sent, so that queued bytes can share its round trip
+   * @param beforeEffect true if a command is about to be sent, so that the queued bytes can share its round trip
    */
   append(file: string, text: string | Uint8Array, beforeEffect?: boolean): void
   /** Waits until all hosts are up to date, for at most `withinMs`. */
@@ -31,15 +31,15 @@ export const COPIES = 2
 const CHUNK_BYTES = 262_144
 /** A backlog of this size is sent immediately, so that it does not delay the end of the run. */
 const URGENT_BACKLOG_BYTES = 65_536
-/** Uploads accompany effects at most every PIGGYBACK_MS, and are sent on their own after FLUSH_MS. */
+/** Journal uploads are sent along with commands at most every PIGGYBACK_MS, and on their own after FLUSH_MS. */
 const PIGGYBACK_MS = 500
 const FLUSH_MS = 5_000
 const RETRY_MS = 3_000
 const MAX_FAILURES = 20
 
 /**
- * Starts replicating in the background. Effects never wait for replication: hosts know their jobs by name, so a
- * resume from a slightly outdated copy attaches to the same job.
+ * Starts replicating in the background. Commands never wait for replication. That is safe: hosts know their jobs
+ * by name, so a resume from a slightly outdated journal attaches to the same job.
  * @param sleep sleeps in real time between attempts
  * @param isNew true if no host can have a copy yet, which saves checking for one
  */
@@ -156,7 +156,7 @@ function trackRemoteCopies(
       await sleep(RETRY_MS)
     }
   }
-  /** True if a file has a large backlog or was never uploaded. A resume elsewhere needs all files. */
+  /** True if a file has a large backlog or was never uploaded. Resuming from another machine needs all files. */
   const isUrgent = (): boolean =>
     [...files].some(
       ([file, { length }]) =>

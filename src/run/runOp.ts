@@ -11,22 +11,25 @@ import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
 import { waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
-/** Failure of an op whose result is unknown. */
+/** The failure of an operation whose outcome is unknown. */
 export type InDoubtFailure = Extract<Failure, { why: 'in-doubt' }>
 
 /** Identifies the op to run within a step. */
 export interface OpPosition {
   readonly attempt: number
   readonly op: number
-  /** True if the op was started earlier with an unknown result. Attach to its job instead of starting a new one. */
+  /**
+   * True if the operation was started earlier with an unknown result. runbook then attaches to the existing job
+   * instead of starting a new one.
+   */
   readonly begun: boolean
-  /** Allows starting the op under its old job name if the host confirms that the job never started. */
+  /** Allows starting the operation under its old job name if the host confirms that the job never started. */
   readonly mayBegin?: boolean
 }
 
 /**
- * Runs one op. The intent is recorded before anything is sent to a host.
- * @returns an in-doubt failure if the op's result is unknown
+ * Runs one operation of a step. The operation is recorded in the journal before anything is sent to a host.
+ * @returns a failure if the outcome is unknown
  * @throws StepFailed, or another error that `toFailure` converts
  */
 export async function runOp(
@@ -106,7 +109,8 @@ async function runEffect(
     try {
       for (const line of lines) record({ kind: 'output', step: step.id, host, stream, line })
     } catch {
-      // The run is aborted, which ends the wait below. Do not let the error crash the session's reader.
+      // Recording failed, which aborts the run and ends the wait below.
+      // Do not let the error crash the SSH session's reader.
       listening = false
     }
   }
@@ -137,7 +141,8 @@ async function runEffect(
   if (exit.timedOut && 'exec' in op) {
     throw new StepFailed({ why: 'timeout', ...location, afterSeconds: op.timeoutSeconds, lastLines: output })
   }
-  // Fail before recording exit code 0. After a crash between the two records, a resume would assume success.
+  // Report the failure before recording exit code 0. Otherwise a crash between the two records would make a
+  // resume assume success.
   if (exit.code === 0 && fatal !== undefined) {
     throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }

@@ -16,7 +16,7 @@ import {
   waitUntil,
 } from './waitFor.ts'
 
-/** Maximum wait for the goal after an operator aborted the command. */
+/** Maximum time to wait for a step's desired state after an operator aborted its command. */
 const WAIT_AFTER_ABORT_SECONDS = 30
 
 /** Delay before retrying a step that has `retries`. */
@@ -27,18 +27,19 @@ const MAX_STARTS = 2
 
 /**
  * Runs one step and records the result. Host failures are recorded, not thrown. The order matters for safety:
- * 1. Check the goal. If the goal is met, the step is done.
- * 2. Check the preconditions (`requires`). Stale or unknown facts never lead to an effect.
- * 3. Run the ops, recording each intent first.
- * 4. Check the goal again.
+ * 1. Check the desired state (`goal`). If it already holds, the step is done.
+ * 2. Check the preconditions (`requires`). Stale or unknown facts never lead to a change.
+ * 3. Run the operations, recording each in the journal first.
+ * 4. Check the desired state again.
  *
- * A step in doubt continues by asking its host for the result of the open op. If the host does not know, the goal
- * gets its full timeout. After that the step restarts, or fails so that an operator can inspect it.
+ * If an earlier attempt has an unknown outcome, the host is asked for the result of the interrupted operation.
+ * If the host does not know, the step waits its full timeout for the desired state.
+ * After that the step restarts, or fails so that an operator can inspect it.
  */
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
-    // Report "changed" if an earlier attempt may have met the goal.
+    // Report "changed" instead of "already" if an earlier attempt may have made the change.
     const how = before.touched ? 'changed' : 'already'
     const inDoubt = before.state === 'in-doubt'
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
@@ -49,7 +50,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
     const midway = open !== undefined || hasEffects
-    // When resuming midway, also fetch the preconditions, because the open op may turn out never to have started.
+    // When resuming in the middle of a step, also read the preconditions: the interrupted operation may never
+    // have started.
     const prefetch = !midway ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
     const { onlyFor } = step
     const areFactsKnown = await readChecks(
@@ -59,7 +61,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     ).then(
       () => true,
       (error: unknown) => {
-        // The running command may be the reason that the facts are unreadable. Attaching to its job is harmless.
+        // The host's state may be unreadable because the step's command is still running.
+        // Attaching to that command is harmless.
         const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
         if (isCommandOpen && error instanceof StepFailed) return false
         throw error
@@ -84,7 +87,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       }
       assertPreconditions(step, context)
     }
-    // Preconditions apply only to the first effect, which may itself have changed them.
+    // Check preconditions only before the step's first change, because that change may itself invalidate them.
     const isReady = hasEffects || step.requires.every(check => checkHolds(check, cache.latest()))
     const progress = {
       attempt,
@@ -93,7 +96,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       mayBegin: areFactsKnown && isReady && !isGoalMet,
     }
     await runAttempts(step, progress, midway, context).catch(async (error: unknown) => {
-      // Ignore the open command's failure if the goal is met anyway, for example after a manual fix.
+      // Ignore the interrupted command's failure if the desired state holds anyway, for example after a manual fix.
       if (!isGoalMet || !hasOpEnded(error, open) || !(await verifyChecks(step.goal, context))) throw error
     })
     record({ kind: 'step-done', step: step.id, how: 'changed' })
@@ -103,8 +106,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
 }
 
 /**
- * Waits for other operations that block the step, then returns whether the goal is met. Refreshes the preconditions
- * too.
+ * Waits for other operations that block the step, then returns whether the step's desired state holds.
+ * Also rereads the preconditions.
  */
 async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boolean> {
   const blockingFailure = await waitForBlockingOperations(step, context)
@@ -120,27 +123,31 @@ async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boo
   })
 }
 
-/** True if the error shows that the open op has ended or its host is unreachable. An op in doubt has not ended. */
+/**
+ * True if the error shows that the interrupted operation has ended, or that its host is unreachable.
+ * False for an unknown outcome.
+ */
 function hasOpEnded(error: unknown, open: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === open && error.failure.why !== 'in-doubt'
 }
 
-/** Filters out questions to the operator, which change nothing on a host. */
+/** Returns the operations that change a host, leaving out questions to the operator. */
 function filterEffectOps(step: Step, ended: readonly number[]): readonly number[] {
   return ended.filter(op => !('ask' in (step.run[op] ?? {})))
 }
 
 /**
- * True if the command may still be running at a resume. The step must then wait for the command even if the goal is
- * already met, so that the next step does not overlap with it.
+ * True if the command may still be running when the run is resumed.
+ * The step must then wait for the command even if the desired state already holds, so that the next step does not
+ * overlap with it.
  */
 function isLongCommand(op: Op | undefined): boolean {
   return op !== undefined && 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS
 }
 
 type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
-  /** Allows starting the open op if the host confirms that the op never started. */
+  /** Allows starting the interrupted operation if the host confirms that it never started. */
   readonly mayBegin?: boolean
 }
 
@@ -170,10 +177,10 @@ async function runAttempts(
   for (let starts = midway ? 0 : 1; ; starts += 1) {
     try {
       const { unknown, missing } = await runAttempt(step, { ...progress, attempt, ended, open }, context)
-      // Without a goal, there is no way to verify an op whose result is unknown.
+      // A step without success checks has no way to verify an operation whose outcome is unknown.
       if (!unknown || (step.goal.length > 0 && !missing)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknown)
-      // The goal could not be checked, so the op may have succeeded. Do not repeat the op.
+      // The result could not be checked, so the operation may have succeeded. Do not repeat it.
       if (missing !== undefined && missing.why !== 'goal-not-met') throw new StepFailed(missing)
     } catch (error) {
       if (retries === 0 || !isRetryableFailure(error) || context.stop.aborted) throw error
@@ -199,7 +206,7 @@ async function runAttempt(
   const unknown = await runOps(step, progress, context)
   const stillBusy = unknown && (await waitForBlockingOperations(step, context))
   if (unknown && stillBusy) throw new StepFailed(describeStillRunning(unknown, stillBusy))
-  // Skip the wait if a final `await` op has just confirmed the goal.
+  // Skip the wait if the step's last operation was itself a wait that confirmed the desired state.
   const isGoalMet = step.goal.length > 0 && context.cache.isFresh(step.goal) && goalHolds(step, context.cache)
   const missing = isGoalMet
     ? undefined
@@ -213,7 +220,7 @@ function isRetryableFailure(error: unknown): boolean {
   return error instanceof StepFailed && ['exit', 'fatal-line', 'goal-not-met'].includes(error.failure.why)
 }
 
-/** Describes a command in doubt whose work is still in progress. Such a command must not be restarted. */
+/** Describes a command with an unknown outcome whose work is still in progress. Such a command must not be restarted. */
 function describeStillRunning(
   inDoubtFailure: InDoubtFailure,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
@@ -226,8 +233,8 @@ function describeStillRunning(
 }
 
 /**
- * Returns how long to wait for the goal. After an abort the wait is short, provided that the step's preconditions can
- * detect work that is still in progress.
+ * Returns how long to wait for the step's desired state.
+ * After an abort the wait is short, but only if the step's preconditions can detect work that is still in progress.
  */
 function getGoalTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
   const canDetectActivity = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
@@ -265,12 +272,12 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /** Checks of the `await` ops directly before the open op. */
+  /** The checks of the wait operations that directly precede the interrupted operation. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue
     if ('await' in op && index < Math.max(lastEnded, open ?? -1)) {
-      // Skip an `await` op that already passed, because later ops may have changed its condition.
+      // Skip a wait that already passed in an earlier attempt, because later operations may have changed its condition.
       if (index > lastEnded) awaited.push(...op.await)
       continue
     }

@@ -20,7 +20,7 @@ export function areNeedsDone(needs: readonly StepId[], run: Run): boolean {
   return needs.every(need => run.steps.get(need)?.state === 'done')
 }
 
-/** True if no active step uses the same lane or one of the same hosts. */
+/** True if no running step uses one of this step's hosts or holds the same named lock (lane). */
 export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): boolean {
   const hosts = listStepHosts(step)
   return activeSteps.every(
@@ -31,8 +31,8 @@ export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): b
 }
 
 /**
- * Sorts steps by critical path: a step comes first if more work depends on it. Steps that share a host or a lane, or
- * that affect a quorum, keep their plan order.
+ * Sorts steps by critical path: a step comes first if more work depends on it.
+ * Steps that share a host or a named lock (lane), or that affect a quorum, keep their plan order.
  */
 export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
   /** Length in seconds of the longest chain of work that starts with each step. */
@@ -54,11 +54,11 @@ export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
   return steps.toSorted((a, b) => (secondsToEndByStep.get(b) ?? 0) - (secondsToEndByStep.get(a) ?? 0))
 }
 
-/** Tracks the steps in doubt, which may still be running on their hosts. */
+/** Tracks the steps with an unknown outcome, which may still be running on their hosts. */
 export interface InDoubtTracker {
   /**
-   * Returns the steps in doubt that may block this step. Ordinary blockers are limited to one per host, because a
-   * crash can leave thousands.
+   * Returns the steps with an unknown outcome that may block this step.
+   * Of those that only block their own host, returns at most one per host, because a crash can leave thousands.
    */
   beside(step: Step): readonly Step[]
   /** Stops tracking a step, because the scheduler has started it. */
@@ -66,8 +66,8 @@ export interface InDoubtTracker {
 }
 
 /**
- * @param steps all steps in doubt, in start order
- * @param waiting live map of all steps that have not started, including the steps in doubt, in the same order
+ * @param steps all steps with an unknown outcome, in start order
+ * @param waiting live map of all steps that have not started, including `steps`, in the same order
  */
 export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>): InDoubtTracker {
   const open = new Set(steps)
@@ -75,11 +75,12 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
   const onHost = new Map<HostName, Set<Step>>()
   for (const step of open)
     for (const host of listStepHosts(step)) onHost.set(host, (onHost.get(host) ?? new Set()).add(step))
-  /** Steps that have a lane or affect a quorum, and so can block steps on other hosts. */
+  /** Steps that hold a named lock (lane) or affect a quorum, and so can block steps on other hosts. */
   const clusterWide = new Set([...open].filter(step => step.lane !== undefined || step.during.length > 0))
   /**
-   * Returns a predicate for the steps in doubt that let this step go first on its host. Steps of one batch are
-   * resolved in order. If the first of them depends on this step, the whole batch yields, which avoids a deadlock.
+   * Returns a predicate: true if another unresolved step on the same host must let this step go first.
+   * Steps of one batch are resolved in order.
+   * If the batch depends on this step, this step goes first, which avoids a deadlock.
    */
   const yieldsTo = (step: Step): ((other: Step) => boolean) => {
     const at = position.get(step)
@@ -121,8 +122,9 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * Returns the steps in doubt that never started, because they were batched behind this incomplete step. If the step
- * has a goal, the host may have skipped it and continued, so only repeatable steps are returned.
+ * Returns the steps that never started because they were queued in a batch after this unfinished step.
+ * If this step has success checks, the host may have skipped it and continued.
+ * Only steps that are safe to repeat are returned then.
  */
 export function findUnstartedBatchSteps(step: Step, plan: Plan, run: Run): readonly StepId[] {
   const unstarted: StepId[] = []
@@ -136,13 +138,13 @@ export function findUnstartedBatchSteps(step: Step, plan: Plan, run: Run): reado
   return unstarted
 }
 
-/** Maximum number of steps whose goals are prefetched in one query. */
+/** Maximum number of steps whose checks are prefetched in one query. */
 const MAX_PREFETCHED_STEPS = 32
 
 /**
- * Returns a function that lists the goals to prefetch with a step. An effect invalidates cached facts, so goals that
- * were met must be checked again. The first step on a host fetches the goals of the following steps too, unless they
- * depend on a step that will have an effect.
+ * Returns a function that lists the checks of later steps to prefetch together with a step's own checks.
+ * A change invalidates cached results, so even satisfied steps must be checked again.
+ * Prefetching skips steps that depend on a pending change, since their results would be stale.
  */
 export function createGoalPrefetcher({
   steps,
@@ -175,7 +177,10 @@ export function createGoalPrefetcher({
   }
 }
 
-/** Returns the checks needed to recount the quorums that held steps back. */
+/**
+ * Returns the membership and health checks of the quorums that are blocking steps, so that their members can be
+ * recounted.
+ */
 export function listVoterChecks({ quorums }: Plan, held: readonly HeldStep[]): readonly Check[] {
   const names = new Set(held.map(({ quorum }) => quorum))
   return quorums

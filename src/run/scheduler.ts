@@ -20,17 +20,23 @@ import {
 } from './schedule.ts'
 import type { StepContext } from './stepContext.ts'
 
-/** Starts each step as soon as its dependencies, its host, its lane and the quorums allow (see schedule.ts). */
+/**
+ * Starts each step as soon as its dependencies are done, its host and locks are free, and the quorums allow it
+ * (see schedule.ts).
+ */
 export class Scheduler {
   /** Steps that have not started yet, in priority order. */
   private readonly waiting: Map<StepId, Step>
   private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
-  /** Steps in doubt may still be running on their hosts, so they block other steps until they are resolved. */
+  /**
+   * Steps with an unknown outcome may still be running on their hosts, so they block other steps until they are
+   * resolved.
+   */
   private readonly inDoubt: InDoubtTracker
   private readonly inBatch = new Set<StepId>()
   /** Steps that a batch could not handle and that must run individually. */
   private readonly unbatchable = new Set<StepId>()
-  /** With `oneByOne`: steps whose jobs the host has already prepared. */
+  /** When batches are limited to one step (`oneByOne`): the steps whose jobs the host has already prepared. */
   private readonly prepared = new Set<StepId>()
   /** Dependencies of the remaining steps after the steps of failed hosts were dropped. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
@@ -86,7 +92,8 @@ export class Scheduler {
           await Promise.race(runningSteps())
           continue
         }
-        // The quorum counts may be stale. Before giving up on held steps, check once whether members are back.
+        // The quorum counts may be stale.
+        // Before giving up on the blocked steps, check once whether the missing members are back.
         const voters = listVoterChecks(this.plan, held)
         if (this.hasRecounted || cache.isFresh(voters))
           return { unstartedCount: this.waiting.size + this.droppedCount, held }
@@ -179,7 +186,7 @@ export class Scheduler {
     }
   }
 
-  /** True if no step is running and the scheduler holds no state beyond the run and the fact cache. */
+  /** True if no step is running and the scheduler has no state of its own, so that a checkpoint can be taken. */
   private isAtRest(): boolean {
     return (
       this.running.size === 0 &&

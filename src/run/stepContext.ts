@@ -16,11 +16,11 @@ export interface StepContext {
   readonly cache: FactCache
   /** Hosts that still have the records of all jobs that this run started on them. */
   readonly continued: ReadonlySet<HostName>
-  /** Returns the goals of later steps to fetch in the same round trip as this step's goal. */
+  /** Returns the checks of later steps to run in the same round trip as this step's checks. */
   readonly soonAsked: (step: Step) => readonly Check[]
   /** Records an event. @throws if the run was aborted, for example because the journal cannot be written */
   readonly record: (event: UntimedEvent) => void
-  /** Signals a stop request. Running effects finish, and read-only steps are cancelled. */
+  /** Signals a stop request. Running commands finish, and read-only steps are cancelled. */
   readonly stop: AbortSignal
   /** Awaits a promise, but rejects as soon as the run is aborted by a fatal error. */
   readonly unlessBroken: <T>(promise: Promise<T>) => Promise<T>

@@ -14,7 +14,10 @@ const PIECE_BLOCKS = 16
 /** Bytes per streamed upload (64 MiB). At most this much is resent after a lost connection. */
 const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 
-/** Help for a failure that a resume cannot fix. Journals are searched for this text, so it must not change. */
+/**
+ * Help text for a corrupt archive, which a resume cannot fix.
+ * Journals are searched for this text, so it must not change.
+ */
 export const BAD_ARCHIVE_HELP =
   'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store'
 /** Help for a file that the store did not deliver, which may be a temporary problem. */

@@ -42,7 +42,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       host: step.host,
       needs: before === undefined ? [] : [`undo:${before.id}`],
       requires: [],
-      // Count everything that the undo removes as down from the start, so that the quorum check covers the removal.
+      // Treat members that the undo removes as down from its start, so that the quorum check covers the removal.
       during: [...(undo?.goal ?? []), ...step.during],
       risk: step.risk === 'none' ? 'none' : 'interrupts',
       inDoubt: step.inDoubt,

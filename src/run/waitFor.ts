@@ -12,11 +12,14 @@ import { createWakeableSleep } from './wake.ts'
 const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
-/** Backoff factor. Without a `wake` command, a change is noticed within 0.5 s plus a tenth of the time waited so far. */
+/**
+ * Backoff factor for polling.
+ * Without event notifications, a change is noticed within 0.5 s plus a tenth of the time waited so far.
+ */
 const POLL_GROWTH = 1.1
-/** Interval for polling all checks, so that the progress display shows what is currently missing. */
+/** Interval at which all checks are polled, not just the last failing one, so that the progress display stays accurate. */
 const FULL_POLL_MS = 30_000
-/** Minimum oversleep that counts as a clock jump. Shorter delays occur on a busy machine. */
+/** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
 const HELP = 'look at the host, then resume'
 
@@ -135,14 +138,16 @@ function describeUnmetCheck(
   return reason === undefined ? failure : { ...failure, reason }
 }
 
-/** Returns the fact's own explanation of an unexpected value, if the fact provides one. */
+/** Returns a readable explanation of an unexpected query result, if the fact's definition provides one. */
 export function explainFactValue(check: Check, seen: Json, { world }: StepContext): string | undefined {
   return world.facts.get(check.fact)?.reason?.(seen, check.host)
 }
 
 /**
- * Waits for preconditions that have a timeout, which stand for operations that block the step. Stops early if the
- * step's goal is met. Returns the failure if a precondition is still false. Unknown facts are not waited for.
+ * Waits for the preconditions that have a timeout.
+ * These represent other operations that block the step, such as a running installer.
+ * Stops early if the step is no longer needed. Returns a failure if a precondition is still false. Does not wait
+ * for unknown facts.
  */
 export async function waitForBlockingOperations(
   step: Step,
@@ -218,8 +223,8 @@ function formatUnknownReason(check: Check, observed: Observed): string {
 const SELF_RECOVERY_SECONDS = 180
 
 /**
- * Waits for the goal if all its failing checks may become true without action (`mayFollow`). Returns whether the goal
- * is met. After an unsuccessful wait, the goal and the preconditions are read again.
+ * Waits to see whether a step becomes unnecessary, if all its failing checks may pass by themselves (`mayFollow`).
+ * Returns true if they do. Otherwise the step's checks and preconditions are read again.
  */
 export async function waitForSelfRecovery(step: Step, context: StepContext): Promise<boolean> {
   const { mayFollow, goal, requires, withinSeconds } = step

@@ -2,22 +2,26 @@ import { factKey } from '../plan/fact.ts'
 import type { FactRef } from '../plan/step.ts'
 import type { StepContext } from './stepContext.ts'
 
-/** How long a host holds one answer open. */
+/** Timeout of one long poll, in which a host waits for an event before it answers. */
 const HOLD_MS = 5_000
 /** Minimum pause between two polls, so that a burst of events does not keep a host busy. */
 const MIN_PAUSE_MS = 250
 
 /**
- * Creates the sleep of one wait, which ends early when a fact may have changed. The host runs the probe's `wake` command
- * and answers when the command ends. An early end only brings the next poll forward, and the poll decides. If the host
- * cannot run the command, the sleep has its full length.
+ * Creates a sleep function for polling that wakes early when the host's state may have changed.
+ * The host runs a blocking command (the fact's `wake`) that ends on an event.
+ * Waking early only brings the next poll forward.
+ * If the host cannot run that command, the sleep has its full length.
  */
 export function createWakeableSleep({
   world: { clock, facts },
   sessions,
   cache,
 }: Pick<StepContext, 'world' | 'sessions' | 'cache'>): (ms: number, ref: FactRef) => Promise<void> {
-  /** Held answers by `factKey`. An answer that is still open serves the next sleep too; a failed one never settles. */
+  /**
+   * Pending long polls by `factKey`. One that is still open is reused for the next sleep. One that failed never
+   * resolves.
+   */
   const held = new Map<string, Promise<void>>()
 
   const hold = async (ref: FactRef, argv: readonly string[]): Promise<void> => {
@@ -31,7 +35,7 @@ export function createWakeableSleep({
 
   return async (ms, ref) => {
     const wake = facts.get(ref.fact)?.probe(ref.args).wake
-    // A host that did not answer the last poll gets no further request.
+    // Use a plain sleep, without a long poll, also if the host did not answer the last poll.
     if (wake === undefined || ms <= MIN_PAUSE_MS || !cache.latest().has(factKey(ref))) return clock.sleep(ms)
     const woken = held.get(factKey(ref)) ?? hold(ref, wake)
     held.set(factKey(ref), woken)

@@ -25,7 +25,10 @@ export function listOwnStepCommands(step: Step): LabelledCommands {
   ]
 }
 
-/** An author can give a command the name of one of runbook's scripts, so the name alone never hides a command. */
+/**
+ * Returns the user-written commands of a step.
+ * A user can name a command like one of runbook's scripts, so names alone never hide one.
+ */
 function listMainCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   const withoutNotes = commands.filter(command => stripNoteHandling(command) !== undefined)
   if (step.kind === 'steps.drain') return withoutNotes.filter(({ argv }) => !isNamedScript(argv))
@@ -44,7 +47,7 @@ function isTriggeredByChange({ goal }: Step): boolean {
   return goal.some(({ fact }) => fact === OWED_FACT)
 }
 
-/** The `validate` command follows the script's own arguments: the temporary file, or those of the edit that comes next. */
+/** Returns the step's `validate` commands. Each is passed to a wrapper script, after the wrapper's own arguments. */
 function listValidations({ kind }: Step, commands: readonly Command[]): readonly Command[] {
   if (kind === 'step.command') return []
   return commands.flatMap(({ argv }, i) => {
@@ -54,7 +57,10 @@ function listValidations({ kind }: Step, commands: readonly Command[]): readonly
   })
 }
 
-/** Facts that only serve runbook's bookkeeping, or that are shown as commands or upgrades. */
+/**
+ * Checks to omit when describing a step: internal bookkeeping, and checks that are already shown as commands or
+ * upgrades.
+ */
 const UNDESCRIBED_FACTS = [
   OWED_FACT,
   'step.decided',
@@ -117,7 +123,7 @@ function getSubjectName(check: Check): string {
   return name !== undefined && isObject(check.args) ? formatValue(check.args[name] ?? '') : ''
 }
 
-/** Returns '' if the difference of the file says it all. */
+/** Describes the state that a check wants. Returns '' if the file's diff already shows the change. */
 function describeState(check: Check, actual: Json | undefined, isDiffed: boolean): string {
   const { args, is: wanted } = check
   if (wanted === null) return 'removed'
@@ -143,7 +149,7 @@ function listChangedFields(
   actual: Json | undefined,
   isDiffed: boolean,
 ): readonly string[] {
-  // A mount's entry in fstab says all that its current state would repeat.
+  // For a mount, describe only the fstab entry, because the current mount state would repeat it.
   if (isObject(wanted['boot']) && isObject(wanted['now']))
     return listChangedFields(wanted['boot'], undefined, isDiffed)
   return Object.entries(wanted).flatMap(([name, value]) => {

@@ -1,4 +1,4 @@
-/** Plain words for the goals whose raw arguments would be hard to read in a plan. */
+/** Readable descriptions for the checks whose raw arguments would be hard to understand in a plan. */
 import type { Check, Json, Step } from '../plan/step.ts'
 import { formatJsonValue, getProperty } from '../catalog/os/text.ts'
 
@@ -33,7 +33,7 @@ function describeEdit(arg: (name: string) => string, isReplacement: boolean): st
   return `removes lines ${lines.join(' and ')}${section}`
 }
 
-/** Lists each package of an upgrade with its old and new version, which the arguments of the upgrade script have. */
+/** Lists each package of an upgrade with its old and new version, read from the arguments of the upgrade script. */
 export function describeUpgrades({ kind, run }: Step): readonly string[] {
   const words = kind === 'step.package' ? run.flatMap(op => ('exec' in op ? op.exec.argv : [])) : []
   return words.flatMap(word => {

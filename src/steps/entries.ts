@@ -49,7 +49,10 @@ function flattenEntries(
   })
 }
 
-/** Returns the enclosing groups inside the innermost `uses` file. Names, loop items and conditions do not cross that boundary. */
+/**
+ * Returns a step's enclosing groups, up to the included (`uses`) file that defines it.
+ * Names, loop items and conditions are local to that file.
+ */
 export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
   return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
 }

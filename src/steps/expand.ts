@@ -35,7 +35,10 @@ import { undoableFact } from './kinds/undoNote.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
 import { type ValueReader, createValueReader } from './language/reader.ts'
 
-/** A guard that is always false. Steps that could not be decided during planning require it, so such a plan stops instead of guessing. */
+/**
+ * A precondition that is always false.
+ * It is added to steps that could not be evaluated during planning, so the run stops instead of guessing.
+ */
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
@@ -61,7 +64,7 @@ export interface Expansion {
   /** Entries that `--only` leaves out. */
   readonly others: readonly ExpandedEntry[]
   readonly findings: readonly Finding[]
-  /** Steps that could not be decided because a host has not answered. */
+  /** Steps that could not be built yet, because they depend on a host's answer. */
   readonly undecided: readonly UndecidedStep[]
 }
 
@@ -91,7 +94,7 @@ export function getPlaybookLanguage(topology: Topology): ExpressionLanguage {
   })
 }
 
-/** The last two expansions of each playbook, keyed by the facts that they depend on. */
+/** Caches the last two results of expanding each playbook into steps, keyed by the host facts that they depend on. */
 const expansionCache = new WeakMap<
   Topology,
   readonly { readonly known: string; readonly making: Expansion }[]
@@ -126,7 +129,8 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
   const entries = listStepEntries(specs)
   const mistaken = (path: Finding['path'], error: StepError): void => {
     const { code, where = path, message, help } = error
-    // Schema errors have their pages elsewhere, so `stepFinding` cannot create them.
+    // Errors other than RB09xx are schema errors, whose help pages `stepFinding` does not know.
+    // Build those findings directly.
     const isStepCode = code.startsWith('RB09')
     findings.push(
       isStepCode
@@ -170,7 +174,7 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
     })
     return { ...entry, name, items, slug, steps }
   }
-  // Expand prune steps last, because they must keep the files that the other steps create.
+  // Expand steps that delete extra files (`prune`) last, because they must keep the files that the other steps create.
   const withoutPrune = new Map(
     instances.filter(({ entry }) => !isPruneStep(entry)).map(instance => [instance, expand(instance)]),
   )
@@ -201,7 +205,10 @@ function isPruneStep({ spec }: StepEntry): boolean {
   return spec.actions.some(action => 'keep' in action)
 }
 
-/** Returns a lookup for the slug of each instance. Slugs are unique within one `uses` file. */
+/**
+ * Returns a function that gives the id-safe name (slug) of each step instance.
+ * Slugs are unique within one included file.
+ */
 function createSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
   const names = new Map<string, string[]>()
   for (const { prefix, name } of instances) names.set(prefix, [...(names.get(prefix) ?? []), name])
@@ -212,7 +219,7 @@ function createSlugLookup(instances: readonly StepInstance[]): (instance: StepIn
   }
 }
 
-/** Facts whose answers change the operations of a step. */
+/** Host facts whose values determine which operations a step has. */
 const DECIDING_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
 
 function listDecidingAnswers({ steps = [] }: Topology, facts: Facts): readonly (readonly [string, Json])[] {
@@ -275,7 +282,7 @@ function buildHostStep(
       tryDecide(
         () => draftIfDecided(action, context, openConditions.length > 0),
         error => {
-          // Add the query to the goal, because the first round of fact gathering does not include it.
+          // Remember the missing query, so that it is run next. The first round of host queries does not include it.
           if (error.ask !== undefined && (DECIDING_FACTS.has(error.ask.fact) || spec.whole))
             decidingQuery = error.ask
           onUndecided(error)
@@ -289,7 +296,10 @@ function buildHostStep(
   return [{ ...step, requires: [buildDecidedCheck(host, slug, null), ...step.requires], given }]
 }
 
-/** While a condition is undecided, a value that is missing may belong to another kind of host, so it is no error yet. */
+/**
+ * While the step's condition is unknown, a missing value is not an error yet, because the step may not apply to
+ * this host.
+ */
 function draftIfDecided(
   action: ActionSpec,
   context: HostContext,
@@ -325,8 +335,8 @@ function buildDecidedCheck(host: HostName, slug: string, secrets: Json): Check {
 }
 
 /**
- * Builds a placeholder for a step that cannot be decided yet. The placeholder lists the step's secrets, so that they are loaded
- * in time.
+ * Builds a placeholder for a step that depends on a host's answer.
+ * The placeholder lists the step's secrets, so that they are loaded in time.
  */
 function draftUndecidedStep(
   context: HostContext,
@@ -334,7 +344,7 @@ function draftUndecidedStep(
   { spec, groups }: StepEntry,
   topology: Topology,
   language: ExpressionLanguage,
-  /** A query whose answer would decide the step. */
+  /** A host query whose answer is needed to build the step. */
   wanted?: FactRef,
 ): StepDraft {
   const { host, slug } = context
@@ -359,7 +369,7 @@ function draftUndecidedStep(
   }
 }
 
-/** Returns the file check that the decided step will need, which saves a second round trip to the host. */
+/** Returns the file check that the step will need once it can be built. Running it early saves a round trip to the host. */
 function prefetchFileCheck(host: HostName, action: ActionSpec): readonly Check[] {
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
@@ -375,7 +385,7 @@ function assembleStep(
   topology: Topology,
 ): Step {
   const { spec } = entry
-  // An undo that runbook adds by itself must not cancel the author's point of no return.
+  // If the user declared the step irreversible, do not give it runbook's automatic undo.
   const isDeclaredFinal = spec.risk === 'irreversible' && draft.undo?.goal[0]?.fact === undoableFact.name
   const hasSeveralHosts = countHosts(topology) > 1
   return {

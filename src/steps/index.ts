@@ -54,7 +54,8 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     model: simulatePlaybookCommand,
     place: ({ topology, facts: knownFacts }, made) => [
       ...placeAndGuardReboots(topology, knownFacts, made, products),
-      // With `--only`, a note may belong to a step that was merely not selected, so nothing is cleaned up.
+      // Skip the cleanup of `onChange` marker files with `--only`, because a file may belong to a step that was
+      // merely not selected.
       ...(topology.only === undefined ? buildNoteCleanupSteps(topology, knownFacts) : []),
     ],
     followers: listUnselectedFollowers,

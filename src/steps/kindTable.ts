@@ -120,7 +120,7 @@ const simulators: readonly CommandModel[] = [
   ...[simulateNotes, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
   ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite, simulateUndo, simulatePlanNotes],
   ...Object.values(STEP_KINDS).flatMap(({ simulate }) => simulate ?? []),
-  // The fallback for user-written commands must come last.
+  // The catch-all simulator for user-written commands must come last.
   simulateUserCommand,
 ]
 

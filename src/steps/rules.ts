@@ -34,7 +34,7 @@ import { withErrorPath, splitExpressions } from './language/reader.ts'
 
 type Path = StepError['path']
 
-/** Keys whose values only root can read on the host, and which may therefore contain secrets. */
+/** Step keys that may contain secrets, because only root can read their values on the host. */
 const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
   /^command\.(env\.|stdin$)/,
   /^file\.content$/,
@@ -175,7 +175,10 @@ function findInvalidVariables(topology: Topology): readonly Finding[] {
   return [...findingsByPath.values()]
 }
 
-/** Returns the findings that depend on the hosts' answers, including steps that are undecided because a host did not answer. */
+/**
+ * Returns the problems of user-defined steps that depend on the hosts' state, including steps that could not be
+ * built because a host did not answer.
+ */
 export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
   const expansion = expandSteps(topology, facts)
@@ -208,7 +211,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   ]
 }
 
-/** Warns of conflicts between steps that could not be decided before the hosts answered. */
+/** Warns of conflicts between steps that became visible only after the hosts were queried. */
 function findConflictsRevealedByFacts(before: Expansion, after: Expansion): readonly Finding[] {
   if (before.undecided.length === 0) return []
   const reported = new Set(findConflictingSteps(before).map(findingKey))
@@ -250,7 +253,7 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
     const at = entry.groups.findIndex((group, i) => group.uses !== undefined && group !== earlier.groups[i])
     const usesGroup = entry.groups[at]
     if (usesGroup !== undefined) {
-      // Every step of a file that is used twice collides. Report the `uses` once instead.
+      // If a file is included twice, all its steps collide. Report the `uses` step once instead of every step.
       if (reported.has(usesGroup)) return []
       reported.add(usesGroup)
       const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`

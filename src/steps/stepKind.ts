@@ -16,7 +16,7 @@ export interface HostContext {
   readonly read: ValueReader
   /** Facts collected from the hosts so far. */
   readonly facts?: Facts
-  /** Set for a step with `onChange`, and for a reboot. */
+  /** Describes what triggers the step. Set for a step with `onChange`, and for a reboot. */
   readonly due?: ChangeTrigger
   /** Paths that other steps create, which a prune step must keep. Undefined if they are not known yet. */
   readonly puts?: readonly CreatedPath[] | undefined

@@ -3,7 +3,7 @@ import { Quit } from '../workflow/terminal/exit.ts'
 import { createDatabaseConnection, type Database, databaseUnreachableError, type Dbos } from './dbos.ts'
 import { isPermanentFailure } from './tables.ts'
 
-/** The class of the PostgreSQL advisory locks that live workers hold. */
+/** The first key of the PostgreSQL advisory locks by which workers show that they are alive. */
 const WORKER_LOCK_CLASS = 0x72756e62
 const POLL_INTERVAL_MS = 2000
 /** A worker counts as dead only after several missed polls, because a database restart disconnects all workers briefly. */
@@ -22,14 +22,18 @@ const sharedSessionsError = (): Quit =>
     'connect the workers to PostgreSQL itself, or set pool_mode=session for this database',
   )
 
-/** @throws Quit unless each connection keeps one PostgreSQL session for itself */
+/**
+ * Detects a connection pooler, which would break advisory locks.
+ * @throws Quit unless each connection keeps its own PostgreSQL session
+ */
 export async function requireOwnSessions(url: string): Promise<void> {
   const connections = [createDatabaseConnection(url), createDatabaseConnection(url)]
   const backends = new Set<unknown>()
   const pairings = new Set<string>()
   try {
     for (const connection of connections) await connection.connect()
-    // A pooler gives both connections the same idle session, or each of them changing ones.
+    // Query two connections alternately.
+    // Behind a pooler, they would share one backend process or keep changing processes.
     for (const index of [0, 1, 0, 0, 1, 1, 0, 1]) {
       const backend = await readBackend(connections[index] as Database)
       backends.add(backend)
@@ -55,7 +59,8 @@ export async function holdWorkerLock(url: string, workerId: string): Promise<Wor
     await connection.query(
       'SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4',
     )
-    // Another worker holds the lock for a moment while it checks this one, and a lost session until it times out.
+    // Retry: another worker may hold the lock briefly to test whether this one is alive, or a lost session may
+    // hold it until it times out.
     while (!(await tryWorkerLock(connection, workerId))) await sleep(POLL_INTERVAL_MS / 10)
     return { connection, backend: await readBackend(connection) }
   } catch (error) {

@@ -55,7 +55,7 @@ export interface ChangeStages {
   ) => Promise<StageResult>
 }
 
-/** An event of a change that the team is told about. The same event can be reported several times. */
+/** An event about a change request that the team is notified of. The same event may be reported several times. */
 export type ChangeEvent = {
   readonly id: string
   readonly request: ChangeRequest
@@ -64,10 +64,10 @@ export type ChangeEvent = {
 } & (
   | {
       readonly kind: 'waits'
-      /** Number of plans that the change had before this one. */
+      /** Number of earlier plans that were made for this change request. */
       readonly round: number
       readonly digest: string
-      /** People whose approval was for an earlier plan. */
+      /** People whose approval is void because it was for an earlier plan. */
       readonly voided: readonly string[]
     }
   | { readonly kind: 'ended'; readonly code: number; readonly isDropped: boolean }

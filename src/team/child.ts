@@ -11,7 +11,10 @@ export interface ChildResult {
   readonly err: string
 }
 
-/** Returns the end of the log (stderr) and of the result (stdout). The result of a failure says why, so more of it is kept. */
+/**
+ * Returns the last lines of a child's stderr and stdout.
+ * After a failure, more of stdout is kept, because it explains the failure.
+ */
 export function outputTail({ code, out, err }: ChildResult): string {
   const lastLines = (text: string, count: number): readonly string[] =>
     text.trimEnd().split('\n').slice(-count)

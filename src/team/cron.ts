@@ -10,7 +10,10 @@ export function parseCron(expression: string): NextDueTime {
   return afterMs => Math.min(...matchers.map(matcher => matcher.nextWakeupTime(afterMs).getTime()))
 }
 
-/** By crontab(5), either day field may match if neither begins with '*'. The matcher always wants both. */
+/**
+ * Splits a cron expression by its two day fields.
+ * Per crontab(5) either may match if neither begins with '*', but the library requires both.
+ */
 function splitDayFields(expression: string): readonly string[] {
   const fields = expression.trim().split(/\s+/)
   const [dayOfMonth = '*', month = '*', weekday = '*'] = fields.slice(-3)
@@ -19,7 +22,10 @@ function splitDayFields(expression: string): readonly string[] {
   return [`${time} ${dayOfMonth} ${month} *`, `${time} * ${month} ${weekday}`]
 }
 
-/** Returns the last due time after `sinceMs` and up to `nowMs`. Searches backwards, since a gap may hold millions. */
+/**
+ * Returns the last due time after `sinceMs` and up to `nowMs`.
+ * Searches backwards, since a long gap may contain millions of due times.
+ */
 export function findLastDueTime(next: NextDueTime, sinceMs: number, nowMs: number): number | undefined {
   for (let spanMs = 1000; ; spanMs *= 2) {
     const fromMs = Math.max(sinceMs, nowMs - spanMs)

@@ -35,7 +35,10 @@ export function loadDbos(): Dbos {
 
 type CronMatcher = new (expression: string, timezone: string) => { nextWakeupTime(afterMs: number): Date }
 
-/** Loads the cron parser of DBOS. Its main module has none, and another parser would refuse some stored schedules. */
+/**
+ * Loads DBOS's internal cron parser, which its main module does not export.
+ * Another parser would reject some stored schedules.
+ */
 export function loadCronMatcher(): CronMatcher {
   return (requireInstalled(CRON_MODULE) as { readonly TimeMatcher: CronMatcher }).TimeMatcher
 }

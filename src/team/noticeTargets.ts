@@ -17,7 +17,10 @@ type Message = Notice & { readonly link?: string; readonly text: string }
 
 const TIMEOUT_MS = 60_000
 
-/** Reads the secrets of `tell` and returns its targets. @throws Quit if a secret is missing or is no URL */
+/**
+ * Returns the notification targets configured under `tell`, with their secrets resolved.
+ * @throws Quit if a secret is missing or is not a URL
+ */
 export async function openNoticeTargets(
   { tell = {}, link }: Pick<TeamSettings, 'tell' | 'link'>,
   io: TargetIo,
@@ -71,7 +74,7 @@ async function sendMail(
       readonly code?: string
       readonly responseCode?: number
     }
-    // A server's answer can repeat the login, so only the codes are passed on.
+    // Report only the error codes, because the mail server's reply may contain the credentials.
     throw new Error(
       `${server === undefined ? 'sendmail' : 'the mail server'} failed: ${code} ${responseCode ?? ''}`.trim(),
     )
@@ -96,7 +99,7 @@ function withMailOptions(server: string): string {
 /** Posts JSON whose `text` suits the incoming webhooks of Slack and Mattermost. The other members are for programs. */
 async function postWebhook(url: string, message: Message, { env }: TargetIo): Promise<void> {
   const { subject, body, link = '' } = message
-  // The code block and the entities keep names and output from becoming mentions or links.
+  // Use a code block and HTML entities, so that chat services do not turn names and output into mentions or links.
   const quoted = `${subject}\n\n${body}`
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')

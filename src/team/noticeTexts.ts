@@ -8,7 +8,7 @@ import type { Schedule } from './settings.ts'
 
 /** A message to the team. Its texts come from saved plans and from runbook's output, which contain no secrets. */
 export interface Notice {
-  /** A notice with an id that was posted before is dropped. */
+  /** Unique id for deduplication: a notification whose id was posted before is dropped. */
   readonly id: string
   readonly event: 'waits' | 'void' | 'done' | 'failed' | 'dropped' | 'schedule' | 'settings'
   readonly subject: string

@@ -6,15 +6,15 @@ import { readRows } from './tables.ts'
 
 const FIRST_RETRY_SECONDS = 2
 const LONGEST_RETRY_SECONDS = 1800
-/** With the waits above, this many tries take about a day. */
+/** Maximum number of delivery attempts. With the retry delays, these take about a day. */
 const MAX_TRIES = 57
-/** Time after which another worker takes over a notice whose sender has died. Longer than the limits of all targets. */
+/** Time after which another worker takes over a notification whose sender has died. Longer than every target's timeout. */
 const CLAIM_SECONDS = 300
 
-/** Stores a notice for any worker to send. Waits while the database is away. */
+/** Stores a notification for any worker to send. Retries while the database is unreachable. */
 export async function postNotice(database: Database, notice: Notice): Promise<void> {
   const insert = 'INSERT INTO runbook.notices (id, content) VALUES ($1, $2) ON CONFLICT DO NOTHING'
-  // A failure that lasts ends the worker: see `repeatUntilBroken`.
+  // Retry forever. If the database fails permanently, `repeatUntilBroken` ends the worker.
   for (;;) {
     try {
       await database.query(insert, [notice.id, JSON.stringify(notice)])
@@ -25,7 +25,7 @@ export async function postNotice(database: Database, notice: Notice): Promise<vo
   }
 }
 
-/** Sends the notices that are due. A target that fails gets the notice again later, and the others do not. */
+/** Sends the notifications that are due. A failed delivery is retried later, for the failed target only. */
 export async function sendDueNotices(
   database: Database,
   targets: NoticeTargets,
@@ -53,7 +53,7 @@ export async function sendDueNotices(
       log(
         `"${notice.subject}" could not be sent: ${problem}; ${waitSeconds === null ? 'giving up' : `next try in ${waitSeconds} s`}\n`,
       )
-    // The row stays without its content, so that a stage that runs again does not post the notice twice.
+    // Clear the content but keep the row, so that a repeated stage does not post the same notification twice.
     await database.query(
       `UPDATE runbook.notices SET sent_to = $2, problem = $3, due_at = now() + $4::integer * interval '1 second',
          content = CASE WHEN $4::integer IS NOT NULL THEN content END WHERE id = $1`,

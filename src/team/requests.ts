@@ -38,7 +38,7 @@ export interface TeamChange {
   readonly endedAt?: string
 }
 
-/** A change with its long texts. */
+/** A change request including its long texts, such as plans and output. */
 export interface ChangeDetails extends TeamChange {
   /** The current saved plan as JSON. */
   readonly plan?: string
@@ -90,7 +90,7 @@ export class TeamClient {
     await Promise.all([this.#client.destroy(), this.#database.end()])
   }
 
-  /** Returns the problems of the team as a whole. */
+  /** Returns warnings about the team's setup as a whole, rather than about one change. */
   async warnings(): Promise<readonly string[]> {
     const hasWorker = (await countLiveWorkers(this.#database)) > 0
     return [

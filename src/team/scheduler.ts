@@ -40,16 +40,16 @@ export function createScheduleWorkflow(
 }
 
 /**
- * Creates a function that starts each schedule's last due time, unless an earlier run of it is unfinished. So of the times
- * that were missed, for whatever reason, only the newest runs. The workflow's id names the time, so it runs once however
- * many workers start it.
+ * Creates a function that starts each schedule's most recent due run, unless an earlier run is unfinished.
+ * If several due times were missed, only the newest runs.
+ * The workflow id contains the due time, so it runs once even if several workers start it.
  */
 export function createScheduleStarter(
   { DBOS }: Dbos,
   database: Database,
   workflow: ScheduleWorkflow,
 ): () => Promise<void> {
-  /** For each version of a schedule, the time before which nothing is due. */
+  /** For each version of a schedule, the time until which no run is due. */
   const idleUntilMs = new Map<string, number>()
   return async () => {
     for (const stored of (await readTimetable(database))?.schedules ?? []) {

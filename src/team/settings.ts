@@ -86,7 +86,8 @@ function describeCommit(hash: string, folder: string): SettingsSource {
   const atSeconds = Number(readGit(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
   return {
     commit: { hash, atSeconds },
-    // The dates decide only if the history does not: in a shallow clone, or after a forced push.
+    // Compare commits by git history.
+    // Fall back to commit dates if that fails, as in a shallow clone or after a forced push.
     isAtLeast: other =>
       isAncestor(folder, other.hash, hash) ||
       (!isAncestor(folder, hash, other.hash) && atSeconds > other.atSeconds),

@@ -83,7 +83,10 @@ export function createChangeStages(io: Io, rulesFrom: string): ChangeStages {
   }
 }
 
-/** Drops the plan that `apply` prints first. Its last line says that nothing was changed, which misleads after the run. */
+/**
+ * Removes the plan that `apply` prints before running.
+ * The plan ends by saying that nothing was changed, which would mislead after the run.
+ */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
@@ -187,7 +190,7 @@ export async function runOrResume(work: ResumableCommand, io: Pick<Io, 'cwd'>): 
     // The child process of a dead worker started the run first, so resume that run.
     if (ended.code === exits.stale && !isBegun && findNewestRun(work.runsDir)?.isBegun === true) continue
     if (isAbandoned || (ended.isKilled && kills < MAX_KILLS)) continue
-    // Report a stale plan as a failure once the run has started, because replanning half-done work needs an operator.
+    // Once the run has started, report a stale plan as a failure: replanning half-done work needs an operator.
     if (!isWaiting) return isBegun && ended.code === exits.stale ? { ...ended, code: exits.failed } : ended
     await sleep(RETRY_DELAY_MS)
   }

@@ -19,7 +19,10 @@ export function describeStage({ stage, missing, code, digest }: TeamChange): str
   }
 }
 
-/** Lists the names under which signatures of the current plan arrived. Only the worker knows which of them are valid. */
+/**
+ * Lists the names of those who submitted a signature for the current plan.
+ * The signatures are not verified here; the worker does that.
+ */
 export function listSigners({ approvals, digest }: TeamChange): readonly string[] {
   return approvals.filter(approval => approval.digest === digest).map(({ by }) => by)
 }

@@ -25,14 +25,17 @@ export function isMissingTable(error: unknown): boolean {
   return ['3D000', '3F000', '42P01'].includes(getErrorCode(error))
 }
 
-/** True for errors that waiting does not mend: the login is refused, a right is missing, or the tables are gone. */
+/** True for errors that a retry cannot fix: a refused login, a missing permission, or missing tables. */
 export function isPermanentFailure(error: unknown): boolean {
   return isMissingTable(error) || ['28000', '28P01', '42501'].includes(getErrorCode(error))
 }
 
 const getErrorCode = (error: unknown): string => (error as { readonly code?: string }).code ?? ''
 
-/** Reads from a table of `createTables`. A database that only older versions have used has no rows. */
+/**
+ * Reads rows from one of team mode's own tables.
+ * Returns no rows if the table is missing because only older versions used the database.
+ */
 export async function readRows(database: Database, query: string) {
   try {
     return (await database.query(query)).rows

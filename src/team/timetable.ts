@@ -2,7 +2,7 @@ import type { Database, Dbos } from './dbos.ts'
 import { type Schedule, type SettingsSource, TEAM_FILE } from './settings.ts'
 import { readRows } from './tables.ts'
 
-/** The schedules that hold for all workers, as stored in the database. */
+/** The schedules shared by all workers, as stored in the database. */
 export interface Timetable {
   /** The commit that the schedules come from. Absent as long as team.yml is not committed. */
   readonly commit?: { readonly hash: string; readonly atSeconds: number }
@@ -10,7 +10,7 @@ export interface Timetable {
 }
 
 export interface StoredSchedule extends Schedule {
-  /** Time from which the schedule holds. Earlier due times are not made up for. */
+  /** Time at which the schedule took effect. Due times before that are not run. */
   readonly sinceMs: number
   /** The machine and folder of the uncommitted team.yml that defined the schedule. */
   readonly folder?: string
@@ -21,7 +21,7 @@ export async function readTimetable(database: Database): Promise<Timetable | und
   return row === undefined ? undefined : (JSON.parse(String(row['content'])) as Timetable)
 }
 
-/** Creates the timetable, taking over the schedules that older versions left to DBOS. */
+/** Creates the shared timetable, importing the schedules that older versions of runbook stored in DBOS. */
 export async function createTimetable(database: Database, { DBOS }: Dbos): Promise<void> {
   const old = await DBOS.listSchedules()
   const schedules = old.map(({ context, lastFiredAt }) => ({
@@ -34,7 +34,7 @@ export async function createTimetable(database: Database, { DBOS }: Dbos): Promi
   for (const { scheduleName } of old) await DBOS.deleteSchedule(scheduleName)
 }
 
-/** Offers a worker's schedules to the team. Returns remarks on what changed, or on why nothing did. */
+/** Submits this worker's schedules to the shared timetable. Returns messages about what changed, or why nothing did. */
 export async function offerSchedules(
   database: Database,
   offered: readonly Schedule[],
@@ -47,12 +47,15 @@ export async function offerSchedules(
       'UPDATE runbook.timetable SET content = $1 WHERE content = $2 RETURNING id',
       [JSON.stringify(timetable), JSON.stringify(stored)],
     )
-    // Without a row, another worker has changed the timetable meanwhile.
+    // If no row was updated, another worker changed the timetable concurrently.
     if (rows.length > 0) return remarks
   }
 }
 
-/** The newest commit decides. An uncommitted file can neither replace a commit nor remove another folder's schedules. */
+/**
+ * Merges a worker's schedules into the timetable. The newest commit wins.
+ * An uncommitted file can neither replace committed schedules nor remove those of another folder.
+ */
 export function mergeTimetable(
   stored: Timetable,
   offered: readonly Schedule[],

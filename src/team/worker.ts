@@ -114,7 +114,7 @@ async function work(sdk: Dbos, url: string, branch: string, first: Configuration
   ])
 }
 
-/** Repeats a task for ever, also while the database is away. @throws errors that waiting does not mend */
+/** Repeats a task forever, also while the database is unreachable. @throws errors that a retry cannot fix */
 async function repeatUntilBroken(intervalMs: number, task: () => Promise<void> | void): Promise<never> {
   for (;;) {
     try {
@@ -127,7 +127,10 @@ async function repeatUntilBroken(intervalMs: number, task: () => Promise<void> |
   }
 }
 
-/** @throws Quit if the worker could not start runbook or store its runs, and so would only fail the changes that it takes */
+/**
+ * Checks at startup that the worker can start runbook and store its runs, since otherwise every change would fail.
+ * @throws Quit
+ */
 function requireWorkableFolder(cwd: string): void {
   try {
     accessSync(isSea() ? process.execPath : (process.argv[1] ?? ''))
@@ -149,7 +152,10 @@ async function readConfiguration(branch: string, io: Io): Promise<Configuration>
   return { commit, settings, targets: await openNoticeTargets(settings ?? {}, io) }
 }
 
-/** Reads the settings again if the branch has moved. A mistake in a commit must not end every worker, so it is only told. */
+/**
+ * Reloads the settings if the branch has a new commit.
+ * Invalid settings are only reported, so that one bad commit does not stop every worker.
+ */
 async function followBranch(
   branch: string,
   current: Configuration,

@@ -7,9 +7,9 @@ import type { FactCache } from '../run/factCache.ts'
 import { type Estate, SETTLED_MS } from './estate.ts'
 
 /**
- * Checkpoints speed up rehearsals, which run one plan thousands of times. While the run and all hosts are idle, the
- * rest of the run depends only on plain data. A fault case therefore starts at the last checkpoint before its fault,
- * and stops at the first state whose outcome is already known.
+ * Checkpoints speed up rehearsals, which simulate one plan thousands of times with different injected faults.
+ * While the run and all hosts are idle, the rest of the run depends only on plain data. A fault case therefore
+ * starts at the last checkpoint before its fault, and stops at the first state whose outcome is already known.
  */
 
 /** The state of a simulation while no step or remote command is running. */
@@ -82,7 +82,10 @@ function asResumed(run: Run): Run {
   return applyEvent(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
-/** Serializes the cached facts that affect scheduling: which goals are known to be met, and the state of quorum members. */
+/**
+ * Serializes the cached facts that affect scheduling: which steps are known to be done, and the state of quorum
+ * members.
+ */
 function knownStateKey(plan: Plan, run: Run, cache: FactCache): string {
   const cachedFacts = cache.latest()
   const goalsMet = plan.steps
@@ -96,7 +99,7 @@ function knownStateKey(plan: Plan, run: Run, cache: FactCache): string {
 
 const JOB_NAME = /^[^.]+\.(.+)\.(\d+)\.\d+$/
 
-/** True if the run may still query this job, which holds only for current and future attempts of unfinished steps. */
+/** True if the run may still query this job. That is the case only for current and future attempts of unfinished steps. */
 function isJobStillRelevant(job: string, run: Run): boolean {
   const [, id, attempt] = JOB_NAME.exec(job) ?? []
   const step = id === undefined ? undefined : run.steps.get(id)

@@ -24,7 +24,7 @@ import type { Estate, EstateHost, CommandModel, MutableJson, PendingCommand } fr
 export interface TwinOptions {
   /** Called with every command that reaches a simulated host, for tests. */
   readonly heard?: (host: HostName, line: CommandLine, how: 'probe' | 'exec') => void
-  /** If true, throws when a probe changes the simulated state. This check is slow. */
+  /** If true, throws when a supposedly read-only command changes the simulated state. This check is slow. */
   readonly guardProbes?: boolean
   /** If true, hosts forget finished jobs, as if their disk had been wiped. */
   readonly forgetJobs?: boolean
@@ -115,7 +115,8 @@ export function connectTwin(
         onLease?.(status)
         const exits: Exit[] = []
         let before = options.guardProbes ? snapshot() : ''
-        // The probes since the last snapshot. Changes made while a slow probe is awaited are not blamed on probes.
+        // The read-only commands since the last state snapshot.
+        // Changes made while a slow command is awaited are not attributed to them.
         let asked: CommandLine[] = []
         const guard = (): void => {
           if (options.guardProbes && snapshot() !== before)

@@ -55,8 +55,8 @@ export interface PendingCommand {
 }
 
 /**
- * Simulates the commands of one product, and returns undefined for all other commands. `within` runs a nested command
- * through all models.
+ * Simulates the commands of one product, and returns undefined for all other commands.
+ * `within` simulates a nested command of any product.
  */
 export type CommandModel = (
   line: CommandLine,

@@ -15,7 +15,7 @@ export class ControllerKilled extends Error {
 
 export interface CallCounter {
   count: number
-  /** Indexes of the calls that were read-only probes. */
+  /** Indexes of the calls that were read-only queries. */
   readonly probes: Set<number>
   /** True once the controller has been killed. */
   dead: boolean
@@ -70,7 +70,10 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   return async host => {
     const session = await connect(host)
     const failed = { code: 1, stdout: '', stderr: 'injected failure' }
-    /** Probes inside a batch are not recorded as read-only, because the host continues with the batch after them. */
+    /**
+     * Wraps a session to count its calls.
+     * Queries inside a batch do not count as read-only, because the host continues the batch after them.
+     */
     const wrapSession = (isOutsideBatch: boolean): Session => ({
       probe: (lines, options) =>
         callWithFault(
@@ -127,7 +130,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   }
 }
 
-/** Maps equivalent faults to one fault. For a read-only probe, a lost reply is the same as a lost request. */
+/** Maps equivalent faults to one fault. For a read-only query, a lost reply is the same as a lost request. */
 export function canonicalFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   if (!calls.probes.has(fault.at)) return fault
   if (fault.kind === 'reply-lost') return { at: fault.at, kind: 'refused' }

@@ -28,7 +28,7 @@ export interface Rehearsal {
   readonly diverged: readonly { readonly fault: Fault; readonly where: string }[]
   /** Number of cases that stopped, by design, to ask the operator about an unknown outcome. */
   readonly inDoubt: number
-  /** Step goals that were not met after the fault-free run. */
+  /** Steps whose desired state did not hold after the fault-free run. */
   readonly unfaithful: readonly string[]
   /** Steps whose executed commands differ from the planned commands. */
   readonly unplanned: readonly string[]
@@ -81,7 +81,7 @@ async function compareWithPreview(
   const { facts: before } = await observeSimulatedFacts(plan, stage, stage.estate)
   const { facts: after } = await observeSimulatedFacts(plan, stage, whole.estate)
   const promised = new Map<string, Check>()
-  // Skip temporary goals, which no longer apply once the steps they support are done.
+  // Skip temporary steps such as drains, whose desired state no longer holds once the steps they support are done.
   const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => checkHolds(check, after)))
   for (const step of lasting)
     for (const check of step.goal) promised.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)

@@ -81,7 +81,8 @@ export function serveShell(
       case 'more':
         if (!ON_DEMAND_SCRIPTS.includes(call.text)) stop('this is not the prelude of this version')
         return
-      // Simulated hosts run no HTTP servers, so each probe is answered by its own command.
+      // Simulated hosts run no HTTP servers, so reject combined HTTP requests.
+      // Each query then falls back to its own command.
       case 'joint':
         endCall(call, '127')
         return

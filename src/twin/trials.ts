@@ -15,8 +15,8 @@ export interface Trials {
   /** The result of the fault-free run. */
   readonly whole: SimulatedRun
   /**
-   * Simulates one case, from the last checkpoint before its first fault until the outcome is known. Returns only leaks
-   * that earlier cases could not have reported.
+   * Simulates one fault case, from the last checkpoint before its first fault until the outcome is known.
+   * Returns only secret leaks that earlier cases could not have reported.
    */
   readonly play: (
     faults: FaultCase,
@@ -67,7 +67,7 @@ export async function createTrials(plan: Plan, stage: SimulationSetup, twin: Twi
           if (!isFree) return false
           const stateHash = hashIdleState(plan, moment)
           const known = outcomes.get(stateHash)
-          // Reuse a failed outcome only if no resume is left, because another resume could still succeed.
+          // Reuse a cached failure only if no resume attempts remain, because another resume could still succeed.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
@@ -81,7 +81,8 @@ export async function createTrials(plan: Plan, stage: SimulationSetup, twin: Twi
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { likeness, part } of passed)
         if (part === result.part) outcomes.set(likeness, { end, secrets })
-      // Also search for secrets that only the skipped part, or only this case, used.
+      // Part of this run was skipped by using checkpoints.
+      // Search each part for leaks of the secrets that only the other part used.
       const later = [...secrets].filter(secret => !result.secrets.has(secret))
       const fresh = [...secrets].filter(secret => !whole.secrets.has(secret))
       return {

@@ -31,7 +31,10 @@ export function measureCriticalPath(
   run: Run,
   tookSeconds: number,
 ): MeasuredPath | undefined {
-  /** Maps each step to its timing. Barriers and skipped steps map to the timing of their latest dependency. */
+  /**
+   * Maps each step to its timing.
+   * Steps that did no work (barriers, skipped steps) map to the timing of their latest dependency.
+   */
   const timings = new Map<StepId, StepTiming | undefined>()
   const byPlace = new Map<string, StepTiming[]>()
   for (const step of steps) {
@@ -53,7 +56,10 @@ export function measureCriticalPath(
   // Steps of zero duration can share timestamps, so track visited steps to avoid a cycle.
   const visited = new Set<StepTiming>()
   for (const users of byPlace.values()) users.sort((a, b) => a.endedMs - b.endedMs)
-  /** Finds the last step that used a host or lane before `ms`. Drops later steps, since the search moves backwards. */
+  /**
+   * Finds the last step that used a host or lock before `ms`.
+   * Discards later steps from the list, since the search moves backwards in time.
+   */
   const findPreviousUser = (place: string, ms: number): StepTiming | undefined => {
     const users = byPlace.get(place) ?? []
     for (

@@ -14,7 +14,7 @@ const SEVERITIES = ['error', 'warning', 'note']
 
 /**
  * Lists the findings, most severe first.
- * @param withInherited whether to include the findings that the change did not cause
+ * @param withInherited whether to include findings that existed before the playbook was changed
  */
 export function listFindings({ findings }: PlanReport, withInherited: boolean): readonly FindingEntry[] {
   const shown = findings.filter(placed => withInherited || !isCountedOnly(placed))
@@ -39,12 +39,12 @@ export function listFindings({ findings }: PlanReport, withInherited: boolean): 
     .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity))
 }
 
-/** An error stops the plan, so it is always shown. */
+/** True if the finding is only counted, not listed. Errors block the plan, so they are always listed. */
 function isCountedOnly({ finding, inherited }: PlacedFinding): boolean {
   return inherited === true && finding.severity !== 'error'
 }
 
-/** Returns a sentence that counts the findings that the change did not cause, or '' if there are none. */
+/** Returns a sentence with the number of findings that existed before the playbook was changed, or '' if there are none. */
 export function countInheritedFindings({ findings }: PlanReport): string {
   const counts = groupBy(findings.filter(isCountedOnly), ({ finding }) => finding.severity).map(same => {
     const codes = new Set(same.map(({ finding }) => finding.code))

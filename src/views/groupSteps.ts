@@ -12,7 +12,7 @@ export interface StepGroup {
   readonly numbers: string
   /** The common title, without the names of the steps' hosts. */
   readonly title: string
-  /** 'w1 to w9', or 'via m1' if the steps act on other hosts than they run on. */
+  /** The hosts as text: 'w1 to w9', or 'via m1' if the steps run on m1 but affect other hosts. */
   readonly hosts: string
 }
 
@@ -23,8 +23,8 @@ interface TitleTemplate {
 }
 
 /**
- * Groups steps by kind and title. Each group stands at the position of its first step. A group never reaches across
- * another section or an irreversible step, so that the order of groups does not mislead.
+ * Groups steps by kind and title. Each group stands at the position of its first step. Steps are not grouped
+ * across another section or an irreversible step, because that would misrepresent their order.
  * @param distinguish returns further properties that the steps of a group must share
  */
 export function groupSteps(
@@ -74,7 +74,7 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
     }
     title += part
   }
-  // Readers match the items of a list in the title to the hosts by their order.
+  // If the title contains a list with one item per host, keep the hosts in the same order as that list.
   const hosts = (hasList ? formatInOrder : formatHostRanges)([...new Set(steps.map(({ host }) => host))])
   return {
     steps,
@@ -84,14 +84,17 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
   }
 }
 
-/** Shortens the names to ranges only if that keeps their order. */
+/** Formats host names in the given order, using ranges such as 'w1 to w9' only if that preserves the order. */
 function formatInOrder(names: readonly string[]): string {
   const padded = names.map(name => name.replaceAll(/\d+/g, digits => digits.padStart(12, '0')))
   const isSorted = padded.every((name, i) => (padded[i - 1] ?? '') < name)
   return isSorted ? formatHostRanges(names) : names.join(', ')
 }
 
-/** Host names and hexadecimal ids vary. The title of a playbook's step is its author's, except for the host at its end. */
+/**
+ * Splits a step's title at the words that vary by host: host names and hexadecimal ids.
+ * In a user-written title, only the final host name varies.
+ */
 function splitTitle({ hosts }: Plan, step: Step): TitleTemplate {
   const { title, host } = step
   if (isPlaybookAction(step))
@@ -118,7 +121,7 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
-/** Returns the length of the longest chain of the group's steps in which each step has to wait for the one before. */
+/** Returns how many of the group's steps must run one after another: the length of their longest dependency chain. */
 export function countTurns(plan: Plan, { steps }: StepGroup): number {
   if (steps.length === 1) return 1
   const members = new Set(steps.map(({ id }) => id))

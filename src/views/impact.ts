@@ -21,7 +21,7 @@ export interface ImpactLine {
   readonly severity: 'error' | 'warning' | 'note'
   /** The words that views emphasize, such as 'cannot be undone'. */
   readonly label: string
-  /** Empty if the label says it all. */
+  /** The explanation after the label. Empty if the label is enough. */
   readonly text: string
 }
 
@@ -48,7 +48,7 @@ function countSteps(entries: readonly OutlineEntry[]): number {
   return entries.reduce((sum, { steps }) => sum + steps.length, 0)
 }
 
-/** Lists whom the plan interrupts, what cannot be undone, how the quorums change, and how a rehearsal went. */
+/** Summarizes a plan's impact: interrupted services, irreversible steps, changes to quorums, and the rehearsal's result. */
 export function listImpact(report: PlanReport): readonly ImpactLine[] {
   if (listPendingSteps(report).length === 0)
     return [...listQuorumChanges(report), ...describeRehearsal(report)]
@@ -117,9 +117,10 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
 }
 
 function nameEntry(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
-  // A step for the whole cluster runs on one host too, but naming that host would mislead.
+  // Name the hosts only if the steps concern those hosts.
+  // A cluster-wide step also runs on one host, but naming it would mislead.
   const isAboutHosts = isPlaybookAction(steps[0]) || (title !== steps[0].title && !hosts.startsWith('via '))
-  // The author chooses the title of a playbook's step, so the title may not say what the step does.
+  // The title of a user-defined step is free text and may not say what the step does, so also describe its effect.
   const [goal] = isPlaybookAction(steps[0])
     ? (report.describer?.goalLines(steps[0], report.facts, new Set()) ?? [])
     : []
@@ -130,7 +131,7 @@ function nameSteps({ plan }: PlanReport, steps: readonly Step[]): string {
   return `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumbers(plan, steps)}`
 }
 
-/** Returns one line for each set of quorums whose members change alike. */
+/** Describes how the quorums change. Quorums with identical changes share one line. */
 function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
   const now = computeMargins(report.plan.quorums, report.facts)
   const lines = Object.entries(now).flatMap(([name, before]): ImpactLine[] => {

@@ -108,7 +108,7 @@ function getSeverityEmoji(report: PlanReport): string {
 
 function renderImpact(report: PlanReport, maxRows: number): readonly string[] {
   const impact = listImpact(report)
-  // If lines must be left out, the notes go first.
+  // If the output must be shortened, drop informational notes first.
   const kept =
     impact.length <= maxRows
       ? impact

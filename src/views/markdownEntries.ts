@@ -4,7 +4,7 @@ import type { OutlineEntry } from './outline.ts'
 import type { Detail } from './stepDetails.ts'
 import type { Variant } from './variants.ts'
 
-/** A line of the plan, with the details of its steps. */
+/** One line of the printed plan, with the details of the steps that it covers. */
 interface DetailedEntry {
   readonly entry: OutlineEntry
   readonly variants: readonly Variant[]
@@ -13,7 +13,7 @@ interface DetailedEntry {
 /** Details with more lines are folded. */
 const MAX_OPEN_LINES = 30
 
-/** @param withNotes puts details into the table if they are only short notes */
+/** @param withNotes if true, details that are only short remarks are shown inside the table */
 export function renderChangeTable(
   entries: readonly DetailedEntry[],
   maxRows: number,
@@ -39,7 +39,7 @@ export function renderChangeTable(
   ]
 }
 
-/** Returns the texts of the details if all are notes that apply to every step. */
+/** Returns the details as plain strings if all of them are remarks that apply to every step of the entry. */
 function findPlainNotes([variant, ...others]: readonly Variant[]): readonly string[] | undefined {
   if (variant === undefined || variant.scope !== undefined || others.length > 0) return undefined
   return variant.details.every(({ type }) => type === 'note')

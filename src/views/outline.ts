@@ -17,7 +17,7 @@ export interface OutlineEntry extends StepGroup {
   readonly remarks: readonly string[]
   /** '3 min' or '2 x 3 min'. Empty if the steps take under a minute. */
   readonly duration: string
-  /** Set on the first entry of a rolling change, whose entries are repeated for each batch of hosts. */
+  /** Set on the first line of a rolling change, whose steps repeat for each batch of hosts. */
   readonly rolling?: string
 }
 
@@ -42,7 +42,10 @@ export function getPlanOutline(report: PlanReport): PlanOutline {
   return outline
 }
 
-/** A playbook's step may have no operations yet because it depends on a host's answer. Such a step is a change. */
+/**
+ * True if the step only waits or verifies.
+ * A user-defined step whose operations are not known yet counts as a change instead.
+ */
 export function isCheck(step: Step): boolean {
   const mayBeCheck = step.risk === 'none' && (!isPlaybookAction(step) || step.kind === 'step.waitFor')
   return mayBeCheck && step.run.every(op => 'await' in op)
@@ -51,7 +54,8 @@ export function isCheck(step: Step): boolean {
 function buildEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
   const { plan } = report
   const groups = groupSteps(plan, steps, step => {
-    // Step numbers in a condition differ from host to host, but the id in "owed since run …" matters.
+    // Ignore step numbers when comparing run conditions, since they differ per host.
+    // Run ids in the condition still count.
     const condition = describeRunCondition(report, step).replaceAll(
       /steps? \d+(?:(?:, | and | to )\d+)*/g,
       '',
@@ -59,7 +63,7 @@ function buildEntries(report: PlanReport, steps: readonly Step[]): readonly Outl
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   })
   const turns = groups.map(group => countTurns(plan, group))
-  // The groups of a rolling change alternate: each begins before the previous group has ended.
+  // Detect a rolling change: its groups of steps interleave, so each group begins before the previous group has ended.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
     if (next === undefined || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1]) return false

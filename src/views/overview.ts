@@ -111,12 +111,12 @@ export function countActions(report: PlanReport): { readonly [action in ChangeTy
   return total
 }
 
-/** Counts the pending opaque steps, which always run because they have no check for being done. */
+/** Counts the pending steps that always run because they have no check for being done. */
 export function countOpaqueSteps(report: PlanReport): number {
   return listPendingSteps(report).filter(step => step.opaque === true).length
 }
 
-/** Counts the steps that run only if their goal has not been reached on its own by then. */
+/** Counts the conditional steps, which run only if they are still needed when their turn comes. */
 export function countIfNeededSteps(report: PlanReport): number {
   return report.outlooks.filter(outlook => outlook.after !== undefined).length
 }
@@ -145,7 +145,10 @@ export function describeRunCondition(report: PlanReport, step: Step, grouped: re
     : `only if it no longer holds after ${formatStepList(report, changedBy)}`
 }
 
-/** Returns the first step's forecast, extended with the earlier steps that any step of the group depends on. */
+/**
+ * Merges the forecasts of a group of steps: takes the first forecast, and adds the earlier steps that any other
+ * one depends on.
+ */
 function mergeStepForecasts({ outlooks }: PlanReport, steps: readonly Step[]): Partial<StepForecast> {
   const [first = {}, ...more] = steps.map(
     ({ id }) => findStepForecast(outlooks, id) ?? {},

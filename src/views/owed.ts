@@ -3,7 +3,7 @@ import type { Follower } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import type { PlanReport } from './text.ts'
 
-/** Lists follow-up work that a partial plan leaves for the next full apply: 'owed afterwards: Time service on w1'. */
+/** Lists the triggered steps that a partial plan leaves for the next full apply: 'owed afterwards: Time service on w1'. */
 export function describeDeferredWork({
   plan,
   outlooks,

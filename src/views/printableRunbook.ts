@@ -43,8 +43,9 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
 }
 
 /**
- * Omits the internal 'step.decided' check, which blocks steps for hosts that were not inspected. If the goal contains
- * that check, the real goal is unknown and is omitted too.
+ * Returns the checks for an operator to run by hand.
+ * Omits the internal 'step.decided' check, which blocks steps on uninspected hosts.
+ * If a step has that check, its real checks are unknown and are omitted too.
  */
 export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'

@@ -4,7 +4,7 @@ import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 export function formatQuorumCell(low: Margin | undefined, after: Margin | undefined): string {
   if (after === undefined || after.members === 0) return '-'
   const settled = `${formatMembersUp(after)} (${isMajorityUnknown(after) ? '?' : after.spare})`
-  // Show the low point only for a temporary dip. A lower count while members are still joining is expected.
+  // Show the lowest member count only for a temporary dip. A low count while members are still joining is expected.
   return low !== undefined && low.members >= after.members && low.up < after.up
     ? `${settled} low ${low.up}`
     : settled

@@ -15,7 +15,10 @@ const NEXT_HEARTBEAT_MS = 240_000
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
-  /** Checks, and steps that were expected to hold, get no line if they held at once. */
+  /**
+   * The predictions for the steps.
+   * Checks and steps predicted to be unnecessary are not logged if they pass immediately.
+   */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>

@@ -20,7 +20,7 @@ export interface Detail {
 export function listChangeDetails(report: PlanReport, step: Step, withContext: boolean): readonly Detail[] {
   const files = listLastingFileChanges(report, step)
   const diffed = new Set(files.map(({ path }) => path))
-  // A file that runbook makes from scratch is left out like runbook's shell programs, and only named.
+  // For files that runbook generates itself, show only the name and not the content.
   const generated = isPlaybookAction(step)
     ? []
     : files.filter(file => file.isNew || (file.diff === '' && file.note !== undefined))
@@ -42,10 +42,13 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   ]
 }
 
-/** runbook's own notes and temporary files on the hosts. */
+/** Matches the folders on the hosts that hold runbook's own marker files and temporary files. */
 const BOOKKEEPING_FOLDER = '/var/lib/runbook/'
 
-/** A product's step may write a file twice, as when it drains a host and puts it back. Only the last text lasts. */
+/**
+ * Lists a step's file changes, keeping only the last write of each file.
+ * A step may write a file twice, as when it drains and re-enables a host.
+ */
 function listLastingFileChanges({ present = new Map() }: PlanReport, step: Step): readonly FileChange[] {
   const files = listFileChanges(step, present)
   if (isPlaybookAction(step)) return files
@@ -92,7 +95,8 @@ function describeFile(
   file: FileChange,
   withContext: boolean,
 ): readonly Detail[] {
-  // The plan's last line already says that bare hosts were assumed.
+  // True if the file counts as new only because an offline plan assumes empty hosts.
+  // The plan's last line already says that.
   const isAssumedNew =
     report.level === 'offline' && report.after === undefined && file.isNew && file.diff !== ''
   const size =
@@ -100,7 +104,7 @@ function describeFile(
       ? []
       : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
   const remarks = [...size, ...(file.note === undefined || isAssumedNew ? [] : [file.note])]
-  // Only a product rewrites files that are already right, together with other files of the same step.
+  // Hide unchanged files of built-in steps, which rewrite them along with the step's other files.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
   const heading = note(`${nameFile(step, file)}: ${remarks.join(', ') || 'same text'}`)
   return file.diff === '' ? [heading] : [heading, { type: 'diff', text: trimDiff(file.diff, withContext) }]
@@ -115,7 +119,7 @@ function trimDiff(diff: string, withContext: boolean): string {
 }
 
 interface ShellProgram {
-  /** Different programs of the same name get the suffixes '.2', '.3' and so on. */
+  /** The script's name. Different scripts with the same name get the suffixes '.2', '.3' and so on. */
   readonly name: string
   readonly text: string
 }

@@ -44,7 +44,8 @@ export function tallySteps(run: Run): {
 export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan } = report
-  // A run that ended early has always left planned steps out, so only unplanned steps are worth a line then.
+  // If the run ended early, missing steps are expected.
+  // Report the comparison with the plan only if there were unplanned steps.
   const { fidelity } = report
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
   const outcome = [...renderHeadline(report, paint), ...(showsFidelity ? [formatPlanFidelity(fidelity)] : [])]
@@ -147,7 +148,7 @@ function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
   )
 }
 
-/** Opaque steps have no check for being done, so they always count as changes. */
+/** Counts the executed steps that have no check for being done. Such steps always count as changes. */
 function countOpaqueChanges({ plan, run }: RunReport): number {
   return plan.steps.filter(step => step.opaque === true && run.steps.get(step.id)?.how === 'changed').length
 }
@@ -189,7 +190,7 @@ function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] 
       : unknown !== ''
         ? paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
         : paint.green('yes, every group has its majority')
-  // Only groups that miss a member get a row.
+  // Show only the quorums that are missing a member.
   const rows = alignColumns(
     groups
       .filter(([, margin]) => margin.up < margin.members)

@@ -13,7 +13,7 @@ interface EntryLayout {
   readonly plan: Plan
   readonly paint: Paint
   readonly listDetails: (step: Step) => readonly Detail[]
-  /** Prefers exact commands to a short plan. */
+  /** True to print exact commands, even if placeholders would make the plan shorter. */
   readonly isExact: boolean
   readonly areChecks?: true
 }

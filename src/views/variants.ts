@@ -3,7 +3,7 @@ import { formatStepNumbers } from './groupSteps.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import type { Detail } from './stepDetails.ts'
 
-/** The details that some steps of a group share. */
+/** The details (commands, diffs) that some steps of a group have in common. */
 export interface Variant {
   /** 'on w1 to w9' or 'step 12'. Absent if the details apply to the whole group. */
   readonly scope?: string
@@ -15,14 +15,17 @@ interface DetailedStep {
   readonly details: readonly Detail[]
 }
 
-/** A word that may differ between hosts, such as a name, a number or an address. The group makes `split` keep it. */
+/**
+ * Matches a word that may differ between hosts, such as a name, number or address.
+ * The capture group makes `split` keep the word.
+ */
 const WORD = /(\w+(?:[.-]\w+)*)/
 const PLACEHOLDERS = ['«A»', '«B»', '«C»', '«D»', '«E»', '«F»']
 
 /**
- * Shows the details of a group's steps with as little repetition as possible, and without losing any. Details that
- * differ only in a few words are shown once, with placeholders and the values of each host.
- * @param isExact uses placeholders only for many versions, so that commands can be copied
+ * Shows the details of a group's steps with as little repetition as possible, and without losing any.
+ * Details that differ only in a few words are shown once, with placeholders and the values of each host.
+ * @param isExact uses placeholders only if there are many variants, so that commands can be copied
  */
 export function mergeDetails(
   plan: Plan,
@@ -60,7 +63,11 @@ function getShape([member]: readonly DetailedStep[]): string {
   )
 }
 
-/** Returns undefined if too many words differ. All members must have the same shape. */
+/**
+ * Merges similar details by replacing the differing words with placeholders.
+ * Returns undefined if too many words differ.
+ * All inputs must have the same structure.
+ */
 function insertPlaceholders(
   { hosts }: Plan,
   members: readonly DetailedStep[],

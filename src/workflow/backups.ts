@@ -195,8 +195,9 @@ export async function chooseBackupSet(
 }
 
 /**
- * Checks that the backup set that a plan relies on is still in the store. The managers only remember that it was
- * made. If the store cannot be read from this machine, prints a warning and leaves the decision to the operator.
+ * Checks that the backup set that a plan relies on is still in the store. The records on the managers show only
+ * that the set was once created. If the store cannot be read from this machine, prints a warning and leaves the
+ * decision to the operator.
  * @throws Quit if the set is missing or incomplete
  */
 export async function requireSetInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {

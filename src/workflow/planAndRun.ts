@@ -69,9 +69,9 @@ export interface PlanRequest {
   readonly pins?: PinnedHostKeys
   /** Hosts that may be unreachable. If absent, all hosts must respond and `--without` is not suggested. */
   readonly maySilent?: readonly string[]
-  /** Continue without unreachable hosts if no step needs them. */
+  /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly withoutIdle?: true
-  /** Rewords a finding to suit the command. */
+  /** Rewrites the text of a finding to suit the command. */
   readonly worded?: (finding: Finding) => Finding
   /** Show only the plan's summary. */
   readonly brief?: boolean
@@ -135,8 +135,8 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // Check the backup store first: like `apply`, a recovery that starts members on empty storage would hide a data
-    // loss.
+    // Check the backup store first, as `apply` does.
+    // A recovery that starts a registry on empty storage would hide the data loss.
     const surveyed =
       request.by?.verb === 'recover'
         ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
@@ -179,7 +179,10 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
   return output === 'json' && !dryRun ? io.err : io.out
 }
 
-/** Throws Quit if a safety rule rejects the plan. Reports a lock instead if there is one: an active run can trip any rule. */
+/**
+ * Throws Quit if a safety rule rejects the plan.
+ * If another run holds the hosts, reports that instead, since it may be the real cause.
+ */
 async function enforceSafetyRules(
   { by }: PlanRequest,
   { seen, sessions }: HostsRead,
@@ -254,7 +257,7 @@ function createRun(
     ...(by && { by }),
     ...(args.continues && { winds: args.continues }),
   }
-  // A migration is planned from two playbooks, so one digest cannot describe its inputs.
+  // A migration is planned from two playbooks, so the digest of one playbook cannot describe its inputs.
   const inputs =
     by?.verb === 'migrate'
       ? undefined

@@ -15,7 +15,7 @@ export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): 
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
   const defer = ({ findings, facts, plan }: Survey): boolean => {
-    // A join needs the member list: a dead member that the plan does not know of would hold it up.
+    // Joining a replica requires the current member list, because an unknown dead member would block the join.
     const needsMembers =
       findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
       plan.steps.some(({ kind }) => kind === 'dtr.join')

@@ -19,7 +19,7 @@ const TEST_TAG = 'proof'
 export const planAcceptanceTest: Play = context => {
   const dtrTopology = asDtrTopology(context.topology)
   if (!dtrTopology || !hasLicenseToPush(context)) return []
-  // After a migration the public name leads to another registry, so a push would not reach DTR.
+  // After a migration, DTR's host name leads to another registry, so a test push would not reach DTR.
   if (context.topology.loadBalancer?.dtr?.servedBy) return []
   const donor = chooseDonorReplica(dtrTopology, context.facts)
   const client = pickClientHost(context.topology, donor)
@@ -28,9 +28,10 @@ export const planAcceptanceTest: Play = context => {
     dtrTopology,
     context.facts,
   )
-  // If the storage may already hold the image, new replicas only pull it, after the other replicas.
+  // If the storage may already hold the test image, new replicas only pull the image, and do so after the
+  // existing replicas.
   const { replicas } = dtrTopology.dtr
-  // A replica that is down or is moving to another port counts as new too.
+  // Treat a replica as new also if it is down or is moving to another port.
   const isComing = (replica: ReplicaSpec): boolean =>
     lookUpAnswer(queryTestImage(dtrTopology, replica), context.facts) === null ||
     (isReplicaDown(dtrTopology, replica, context.facts) &&
@@ -56,7 +57,7 @@ export const planAcceptanceTest: Play = context => {
   ]
 }
 
-/** True if the replica's host answered other queries but not the query for the test image. */
+/** True if the replica seems down: its host answered other queries, but not the query for the test image. */
 function isReplicaDown(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Facts): boolean {
   const hostAnswered = [...facts.keys()].some(key => parseFactKey(key).host === replica.host)
   return hostAnswered && lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === undefined
@@ -179,7 +180,7 @@ function buildTrustRegistryStep(
   }
 }
 
-/** Marks a missing CA file as possibly installed by UCP when a replica registers. */
+/** If the CA file is missing, marks the step as possibly unnecessary: UCP may install the file when a replica registers. */
 function markAsProvidedByUcp(step: Step, { dtr }: DtrTopology, facts: Facts): Step {
   if (!step.goal.every(check => lookUpAnswer(check, facts) === null)) return step
   return { ...step, mayFollow: { checks: step.goal, hosts: dtr.replicas.map(replica => replica.host) } }

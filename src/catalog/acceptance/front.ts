@@ -90,7 +90,7 @@ export function findPullFailure(topology: Topology, facts: Facts): string | unde
   return query && lookUpAnswer(query, facts)?.why
 }
 
-/** Returns why a client's push fails. If none was tried, judges by the registry's settings and storage. */
+/** Returns why a client's push fails. If no push was tried, infers the result from the registry's settings and storage. */
 export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
   const [dtrTopology, query] = [asDtrTopology(topology), queryClientPull(topology, facts)]
   const pull = query && lookUpAnswer(query, facts)

@@ -42,7 +42,7 @@ function simulateCreateRepository(
   return exit(0)
 }
 
-/** Returns a replica that a load balancer has up, or any healthy replica if no load balancer exists. */
+/** Returns a replica that a load balancer reports as up, or any healthy replica if no load balancer exists. */
 function findServingReplica(estate: Estate, dtr: TwinDtr): string | undefined {
   const balancers = Object.keys(estate.hosts).filter(host => getSimulatedBalancer(estate, host) !== undefined)
   if (balancers.length === 0) {

@@ -58,7 +58,8 @@ accept='Accept: application/vnd.docker.distribution.manifest.v2+json, applicatio
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
- * Script prefix that logs in to the local replica and defines `as` (authenticated curl), `$url` and `$accept`.
+ * Script prefix that logs in to the local replica and defines the function `as` (an authenticated curl), `$url`
+ * and `$accept`.
  * Arguments: REGISTRY PORT REPOSITORY …. Stdin: a curl configuration with the login.
  */
 export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
@@ -84,8 +85,9 @@ digest=$(printf '%s\\n' "$head" | sed -n 's/^[Dd]ocker-[Cc]ontent-[Dd]igest: *//
 [ -n "$digest" ] || exit 22`
 
 /**
- * Prints `absent`, or `digest D` and then `same` or `other` if DIGEST is given. Arguments: REGISTRY PORT REPOSITORY TAG
- * [DIGEST]. Stdin: a curl configuration with the login.
+ * Prints a tag's digest as `digest D`, or `absent`.
+ * If DIGEST is given, also prints whether it matches: `same` or `other`.
+ * Arguments: REGISTRY PORT REPOSITORY TAG [DIGEST]. Stdin: a curl configuration with the login.
  */
 export const tagScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
@@ -119,7 +121,10 @@ export const pullScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
 ${CHECK_IMAGE}`
 
-/** Uploads a layer of 14 bytes, always the same, and prints `push` and the last HTTP status. Must follow `CHECK_IMAGE`. */
+/**
+ * Shell code that tests pushing: uploads a fixed 14-byte layer, then prints `push` and the last HTTP status.
+ * Must come after `CHECK_IMAGE` in a script.
+ */
 const PUSH_LAYER = `layer='runbook status'
 head=$(as -o /dev/null -D - -w 'status %{http_code}' -d '' "$url/v2/$repository/blobs/uploads/" | tr -d '\\r')
 upload=$(printf '%s\\n' "$head" | sed -n 's|^[Ll]ocation: *\\([a-z]*://[^/]*\\)\\{0,1\\}/|/|p')
@@ -131,9 +136,10 @@ esac
 echo "push \${head##*status }"`
 
 /**
- * Like `pullScript`, but through the load balancer. If the fifth argument is 'pull,push' and the image is whole, also
- * pushes a layer. The certificate is verified while the password is sent. Later
- * requests skip that, because layers may come from a store with another CA and their digests are checked.
+ * Pulls and verifies an image through the load balancer, as a client would.
+ * If the fifth argument is 'pull,push' and the image is intact, also pushes a layer.
+ * TLS is verified for the request that sends the password. Later requests skip verification, because layers may
+ * come from a store with another CA and are checked by digest anyway.
  */
 export const clientPullScript = `${READ_ARGUMENTS}
 ca=/etc/docker/certs.d/$registry/ca.crt

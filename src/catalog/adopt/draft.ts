@@ -174,7 +174,7 @@ function draftUcpSection(
   const lists = managers
     .map(host => lookUpAnswer(factQuery(certificateNamesFact, host, { port: port ?? 443 }), facts)?.names)
     .filter(names => names !== undefined)
-  // Skip names that only some managers have; they are specific to a host.
+  // Skip certificate names that only some managers have, because such names are specific to one host.
   const sans = [...new Set(lists.flat())]
     .filter(name => !known.has(name) && lists.every(list => list.includes(name)))
     .sort()

@@ -41,7 +41,10 @@ export interface FoundRegistry {
   readonly head: readonly string[]
 }
 
-/** Drafts a playbook for the registry. Members do not know each other, so the list comes from the load balancer. */
+/**
+ * Drafts a playbook for a running registry.
+ * Registry hosts do not know each other, so the host list comes from the load balancer.
+ */
 export function draftRegistryPlaybook(found: FoundRegistry): Draft {
   const { facts, address, balancers } = found
   const settings = lookUpAnswer(askSettings(address), facts)

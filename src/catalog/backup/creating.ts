@@ -12,7 +12,7 @@ import { createBackupContext } from './plan.ts'
 import { type CreateBackupArgs, buildBackupSteps } from './plays/create.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
-/** Products whose quorums lose a member while a manager is stopped for the backup. */
+/** Products whose quorums lose a member while a swarm manager is stopped for the backup. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
 
 /** The open registry is queried only if the backup includes it. */
@@ -20,7 +20,7 @@ function registryProductNames(topology: Topology): readonly string[] {
   return planRegistryBackup(topology, new Map()) ? ['registry'] : []
 }
 
-/** Returns the products for creating the backup set named `set`. They install nothing, but quorums still apply. */
+/** Returns the product definitions used to plan the backup named `set`. They install nothing, but still protect quorums. */
 export function productsForBackup(set: string, args: CreateBackupArgs): readonly Product[] {
   return products.map(product => {
     const { name } = product

@@ -79,7 +79,10 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   },
 }
 
-/** Volatile, because creating a backup must not make a saved plan stale. */
+/**
+ * Names of all backup sets ever started.
+ * Excluded from a plan's digest (`volatile`), so a new backup does not invalidate a saved plan.
+ */
 export const backupNamesFact: Fact<readonly string[]> = {
   name: 'backup.names',
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',

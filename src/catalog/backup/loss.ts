@@ -16,10 +16,13 @@ import { askUcpNode } from '../ucp/facts.ts'
 import { queryStoredImages } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
 
-/** A part of the cluster that is missing on the hosts. Only the backup store shows whether it ever existed. */
+/**
+ * A part of the cluster that is missing on the hosts.
+ * Whether it was lost or never installed can be told only from the backup store.
+ */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The code of the finding to report. RB1122 is only a warning, since the part is in use again. */
+  /** The finding code to report. RB1122 is only a warning, because it means that the lost part is in use again. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
   /** Description of the hosts' state, used as the start of the message. */
   readonly symptom: string
@@ -120,7 +123,10 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   }
 }
 
-/** Returns the open registry if the plan would start members and no member finds its test image. */
+/**
+ * Returns the open-source registry if the plan would start its hosts and none of them finds its test image, which
+ * suggests lost storage.
+ */
 function findRegistryMissingTestImages(
   topology: Topology,
   planWithFacts: PlanWithFacts,
@@ -150,7 +156,7 @@ function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss |
       unseen: 'no host has the registry or sees its storage yet',
     }[storage],
     part: 'registry',
-    // A snapshot would roll back surviving storage, so it only counts if the storage is empty.
+    // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: kept, images }) =>
       kept !== undefined && (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
   }
@@ -188,7 +194,7 @@ function classifyStorage(
   // If installed members cannot reach the storage, the connection is broken and the images may be intact.
   if (!isBare && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.has === null)) return 'empty'
-  // Without a mount, only the markers of an earlier apply show that the storage is the old one.
+  // If the storage is not mounted, judge by the marker files that an earlier apply wrote there: no markers means empty.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
   return isBare && folders.some(({ has }) => has === null) ? 'unseen' : undefined
 }

@@ -28,7 +28,7 @@ export const lossPages: readonly RulePage[] = [
   },
 ]
 
-/** Returns the warning about a storage that clients have pushed into after its loss. */
+/** Returns the warning for a storage that lost its images and has received new pushes since. */
 export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Finding {
   return {
     code,

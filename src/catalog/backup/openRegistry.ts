@@ -11,7 +11,7 @@ import type { BackupSet } from './set.ts'
 
 const createFinding = createFindingFactory([...backupPages, ...restorePages])
 
-/** The open registry's share of a backup, and the member from which it is read. */
+/** The part of a backup that covers the open-source registry, and the registry host from which it is read. */
 export interface RegistryBackup {
   readonly spec: RegistrySpec
   readonly host: HostName
@@ -25,7 +25,10 @@ function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] 
   return backup?.images ?? (getStorageFolder(storage) === undefined ? undefined : { kind: 'copy' })
 }
 
-/** Returns undefined without a registry, for a mirror, or beside a swarm if `backup.images` is not set. */
+/**
+ * Plans the backup of the open-source registry. Returns undefined if there is no registry, if it is a mirror, or
+ * if the playbook also has a swarm and does not set `backup.images`.
+ */
 export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBackup | undefined {
   const { registry: spec, storage, backup } = topology
   const images = imageBackupMethod(topology)

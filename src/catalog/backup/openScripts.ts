@@ -6,8 +6,10 @@ const IMAGES_ROOT = 'docker/registry/v2'
 export const NFS_CACHE_SECONDS = 60
 
 /**
- * Defines `held`, which prints the state of folder $at: `none`, `some`, or `begun` or `restored` according to the
- * restore marker $mark. Test images do not count. Fails if the folder cannot be read.
+ * Defines the shell function `held`, which prints the state of the image folder $at:
+ * - `none` or `some`: whether the folder has images, not counting test images.
+ * - `begun` or `restored`: the progress of a restore, read from the marker file $mark.
+ * The function fails if the folder cannot be read.
  */
 const STORAGE_STATE_FUNCTIONS = `any() {
   said=$(LC_ALL=C ls "$at" 2>&1 >/dev/null) || case $said in *'No such file'*) return 0 ;; *) echo "$said" >&2; return 1 ;; esac
@@ -30,8 +32,9 @@ tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
 /**
- * Prints the tags whose blobs are missing, as left by 2.x garbage collection; they must not fail the backup. Argument:
- * the blob folder. Stdin: lines of TAG MANIFEST.
+ * Perl script that prints the tags whose blobs are missing.
+ * Garbage collection in registry 2.x leaves such tags, and they must not fail the backup.
+ * Argument: the blob folder. Stdin: lines of TAG MANIFEST.
  */
 const LIST_INCOMPLETE_TAGS = `
 my ($blobs) = @ARGV;
@@ -52,10 +55,12 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\\n" if lacks($name) }
 `
 
 /**
- * Archives the images below AT while clients push. Arguments: FOLDER AT SECONDS. A push writes layers, manifest and
- * tag; reading in reverse order keeps every tag complete. After the tags, the script waits SECONDS for cached listings
- * to expire. Half-written tags are read again, and tags of deleted images are skipped. tar exits with 1 if a file
- * changed while it was read.
+ * Archives the images below AT while clients keep pushing. Arguments: FOLDER AT SECONDS.
+ * A push writes layers, then the manifest, then the tag.
+ * The script reads in reverse order, so every archived tag is complete.
+ * After reading the tags, it waits SECONDS for cached directory listings to expire.
+ * Half-written tags are read again, and tags of deleted images are skipped. tar exits with 1 if a file changed
+ * while it was read.
  */
 export const ARCHIVE_REGISTRY_IMAGES = `set -u; umask 077
 folder=$1 at=$2 seconds=$3
@@ -98,15 +103,19 @@ tar -C "$tags" -rf "$tmp" ${IMAGES_ROOT}/repositories "$broken" || exit
 pack -rf "$tmp" ${IMAGES_ROOT}/blobs
 mv -f "$tmp" "$folder/images.tar"`
 
-/** Prints the state of the storage (see `held`). Without SET, any interrupted restore counts. Arguments: AT SET. */
+/**
+ * Prints whether the image folder AT is empty, has images, or is being restored from the backup SET.
+ * Arguments: AT SET. If SET is empty, an interrupted restore of any backup is reported.
+ */
 export const PRINT_STORAGE_STATE = `at=$1 mark=$1/.runbook-restore-$2
 [ -n "$2" ] || for begun in "$mark"*.begun; do [ ! -e "$begun" ] || { echo begun; exit; }; done
 ${STORAGE_STATE_FUNCTIONS}
 held`
 
 /**
- * Unpacks images into empty storage as the registry's user, since NFS may refuse root. Arguments: FOLDER AT UID. The
- * marker is kept in the storage, so that storage that is lost again is restored again.
+ * Unpacks images into empty storage as the registry's user, since NFS may refuse root. Arguments: FOLDER AT UID.
+ * The "restored" marker file is kept in the storage itself, so that a second loss of the storage leads to a
+ * second restore.
  */
 export const RESTORE_OPEN_IMAGES = `set -u
 folder=$1 at=$2 uid=$3

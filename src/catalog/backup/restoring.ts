@@ -136,7 +136,7 @@ function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: F
 const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
-/** Marks the play's goals as possibly met by the restore, since the backup may contain the test image. */
+/** Marks each step as possibly unnecessary after a restore, since the backup may already contain the test image. */
 function allowRestoreToSatisfyGoals(source: RestoreSource, play: Play): Play {
   return context =>
     play(context).map(step => ({
@@ -196,7 +196,7 @@ const replaceDtrInstall: StepReplacer = (context, source, step) => {
   return [restored, ...mounted, ...images]
 }
 
-/** Moves the backed-up manager and replica to the front of their lists, because the others join them. */
+/** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
 export function putBackupHostsFirst(topology: Topology, { set }: RestoreSource): Topology {
   const { ucp, swarm, dtr } = topology
   const isBackupHost = (host: string): boolean => host === set.swarm.host

@@ -89,9 +89,9 @@ esac
 [ -d "$at" ] || { echo "runbook: no volume of replica $id holds images here" >&2; exit 3; }`
 
 /**
- * Archives a replica's images. Arguments: FOLDER ID PLACE SHARED. Shared storage always has marker files, so an empty
- * folder means that it is not mounted. tar exits with 1 if a push changes a folder, which is harmless because blobs are
- * immutable.
+ * Archives a DTR replica's images. Arguments: FOLDER ID PLACE SHARED.
+ * If SHARED is set, an empty image folder is an error: shared storage always has marker files, so it is not mounted.
+ * tar's exit code 1 (a push changed a folder) is harmless, because blobs are immutable.
  */
 export const IMAGES = `set -u; umask 077
 folder=$1 id=$2 place=$3

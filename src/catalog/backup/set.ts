@@ -20,7 +20,7 @@ export interface BackupSet {
   /** Whether UCP encrypted its own archive. */
   readonly ucp: { readonly encrypted: boolean }
   readonly dtr?: { readonly host: string; readonly replicaId: string; readonly externalUrl: string }
-  /** The open registry: the member that was read, and the fields that identify the registry. */
+  /** The open-source registry: the host that was backed up, and the fields that identify the registry. */
   readonly registry?: {
     readonly host: string
     readonly externalUrl: string

@@ -23,7 +23,7 @@ export const backupRequiredPages: readonly RulePage[] = [
   ...lossPages,
 ]
 
-/** Upgrades have their own findings, because they need a backup even without a `backup` section. */
+/** Step kinds of upgrades. They are checked separately, because they need a backup even without a `backup` section. */
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
@@ -86,7 +86,10 @@ export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts:
   }
 }
 
-/** Returns the backup set that permits the plan's irreversible steps; undefined if the plan relies on no set. */
+/**
+ * Returns the recent backup set because of which the plan's irreversible steps are allowed, or undefined if there
+ * is none.
+ */
 export function findReliedOnBackup(
   topology: Topology,
   { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },
@@ -112,7 +115,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
   const steps = plan.steps.filter(
     step =>
       step.risk === 'irreversible' &&
-      // A backup does not cover the data that custom steps delete.
+      // Exclude user-defined steps that delete data, because a backup does not cover that data.
       step.inferredRisk !== true &&
       runs.has(step.id) &&
       !UPGRADE_KINDS.includes(step.kind) &&

@@ -2,7 +2,10 @@ import type { Json } from '../../plan/step.ts'
 import { getProperty, stringOrEmpty } from '../os/text.ts'
 import { filterParameter, itemsOf, numberAt, textAt } from './engineApi.ts'
 
-/** Paths of the engine's API and columns of `docker ps --no-trunc`, for shortcuts [docker/cli: formatter/container.go]. */
+/**
+ * Engine API paths and formatters that reproduce the output of `docker ps --no-trunc` without starting the docker
+ * client [docker/cli: formatter/container.go].
+ */
 
 /** Returns the path for `docker ps --all --filter name=NAME`. */
 export function containersPath(name: string): string {
@@ -28,13 +31,16 @@ export function formatImage(container: Json): string {
   return textAt(container, 'Image') || '<no image>'
 }
 
-/** Formats the time of creation as the client does on a host whose time zone is UTC. */
+/** Formats a container's creation time as `docker ps` does on a host whose time zone is UTC. */
 export function formatCreatedAt(container: Json): string {
   const created = new Date(numberAt(container, 'Created') * 1000).toISOString()
   return `${created.slice(0, 10)} ${created.slice(11, 19)} +0000 UTC`
 }
 
-/** Formats the published ports in the client's order. Unlike the client, writes no ranges and omits unpublished ports. */
+/**
+ * Formats published ports in the order of `docker ps`.
+ * Unlike `docker ps`, writes no ranges and omits unpublished ports.
+ */
 export function formatPorts(container: Json): string {
   return itemsOf(getProperty(container, 'Ports') ?? null)
     .filter(port => textAt(port, 'IP', '') !== '')

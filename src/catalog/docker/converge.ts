@@ -30,7 +30,7 @@ export const convergeEngines: Play = initial => {
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
   const outdatedHosts = findOutdatedEngineHosts(topology, facts)
-  // An engine that an earlier run upgraded must be started before the next engine is upgraded.
+  // If an earlier run upgraded an engine and left it stopped, start that engine before upgrading the next one.
   const stopped = topology.docker.hosts.filter(host => {
     const engine = lookUpAnswer(askEngine(topology, host), facts)
     return engine?.running === false && engine.asWanted
@@ -55,7 +55,7 @@ export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
   const { docker } = topology
   return docker.hosts.map(host => {
     const engineState = lookUpAnswer(askEngine(topology, host), facts)
-    // An offline plan has no facts and assumes that no engine is installed.
+    // A plan made offline knows nothing about the hosts, and assumes that no engine is installed.
     const isMissing = engineState === null || facts.size === 0
     return docker.install && isMissing
       ? buildInstallEngineStep(host, topology, docker.install, after)
@@ -83,7 +83,7 @@ function buildStartEngineStep(
   isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
-  // This check accepts any answer. Its only purpose is to have the stopped engine's data folder read.
+  // This check always passes. It exists so that planning reads the data folder of the stopped engine.
   const diskIsRead: readonly Check[] = isEngineStopped ? [{ ...askStoppedEngine(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = startServiceStep(

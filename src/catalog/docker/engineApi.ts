@@ -4,13 +4,16 @@ import type { Json } from '../../plan/step.ts'
 import { getProperty, parseJson } from '../os/text.ts'
 
 /**
- * Shortcuts for probes that would start Docker's client, which costs some 100 ms each time. A shortcut asks the engine's
- * API and prints what the client would have printed, so each fact keeps its one parser.
+ * Faster replacements ("shortcuts") for read-only `docker` commands, since starting the docker client costs about
+ * 100 ms.
+ * A shortcut calls the engine's API and prints what the client would have printed, so the same parser reads both
+ * outputs.
  */
 
 /**
- * Ends the script unless the client would talk to the standard socket. A client that is a script, such as podman-docker,
- * may talk to something else. curl before 7.40 refuses --unix-socket and so fails too.
+ * Shell code that exits unless the docker client would talk to the standard socket.
+ * A client that is a script, such as podman-docker, may talk to something else.
+ * With curl before 7.40, which lacks --unix-socket, the request fails too.
  */
 const REQUIRE_STANDARD_SOCKET = `[ -S /var/run/docker.sock ] && client=$(command -v docker) || exit 3
 read -r first <"$client"
@@ -20,16 +23,19 @@ const CURL = 'curl -q --noproxy localhost --unix-socket /var/run/docker.sock'
 
 const ENGINE_CURL = ['sh', '-c', `${REQUIRE_STANDARD_SOCKET}\nexec ${CURL} "$@"`, 'runbook-docker-api']
 
-/** Major versions of Docker Engine whose responses the shortcuts can read. Other engines are asked by their client. */
+/**
+ * Major versions of Docker Engine whose API responses are parsed directly.
+ * Other versions are queried with the docker client.
+ */
 const KNOWN_ENGINES = { oldest: 17, newest: 29 }
 
-/** A response lacks a member, or has a member of another type than expected. */
+/** Thrown if an API response lacks a field, or the field has an unexpected type. */
 class UnexpectedResponse extends Error {}
 
 /**
- * Builds a shortcut from GET requests. Paths carry no API version, so each engine answers in its own version and has none
- * to refuse.
- * @param print returns the lines of the client's output, or undefined if only the client can tell
+ * Builds a replacement for a `docker` command from GET requests to the engine's API.
+ * The paths have no API version, so that no engine rejects them as too old or too new.
+ * @param print returns the lines that the docker client would print, or undefined to fall back to the client
  */
 export function engineShortcut(
   paths: readonly string[],
@@ -55,15 +61,19 @@ export function engineShortcut(
   }
 }
 
-/** Checks the header `Server: Docker/20.10.24 (linux)`, which Podman and the engine's "page not found" lack. */
+/**
+ * True if the response comes from a supported Docker Engine, judged by a header such as `Server: Docker/20.10.24
+ * (linux)`.
+ * Podman and the engine's "page not found" response lack that header.
+ */
 function isFromKnownEngine({ headers }: HttpResponse): boolean {
   const major = Number(/^Docker\/(\d+)\./.exec(headers.get('server') ?? '')?.[1])
   return major >= KNOWN_ENGINES.oldest && major <= KNOWN_ENGINES.newest
 }
 
 /**
- * Returns the client's report of a missing object (404) or of a swarm that cannot answer (500, 503). Other failures, such as a
- * refused API version (400), are left to the client.
+ * Returns the error that the docker client prints for a missing object (404) or an unavailable swarm (500, 503).
+ * For other failures, such as a rejected API version (400), the real client is run instead.
  */
 function toClientError({ status, body }: HttpResponse): Exit | undefined {
   const message = getProperty(parseJson(body), 'message')
@@ -81,21 +91,24 @@ export function memberAt(value: Json | undefined, path: string): Json | undefine
   return path.split('.').reduce(getProperty, value)
 }
 
-/** For `print`: returns the text at a dotted path. Without `ifMissing`, a missing member ends the shortcut. */
+/** Returns the string at a dotted path of an API response. Throws if the string is missing and `ifMissing` is not given. */
 export function textAt(value: Json | undefined, path: string, ifMissing?: string): string {
   const text = memberAt(value, path) ?? ifMissing
   if (typeof text !== 'string') throw new UnexpectedResponse()
   return text
 }
 
-/** For `print`: returns the number at a dotted path, or ends the shortcut. */
+/** Returns the number at a dotted path of an API response. Throws if there is no number. */
 export function numberAt(value: Json | undefined, path: string): number {
   const number = memberAt(value, path)
   if (typeof number !== 'number') throw new UnexpectedResponse()
   return number
 }
 
-/** For `print`: returns the items of a list, or ends the shortcut. Go writes an empty list as `[]` or `null`. */
+/**
+ * Returns the items of a list in an API response, and throws for other types.
+ * Go encodes an empty list as `[]` or `null`.
+ */
 export function itemsOf(value: Json | undefined): readonly Json[] {
   if (value === null) return []
   if (!Array.isArray(value)) throw new UnexpectedResponse()
@@ -103,8 +116,9 @@ export function itemsOf(value: Json | undefined): readonly Json[] {
 }
 
 /**
- * Ends with 0 at the first event. curl cannot write to /dev/full and ends with 23 at the first byte. Events of the last
- * second count too, since they may have come after the last query. Argument: the query parameter with the filters.
+ * Waits for a Docker event, then exits with 0. The output goes to /dev/full, so curl stops (exit 23) at the first byte.
+ * Events of the last second count too, since they may have happened after the last poll.
+ * Argument: the query parameter with the event filters.
  */
 const AWAIT_EVENT_SCRIPT = `${REQUIRE_STANDARD_SOCKET}
 ${CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"
@@ -114,11 +128,14 @@ function wakeOnEvent(filters: { readonly [key: string]: readonly string[] }): re
   return ['sh', '-c', AWAIT_EVENT_SCRIPT, 'runbook-docker-event', filterParameter(filters)]
 }
 
-/** Returns a probe's `wake` for containers whose names begin with `prefix`. Leaves out the events of each health check. */
+/**
+ * Returns a command that blocks until a container whose name begins with `prefix` changes state.
+ * Routine health checks do not count.
+ */
 export function wakeOnContainerEvent(prefix: string): readonly string[] {
   const event = ['create', 'start', 'die', 'destroy', 'pause', 'unpause', 'health_status']
   return wakeOnEvent({ type: ['container'], event, ...(prefix !== '' && { container: [prefix] }) })
 }
 
-/** A probe's `wake` for changes of any node. Only managers report these events. */
+/** Command that blocks until any swarm node changes. Only managers report node events. */
 export const WAKE_ON_NODE_EVENT = wakeOnEvent({ type: ['node'] })

@@ -54,7 +54,7 @@ export interface TwinNode {
   readyMs: number
 }
 
-/** A container that a global swarm service starts on every node of a role, `afterMs` after the node joins. */
+/** A container that a global swarm service starts on every node of a role. It starts `afterMs` after the node joins. */
 export interface TwinAgent {
   role: 'manager' | 'worker'
   name: string

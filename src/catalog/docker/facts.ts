@@ -44,7 +44,10 @@ export const engineFact: Fact<Engine> = {
   },
 }
 
-/** Checks for a minimum version, so an intermediate upgrade step still counts as done after later upgrades. */
+/**
+ * Reports whether the engine has at least a given version, so that an intermediate upgrade step stays done after
+ * later upgrades.
+ */
 export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,
@@ -60,7 +63,10 @@ export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly ru
   },
 }
 
-/** Uses the same command as `docker.engine`, so this fact costs no extra round trip. */
+/**
+ * Detects an installed engine of another version.
+ * Shares its command with `docker.engine`, so it costs no extra round trip.
+ */
 export const otherEngineVersionFact: Fact<{ readonly version: string }> = {
   name: 'docker.otherengine',
   about: 'An engine of another version than args {wanted}: null if there is none, else {version}.',

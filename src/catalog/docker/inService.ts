@@ -44,8 +44,8 @@ export function buildBackInBalancerChecks(
 }
 
 /**
- * Waits until the host's healthy peers receive traffic, so that the host can be drained safely. Peers that an
- * interrupted run left drained are re-enabled first.
+ * Waits until the load balancer sends traffic to the other healthy hosts, so that this host can be drained safely.
+ * Hosts that an interrupted run left drained are re-enabled first.
  */
 export function waitForPeers(
   topology: Topology,

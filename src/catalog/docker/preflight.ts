@@ -54,7 +54,7 @@ function checkPackageVersion(
     packageName => enginePattern.exec(packageName)?.[1] ?? [],
   )[0]
   const [version = '', host = ''] = [...versions][0] ?? []
-  // Mixed versions on existing hosts are already reported by another finding.
+  // Mixed engine versions on existing hosts are reported by another check, so do not report them here.
   if (
     packageVersion === undefined ||
     versions.size !== 1 ||

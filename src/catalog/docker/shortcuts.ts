@@ -3,7 +3,10 @@ import { getProperty } from '../os/text.ts'
 import { containersPath, formatImage, formatNames } from './containerListing.ts'
 import { engineShortcut, filterParameter, itemsOf, memberAt, textAt } from './engineApi.ts'
 
-/** Shortcuts for the probes in facts.ts and swarmFacts.ts. Each prints as much of the client's output as the parsers read. */
+/**
+ * Engine API replacements for the `docker` commands in facts.ts and swarmFacts.ts.
+ * Each prints only the output that is parsed.
+ */
 
 export const versionShortcut = engineShortcut(['/version'], version => [
   JSON.stringify({ Server: { Version: textAt(version, 'Version') } }),
@@ -41,7 +44,10 @@ export const swarmStateShortcut = engineShortcut(['/info'], info =>
   textAt(info, 'Swarm.LocalNodeState') === '' ? undefined : [JSON.stringify(getProperty(info, 'Swarm'))],
 )
 
-/** The client capitalizes the states, which the parser undoes [docker/cli: node/formatter.go]. */
+/**
+ * Replaces `docker node ls`.
+ * States are not capitalized as the client does, since the parser lowercases them [docker/cli: node/formatter.go].
+ */
 export const nodeListShortcut = engineShortcut(['/nodes'], nodes =>
   itemsOf(nodes).map(node =>
     JSON.stringify({

@@ -63,7 +63,7 @@ export function askStoppedEngine(host: HostName) {
 /** A host whose engine is stopped and whose disk may hold swarm data. */
 export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
 
-/** Returns the hosts without a role in a DTR playbook. Such a host may still hold a replaced replica. */
+/** Returns the hosts that have no role in a DTR playbook, because such a host may still hold a replaced replica. */
 export function findPossibleFormerDtrHosts(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>

@@ -146,7 +146,10 @@ export const nodeListFact: Fact<readonly Node[]> = {
   parse: parseNodeList,
 }
 
-/** If several nodes share the hostname, prefers the node that is up; `doubles` counts the others. */
+/**
+ * Looks up a swarm node by hostname.
+ * If several nodes share the name, picks one that is up; `doubles` counts the others.
+ */
 export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
   name: 'docker.node',
   subject: args => `${formatJsonValue(getProperty(args, 'name'))} in the swarm`,
@@ -210,8 +213,8 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
 }
 
 /**
- * Swarm configs are immutable, so UCP stores versions as `NAME-0`, `NAME-1`, etc. Any version matches
- * [docker/licensing: storage.go].
+ * Looks up a swarm config by name, in any version.
+ * Configs are immutable, so UCP stores versions as `NAME-0`, `NAME-1`, etc. [docker/licensing: storage.go].
  */
 export const swarmConfigFact: Fact<{ readonly name: string }> = {
   name: 'docker.config',
@@ -232,7 +235,7 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   },
 }
 
-/** A removed node counts as demoted and drained, so earlier removal steps still count as done. */
+/** Reports a node's role and availability. A removed node counts as demoted and drained, so those steps stay done. */
 export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:

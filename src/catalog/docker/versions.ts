@@ -1,7 +1,7 @@
 import { compareVersions, parseVersionNumbers } from '../../plan/version.ts'
 
 export function classifyVersionChange(from: string, to: string): 'stay' | 'upgrade' | 'downgrade' {
-  // Compare only the components that the playbook specifies: '19.03' matches every 19.03.x.
+  // Compare only as many version components as the playbook specifies: '19.03' matches every 19.03.x.
   const comparableFrom = parseVersionNumbers(from.replace(/[+~-].*$/, ''))
     .slice(0, parseVersionNumbers(to).length)
     .join('.')

@@ -7,8 +7,9 @@ import { startScript } from '../dtr/scripts.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../ucp/cluster.ts'
 
 /**
- * Returns checks that the host's quorum peers are still healthy. The checks run just before the host goes down, so that
- * a cluster that lost a member since planning does not lose a second member.
+ * Returns checks that the other members of the host's quorums are still healthy.
+ * The checks run just before the host goes down, so that a cluster that lost a member since planning does not
+ * lose a second one.
  */
 export function buildPeerHealthChecks(
   topology: Topology,

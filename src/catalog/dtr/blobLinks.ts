@@ -7,7 +7,10 @@ import { adminQueryArgs, type DtrTopology } from './questions.ts'
 
 const MIGRATION_JOBS_PATH = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
 
-/** Status of the job that relinks blobs after an upgrade to 2.6. Another upgrade would interrupt the job. */
+/**
+ * Status of DTR's background job that relinks blobs after an upgrade to 2.6. A further upgrade would interrupt
+ * that job.
+ */
 export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   name: 'dtr.bloblinks',
   about:

@@ -14,11 +14,17 @@ import type { ReplicaSpec } from '../../playbook/topology.ts'
 export interface CaRotationOrder {
   /** The manager that DTR uses for logins at the start. */
   readonly asks: HostName
-  /** True if DTR uses another address, such as a load balancer, and must first be pointed at the manager. */
+  /**
+   * True if DTR reaches UCP through another address, such as a load balancer, and must first be pointed directly
+   * at a manager.
+   */
   readonly detour: boolean
   /** Managers to renew before DTR switches to another manager. */
   readonly first: readonly HostName[]
-  /** The manager that DTR switches to and the one renewed last. Absent if DTR already uses a renewed manager. */
+  /**
+   * The manager that DTR switches to, and the manager whose certificate is renewed last.
+   * Absent if DTR already uses a renewed manager.
+   */
   readonly then?: { readonly ask: HostName; readonly last: HostName }
 }
 

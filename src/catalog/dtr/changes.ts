@@ -20,7 +20,7 @@ import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 
-/** Changes that an existing registry needs, other than starts, installs and joins. */
+/** Changes that an existing registry needs, apart from starting, installing and joining replicas. */
 export interface DtrChanges {
   readonly membership: DtrMembership
   readonly diagnosis: Diagnosis
@@ -44,9 +44,15 @@ export interface DtrChanges {
   readonly changesCertificate: boolean
   /** Replicas whose ports differ from the playbook, with their current ports. */
   readonly moved: readonly { readonly id: string; readonly httpPort: number; readonly httpsPort: number }[]
-  /** When to switch the storage back end. Local disks go 'first': new replicas could not read their images. */
+  /**
+   * When to switch the storage back end.
+   * Moving off local disks comes 'first', because new replicas could not read images there.
+   */
   readonly migrationOrder: 'first' | 'last' | undefined
-  /** Ids of members that cannot reach the object store of an empty registry. Setting the store again fixes them. */
+  /**
+   * Ids of the replicas that cannot reach the object store while the registry is empty.
+   * Applying the storage settings again fixes them.
+   */
   readonly idsWithoutStorage: readonly string[]
   /** True if a replica's NFS mount options differ from the playbook. */
   readonly changesMountOptions: boolean
@@ -139,7 +145,10 @@ function isKnownAndDifferent(current: string | undefined, wanted: string): boole
   return current !== undefined && current !== '' && current !== wanted
 }
 
-/** True if the registry uses other storage than `to`. An empty registry may freely change its object store. */
+/**
+ * True if the registry must be migrated to the storage `to`.
+ * An empty registry can change its object store without a migration.
+ */
 export function needsStorageSwitch(
   target: StorageSpec,
   settings: Partial<Pick<DtrSettings, 'storage' | 'empty'>> | null | undefined,

@@ -158,7 +158,10 @@ const JOIN_ONLY_FLAGS = ['--skip-network-test', '--unsafe-join']
 /** Flag of `upgrade` (DTR 2.8 and later) that sets how long to wait for a large database to start. */
 const MAX_WAIT = '--max-wait'
 
-/** Builds the command that adds a replica. The new replica inherits storage and settings from `donor`. */
+/**
+ * Builds the command that adds a replica.
+ * The new replica inherits storage and settings from the existing replica `donor`.
+ */
 export function buildJoinCommand(
   installer: BootstrapperContext,
   replica: ReplicaSpec,
@@ -177,7 +180,10 @@ export function buildJoinCommand(
   ])
 }
 
-/** Builds the command that removes replica `id` from the database and its node. `donor` must be another replica. */
+/**
+ * Builds the command that removes replica `id` from DTR's database and from its node.
+ * The command connects through another replica, `donor`.
+ */
 export function buildRemoveCommand(installer: BootstrapperContext, donor: ReplicaSpec, id: string): Command {
   return buildBootstrapperCommand(installer, 'remove', [
     '--existing-replica-id',
@@ -230,7 +236,10 @@ export function buildReconfigureCommand(
   )
 }
 
-/** Builds the command that drops all replicas except `survivor`. Without `--prune`, their volumes are kept. */
+/**
+ * Builds the emergency repair command, which drops all replicas except `survivor`.
+ * Their volumes are kept unless `--prune` is given.
+ */
 export function buildEmergencyRepairCommand(installer: BootstrapperContext, survivor: ReplicaSpec): Command {
   // A repair may recreate the overlay network, so it needs the configured subnet.
   const subnet = pickExtraFlags(installer.dtr, ['--overlay-subnet'])
@@ -256,7 +265,10 @@ function buildNewReplicaCommand(
   return { ...command, argv: [...script, ...command.argv] }
 }
 
-/** Builds a bootstrapper command, with secrets in the environment. Sets DTR_KEY and MSR_KEY: the vendor renamed it. */
+/**
+ * Builds a command of DTR's installer image, with secrets passed as environment variables.
+ * Sets both DTR_KEY and MSR_KEY, because the vendor renamed that variable.
+ */
 export function buildBootstrapperCommand(
   { topology, ucp, dtr, manager }: BootstrapperContext,
   verb: string,

@@ -19,7 +19,7 @@ export type ReplicaContainers = {
 export interface HostContainers {
   readonly replicas: { readonly [id: string]: ReplicaContainers }
   readonly helper: 'none' | 'running' | 'ended'
-  /** Creation time of the helper container, in ISO format. */
+  /** Creation time of the installer's helper container (dtr-phase2), in ISO format. */
   readonly since?: string
 }
 

@@ -62,7 +62,7 @@ export const copyComparisonFact: Fact<CopyComparison> = {
     compareStorageCommand(SAMPLE_SIZE, textArg(args, 'id'), getProperty(args, 'target') as readonly string[]),
   parse(exit) {
     if (exit.code === 3) return null
-    // The mount failed. The plan may still install the NFS client, so this is not an error yet.
+    // The mount failed. This is not an error yet, because a later step may install the NFS client.
     if (exit.code === 32) return { mounted: false }
     const result = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || result.get('end') !== '1') return undefined

@@ -165,7 +165,10 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
 
-/** True also if the engine's proxy accepts the connection and closes it at once, as it does for a front container that is not up. */
+/**
+ * True if curl's error means that nothing listens on the port.
+ * That includes a connection that is closed at once, which Docker's proxy does while the container behind it is down.
+ */
 function hasNoListener({ code, stderr }: Exit): boolean {
   return code === 7 || (code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr))
 }
@@ -258,7 +261,10 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
 }
 
-/** The UCP manager that authenticates DTR's users. Any successful response proves that DTR trusts its certificate. */
+/**
+ * The UCP manager that authenticates DTR's users.
+ * Any successful response also proves that DTR trusts that manager's certificate.
+ */
 export const loginManagerFact: Fact<{
   readonly manager: string | null
   readonly direct: boolean

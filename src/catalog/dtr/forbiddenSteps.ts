@@ -13,7 +13,7 @@ export interface ForbiddenStep {
   readonly verdict: Verdict
 }
 
-/** Simulates the members' health through the plan and returns the steps that are not allowed at their turn. */
+/** Predicts the replicas' health after each planned step, and returns the steps that would be unsafe when they start. */
 export function findForbiddenSteps(
   steps: readonly Step[],
   changes: DtrChanges,
@@ -40,7 +40,8 @@ export function findForbiddenSteps(
     const action = classifyStep(step, state)
     if (action === undefined || isAlreadyDone) continue
     const { operation, id } = action
-    // Skip installs and joins of healthy members. A recovery gathers too few facts to see that their goals hold.
+    // Skip installs and joins of replicas that are already healthy.
+    // A recovery reads too little from the hosts to mark them as done.
     if ((operation === 'install' || operation === 'join') && state.get(id ?? '') === 'healthy') continue
     if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
     expected = assumeChecks(expected, step.goal)
@@ -56,7 +57,8 @@ export function findForbiddenSteps(
         state.set(id, 'healthy')
       if (operation === 'remove-failed' || operation === 'remove-healthy') state.delete(id)
     }
-    // If the members are unknown, assume that a start makes the registry healthy. The run verifies this.
+    // If the members are unknown, assume that starting a replica makes the registry healthy.
+    // This is verified at run time.
     verdict = state.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
     if (verdict === 'none') verdict = diagnosis.verdict
   }

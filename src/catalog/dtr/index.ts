@@ -86,7 +86,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
     members.some(
       member => member.id === replica.id && (member.httpsPort ?? replica.httpsPort) !== replica.httpsPort,
     )
-  // A replica without storage fails its health check, but its database still votes.
+  // A replica without storage fails its health check, but its database still counts towards the quorum.
   const cutOff = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
   // A member without table copies responds to requests but does not help the quorum.
   const incompleteIds = members.filter(member => member.state === 'half').map(member => member.id)
@@ -105,7 +105,8 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
       voters: [
         ...dtrTopology.dtr.replicas.map(replica => ({
           name: replica.host,
-          // A ghost member has no containers on its host but still counts as a voter.
+          // A "ghost" is a replica that the database lists but whose containers are gone.
+          // It still counts towards the quorum size.
           member: ghosts.includes(replica.id)
             ? { ...askMember(dtrTopology, viaReplica, replica.id), is: {} }
             : { ...askReplica(replica), is: { [replica.id]: {} } },

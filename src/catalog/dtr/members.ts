@@ -62,7 +62,7 @@ export interface DtrMembership {
   readonly reportingReplica: ReplicaSpec | undefined
   /** Database members, sorted by id. */
   readonly members: readonly ObservedMember[]
-  /** Replicas that are not database members. Empty if the member list is unavailable. */
+  /** Replicas that exist on a host but are not members of DTR's database. Empty if the member list is unavailable. */
   readonly strays: readonly StrayReplica[]
   /** Every replica that has containers or volumes on a host, even if DTR is down. */
   readonly installed: readonly (StrayReplica & ReplicaContainers)[]
@@ -94,7 +94,7 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
-  // Ignore a replica that lists a peer which no longer lists it: an emergency repair has dropped that replica.
+  // If replica A lists B but B no longer lists A, an emergency repair has dropped A. Ignore A's member list then.
   const witnesses = memberLists.filter(
     ({ replica, status }) =>
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),

@@ -170,7 +170,7 @@ export function checkForbiddenSteps(
   return findForbiddenSteps(steps, changes, facts)
     .slice(0, 1)
     .map(({ step, operation, verdict: predicted }) => {
-      // Prefer the observed state to the state predicted after the starts.
+      // Prefer the registry's observed state to the state predicted for after the stopped replicas have started.
       const { verdict: current } = changes.diagnosis
       const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
       return createDtrFinding(

@@ -36,7 +36,7 @@ import {
 import { simulateReconfigure, simulateRemoval, simulateUpgrade } from './modelChanges.ts'
 import { hostOfNode, isReplicaRunning, stringOrEmpty, type TwinDtr, twinDtr } from './state.ts'
 
-/** Path of the marker file that `guardedRunScript` keeps during an install or join. */
+/** Path of the marker file that exists on a host while an install or join is unfinished (see `guardedRunScript`). */
 const markerPath = (id: string): string => `/run/runbook-dtr-${id}`
 
 /** Simulates `guardedRunScript`: cleans up after an interrupted run, refuses other leftovers, then runs the installer. */
@@ -71,7 +71,7 @@ export function simulateRunScript(line: CommandLine, host: string, estate: Estat
   return {
     ...answer,
     finish: current => done(answer.finish(current), current),
-    // Stopping the command also removes its helper container.
+    // If the command times out, its helper container is removed too.
     stop: current => Reflect.deleteProperty(ensureEngineState(current, host).containers, 'dtr-phase2'),
   }
 }

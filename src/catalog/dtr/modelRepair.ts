@@ -47,7 +47,7 @@ export function simulateEmergencyRepair(
       Reflect.deleteProperty(kept, 'downFromMs')
       Reflect.deleteProperty(kept, 'unwrittenFromMs')
       after.members = { [id]: kept }
-      // Tags pushed after the survivor's last write are lost with the dropped replicas.
+      // Tags pushed after the surviving replica's last database write are lost with the dropped replicas.
       for (const [tag, { pushedMs }] of Object.entries(after.tags))
         if (pushedMs !== undefined && pushedMs > unwrittenFromMs) Reflect.deleteProperty(after.tags, tag)
       return exit(0, '', formatLog([['info', 'Beginning Docker Trusted Registry emergency repair']]))
@@ -67,7 +67,7 @@ export function getLastDatabaseWriteMs(estate: Estate, id: string): number {
     )
     .sort((a, b) => a - b)
   const memberCount = Object.keys(dtr.members).length
-  // Writes ended when the member that broke the quorum stopped.
+  // The database stopped accepting writes when the majority was lost.
   const quorumLostMs = stopTimesMs[Math.ceil(memberCount / 2) - 1] ?? estate.clockMs
   return Math.min(member.downFromMs ?? quorumLostMs, quorumLostMs)
 }

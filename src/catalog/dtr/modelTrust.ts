@@ -19,7 +19,7 @@ export function ucpEndpointFromFlags(flag: (name: string) => string): Pick<TwinD
 export function trustsUcp(estate: Estate): boolean {
   const endpoint = twinDtr(estate)?.asks
   const host = endpoint && findHostByUrl(estate, endpoint.url)
-  // An unreachable manager is handled by `reachesUcp`.
+  // This function checks only trust. Whether the manager is reachable is checked by `reachesUcp`.
   if (!endpoint || host === undefined || !findControllerOnHost(estate, host)) return true
   return endpoint.ca.trim() === ucpCaAtUrl(estate, endpoint.url).trim()
 }

@@ -4,7 +4,10 @@ import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
 import { mountShortcut } from './shortcuts.ts'
 
-/** Prints the options of a replica's NFS volume. Argument: ID. Manuals and real output differ on the volume's name. */
+/**
+ * Prints the mount options of a replica's NFS volume. Argument: ID.
+ * The volume's name differs between the manuals and real installations.
+ */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
 name=$(printf '%s\\n' "$names" | grep -E "^dtr-(registry-nfs|nfs-registry)-$1\\$")
 [ -n "$name" ] || { echo none=1; echo end=1; exit 0; }

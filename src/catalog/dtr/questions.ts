@@ -31,7 +31,7 @@ export function asDtrTopology(topology: Topology): DtrTopology | undefined {
   return ucp && dtr && dtr.replicas.length > 0 ? { topology, ucp, dtr } : undefined
 }
 
-/** Returns the query for member `id`, sent to the replica `through`. */
+/** Returns a query that asks the replica `through` for the state of member `id`. */
 export function askMember(dtrTopology: DtrTopology, viaReplica: ReplicaSpec, id: string) {
   return factQuery(memberFact, viaReplica.host, { ...adminQueryArgs(dtrTopology, viaReplica), id })
 }

@@ -195,7 +195,10 @@ fi
 [ "$code" -ne 0 ] || rm -f "$mark"
 exit "$code"`
 
-/** Prints 'ours' if `guardedRunScript` left a recent marker file for the replica, else 'none'. Argument: ID. */
+/**
+ * Prints 'ours' if runbook recently began an install or join of this replica and did not finish it, else 'none'.
+ * Argument: ID.
+ */
 export const readMarkerScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**

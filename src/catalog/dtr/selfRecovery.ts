@@ -9,7 +9,10 @@ export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts):
   return topology.docker.hosts.filter(host => isEngineStopped(topology, facts, host)).sort()
 }
 
-/** Marks an install, join or start as possibly unnecessary, if the replica may recover once Docker is running. */
+/**
+ * Marks an install, join or start step as possibly unnecessary if the replica may come back by itself once Docker
+ * is running.
+ */
 export function allowReplicaToRecoverByItself(step: Step, dtrTopology: DtrTopology, facts: Facts): Step {
   if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
   const goalHolds = step.goal.every(check => checkHolds(check, facts))

@@ -12,7 +12,7 @@ import {
 import { engineShortcut, itemsOf, textAt } from '../docker/engineApi.ts'
 import { getProperty, stringOrEmpty } from '../os/text.ts'
 
-/** Shortcuts for DTR's probes. Each prints what the probe's script prints. */
+/** Faster HTTP replacements for DTR's query scripts. Each prints the same output as the script that it replaces. */
 
 export const listReplicasShortcut = engineShortcut(
   [containersPath('dtr-'), volumesPath('dtr-')],
@@ -52,7 +52,10 @@ export function mountShortcut(id: string): Shortcut {
   })
 }
 
-/** Builds a shortcut from requests to the local replica. The probe's standard input has the login as a curl config. */
+/**
+ * Builds a replacement for a query script from HTTP requests to the local replica.
+ * The login comes from stdin, as a curl config.
+ */
 function replicaShortcut(
   port: string,
   paths: readonly string[],

@@ -33,7 +33,10 @@ export type Operation =
   | 'emergency-repair'
   | 'restore'
 
-/** Safe operations per registry state, inferred from the DTR manual. `destroy` is for non-members only. */
+/**
+ * The operations that are safe in each registry state, inferred from the DTR manual.
+ * `destroy` is only for replicas that are not members.
+ */
 export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Operation[] } = {
   none: ['install', 'start', 'destroy', 'restore'],
   healthy: ['start', 'join', 'remove-healthy', 'destroy', 'reconfigure', 'backup', 'upgrade'],

@@ -3,8 +3,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import { giveUpScript } from './scripts.ts'
 
 /**
- * Step kinds that turn one member into a new single-member cluster. Each entry holds an argument that identifies the
- * decisive command, and a function that lists the old members.
+ * Step kinds that rebuild a cluster from one member. Each maps to a pair: a command argument that identifies the
+ * rebuilding command, and a function that lists the old members.
  */
 const newClusterSteps: {
   readonly [kind: string]: readonly [string, (topology: Topology) => readonly HostName[] | undefined]
@@ -16,14 +16,14 @@ const newClusterSteps: {
 }
 
 /**
- * True if the step rebuilds a cluster from one member. Once it has started, undoing faults may leave the other members
- * off.
+ * True if the step rebuilds a cluster from one member.
+ * Once such a step has started, the old members must stay switched off.
  */
 export function startsNewCluster(step: StepId): boolean {
   return Object.keys(newClusterSteps).some(kind => step.startsWith(`${kind}@`))
 }
 
-/** Lists the hosts that a recovery plan continues without. Undoing a fault must not restart their services. */
+/** Lists the hosts that a recovery plan gives up as lost. Undoing a drill's fault must not restart their services. */
 export function listAbandonedHosts({ steps }: Plan, topology: Topology): readonly HostName[] {
   return [...new Set(steps.flatMap(step => listOtherMembers(step, topology)))]
 }
@@ -33,9 +33,9 @@ function listOtherMembers({ kind, host }: Step, topology: Topology): readonly Ho
 }
 
 /**
- * Inserts commands that change the faults' undo scripts just before a cluster is rebuilt without the faulty hosts.
- * Timers, `drill stop` and the end of the drill then leave the old members off. Otherwise those members could form a
- * majority of the old cluster (split brain).
+ * Prevents a split brain when a drill rebuilds a cluster without its faulty hosts.
+ * Just before the rebuild, inserts commands that change the undo script of each fault so that the old members stay off.
+ * Otherwise undoing the faults (by timer, `drill stop` or the end of the drill) could revive the old cluster.
  */
 export function keepAbandonedHostsOff(
   plan: Plan,

@@ -11,7 +11,10 @@ import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.
 /** With less free disk space than this, the simulated registry rejects pushes. */
 const FULL_BELOW_MB = 100
 
-/** Simulates `canaryScript` (same arguments) against DTR behind its load balancer. */
+/**
+ * Simulates the requests of a drill's test client against DTR behind its load balancer.
+ * Takes the arguments of `canaryScript`.
+ */
 export function simulateDtrCanary(
   estate: Estate,
   host: string,

@@ -83,7 +83,7 @@ case $verb in
     pull "$5" || { [ $? = 5 ] && { echo absent; exit 3; }; exit 22; } ;;
 esac`
 
-/** Canary script for DTR, where repositories must be created through DTR's API. */
+/** The test client (canary) script for DTR, where repositories must be created through DTR's API. */
 export const canaryScript = buildCanaryScript(`repositories=$url/api/v0/repositories
 body() { printf '{"name":"%s","shortDescription":"a canary of runbook drill","visibility":"private"}' "$1"; }
 make() {
@@ -105,7 +105,7 @@ case $verb in
 esac
 `)
 
-/** Canary script for the open registry, which creates a repository on the first push. */
+/** The test client (canary) script for the open-source registry, which creates a repository on the first push. */
 export const openCanaryScript = buildCanaryScript(`case $verb in
   prepare) command -v curl >/dev/null || { echo 'runbook: curl is not on this host' >&2; exit 4; }; exit 0 ;;
   make) verb=push repository=$space/$what what=made ;;

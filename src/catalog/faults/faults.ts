@@ -101,7 +101,7 @@ export function buildFaultSteps(
   return steps
 }
 
-/** The goal is checked first, so a fault that the timer has already undone is skipped. */
+/** Builds the rollback of an injected fault. It does nothing if the host's timer has already undone the fault. */
 function buildFaultUndo(
   host: HostName,
   faultId: string,

@@ -28,13 +28,16 @@ interface SimulatedFault {
   undoMs: number
   /** State to restore when the fault is undone. */
   kept: MutableJson
-  /** True if a recovery has continued without this host. */
+  /** True if a recovery has given this host up as lost. */
   givenUp?: true
   /** True if the fault was undone but the services it stopped were left off. */
   off?: true
 }
 
-/** Simulates the fault and canary scripts. Undo timers run on virtual time, even while no controller is connected. */
+/**
+ * Simulates a drill's scripts for faults and test clients.
+ * Undo timers run on virtual time, even while runbook is disconnected.
+ */
 export const drillModel: CommandModel = (line, host, estate) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
   fireExpiredTimers(estate)
@@ -205,7 +208,7 @@ function removeStoredImages(estate: Estate, host: string, args: readonly string[
   return [name, Object.fromEntries(all.filter(isLost))]
 }
 
-/** Undoes a fault on a host that a recovery has abandoned. Returns true if the host's services stay off. */
+/** Undoes a fault on a host that a recovery has given up as lost. Returns true if the host's services stay off. */
 function keepServicesOff(estate: Estate, host: string, { kind, kept }: SimulatedFault): boolean {
   const { docker } = getOsState(estate, host).services
   const { swarm, containers } = peekEngine(estate, host)

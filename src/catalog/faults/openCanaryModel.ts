@@ -7,7 +7,10 @@ import { simulateHttpStatus, getLoadedFiles, resolveStoreName } from '../registr
 import { setStore, getStore } from '../storage/state.ts'
 import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
 
-/** Simulates `openCanaryScript` (same arguments) against the open registry behind its load balancer. */
+/**
+ * Simulates a drill's test client against the open-source registry behind its load balancer.
+ * Takes the arguments of `openCanaryScript`.
+ */
 export function simulateRegistryCanary(
   estate: Estate,
   host: string,

@@ -1,7 +1,12 @@
 import type { HostName, StepId } from '../../plan/step.ts'
 import type { Release } from './release.ts'
 
-/** Splits step ids into this product's image steps (`of`), other image steps (`beside`) and the rest. */
+/**
+ * Splits step ids into three groups:
+ * - `of`: steps that fetch this product's images, by host.
+ * - `beside`: steps that fetch another product's images, by host.
+ * - `others`: all remaining steps.
+ */
 export function partitionImageSteps(
   stepIds: readonly StepId[],
   product: Release['product'],

@@ -36,7 +36,8 @@ export const fetchImagesBeforeEngines: Play = ({ topology, facts, after }) => {
     host => prefetchHosts.includes(host),
   )
   const [first] = steps
-  // Without a barrier, each engine would depend on every fetch, and the plan would grow quadratically.
+  // Add one step that waits for all fetches.
+  // Otherwise each engine would depend on every fetch, and the plan would grow quadratically.
   return first === undefined || steps.length === 1 ? steps : [...steps, buildWaitForImagesStep(first, steps)]
 }
 

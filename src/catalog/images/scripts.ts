@@ -15,7 +15,10 @@ xargs docker image inspect --format there <"$list"`
 const READ_IMAGE_NAMES = `said=$("$@") || exit
 names=$(printf '%s\\n' "$said" | tr -d '\\r' | grep -E '^[^ =]+/[^ =]+:[^ /=]+$') || { echo "$image lists no images" >&2; exit 1; }`
 
-/** Sets `missing` to the images in `names` that the host lacks; to all images if Docker's error names none. */
+/**
+ * Shell code that sets `missing` to the images in `names` that the host lacks.
+ * If Docker's error names no image, all count as missing.
+ */
 const FIND_MISSING_IMAGES = `missing=
 said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
   missing=$(printf '%s\\n' "$said" | sed -n 's/.*[Nn]o such image: *//p' | grep .) || missing=$names`

@@ -69,7 +69,7 @@ function listNeededDtrReleases(
     if (parts === undefined) return []
     const replica = parts?.[id]
     const isInstalled = replica !== undefined && replica.containers > 0
-    // A new replica joins with the version of the others and is then upgraded with them.
+    // A new replica joins at the version that the other replicas run, and is then upgraded with them.
     const versions = isInstalled ? upcoming : [...new Set([running ?? dtr.version, ...upcoming])]
     return versions
       .filter(

@@ -169,7 +169,10 @@ function buildCloseOldConnectionsStep(
   }
 }
 
-/** Returns steps that add (or remove) each member of `sourcePools` that is not in `others`, with the playbook's commands. */
+/**
+ * Returns steps that add or remove servers of an external balancer, using the playbook's commands.
+ * Covers the servers in `sourcePools` that are not in `others`.
+ */
 function buildChangeExternalMembersSteps(
   spec: ExternalSpec,
   sourcePools: readonly Pool[],

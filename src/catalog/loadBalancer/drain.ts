@@ -164,8 +164,10 @@ export function putBackIntoBalancers(
 }
 
 /**
- * Returns checks that the running balancers send clients to a host. A step that drains a host needs them in its goal, or `resume` would count
- * the step as done while the host is still drained. Empty if the balancer does not report server states.
+ * Returns checks that the running balancers send clients to a host.
+ * Empty if the balancer does not report server states.
+ * A step that drains a host must include these checks, or `resume` would count it as done while the host is still
+ * drained.
  */
 export function buildInServiceChecks(
   topology: Topology,
@@ -190,7 +192,10 @@ export function buildInServiceChecks(
   })
 }
 
-/** True if this balancer reaches no server of the pool while another balancer does. Waiting for a server to come up there is pointless. */
+/**
+ * True if this balancer reaches no server of the pool while another balancer does.
+ * Waiting for its health checks is then pointless.
+ */
 export function isBalancerCutOffFromPool(
   runtime: RuntimeApi,
   balancers: readonly HostName[],
@@ -219,7 +224,10 @@ function listServersOfHost(
     .sort()
 }
 
-/** For balancers that do not report their servers: true if the balancer is running and the playbook suggests that it serves the host. */
+/**
+ * True if the playbook suggests that a running balancer serves this host.
+ * Used for balancers that do not report their servers.
+ */
 function isPresumedPoolMember(
   topology: Topology,
   spec: ManagedSpec,

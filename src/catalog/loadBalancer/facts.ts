@@ -52,7 +52,10 @@ export function askOtherPrograms({ kind }: ManagedSpec, host: HostName): readonl
   return programNames.filter(name => name !== kind).map(name => askBalancer(name, host))
 }
 
-/** Returns the balancer program that runbook set up on the host before the playbook named a different one, if it is still running. */
+/**
+ * Returns the previous balancer program (HAProxy or NGINX) if it still runs on the host although the playbook now
+ * names the other one.
+ */
 export function findReplacedProgram(
   { kind }: ManagedSpec,
   facts: Facts,

@@ -92,7 +92,10 @@ function buildScriptOp(
   return { exec: { argv: ['sh', '-c', script, `runbook-haproxy-${name}`, ...args] }, timeoutSeconds }
 }
 
-/** Detects only directives that this release rejects, and addresses without a port. */
+/**
+ * Simulates HAProxy's configuration test.
+ * Detects only directives that this release rejects, and addresses without a port.
+ */
 function simulateConfigTest(text: string, path: string, release: string): Exit {
   const rejected = findRejectedLine(text, release)
   if (rejected)

@@ -18,7 +18,7 @@ export const haproxyModel: ProgramModel = {
         return simulateHaproxyShowStat(estate, host)
       case 'runbook-haproxy-set':
         return simulateSetState(estate, host, args)
-      // Connections and steering are not simulated; only the final state of the servers is.
+      // The simulation tracks only the final state of the servers, not open connections or temporary traffic shifts.
       case 'runbook-haproxy-idle':
       case 'runbook-haproxy-steer':
         return exit(isProgramRunning(estate, host, 'haproxy') ? 0 : 1)

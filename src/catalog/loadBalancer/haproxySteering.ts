@@ -8,12 +8,13 @@ const HEALTHY_POLLS = 8
 const UNIT = 'runbook-steer'
 
 /**
- * Steers new connections away from servers that an outside tool restarts one by one, in an unknown order. Arguments: SECONDS FIRST
- * BACKEND/SERVER…
- * - At the start, only FIRST gets new connections.
- * - Once servers have failed their checks and recovered, only those servers do, since no server is restarted twice.
- * - If no such server is available, every healthy server does.
- * The script re-enables all servers and ends when all have restarted, after SECONDS, or when it is stopped.
+ * Steers new connections away from servers that an outside tool restarts one by one, in an unknown order.
+ * Arguments: SECONDS FIRST BACKEND/SERVER…
+ * - At the start, only the server FIRST gets new connections.
+ * - Later, new connections go to the servers that have already restarted, since no server restarts twice.
+ * - If none of the preferred servers is available, new connections go to every healthy server.
+ * The script ends when all servers have restarted, after SECONDS, or when it is stopped.
+ * It then re-enables all servers.
  */
 export const steeringLoopScript = `set -u
 seconds=$1 first=$2; shift 2

@@ -21,7 +21,10 @@ const nginxFact: Fact<LoadedConfig> = {
   },
 }
 
-/** Connects to the first server of the pool, and to all others in parallel if that fails, since NGINX has no active health checks. */
+/**
+ * Shell code that tests whether a pool has a reachable server, since NGINX has no active health checks.
+ * Tries the first server, then all others in parallel.
+ */
 const CONNECT_TO_UPSTREAM = `case $1 in dtr) pools='dtr_https ${MIGRATED_POOL}' ;; ucp) pools=ucp_https ;; *) pools=$1 ;; esac
 set -- $(for pool in $pools; do
   sed -n "/^ *upstream $pool {/,/}/p" ${nginxPaths.config}

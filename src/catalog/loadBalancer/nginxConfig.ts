@@ -51,7 +51,8 @@ export function isDnsName(address: string): boolean {
 }
 
 function renderUpstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
-  // NGINX never marks a lone server as failed. A server given by DNS name has a placeholder beside it, so that needs an explicit max_fails=0.
+  // NGINX never marks the only server of a pool as failed.
+  // A server given by DNS name gets a placeholder server beside it, so max_fails=0 is needed for the same behaviour.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`

@@ -15,7 +15,10 @@ export interface Server {
   readonly port: number
   /** Port of the health check; may differ from `port`. */
   readonly checkPort: number
-  /** Overrides `isPlain` of the pool's check while TLS is turned on or off, one server at a time. */
+  /**
+   * Protocol of this server's health check, overriding the pool's.
+   * Used while TLS is switched on or off one server at a time.
+   */
   readonly scheme?: 'http' | 'https'
 }
 
@@ -81,7 +84,10 @@ export function listPools(topology: Topology): readonly Pool[] {
   return [...result, ...registryPools(topology)]
 }
 
-/** Pool that sends DTR's clients to the open registry after a migration. The name lacks the prefix `dtr`, so draining a DTR replica skips it. */
+/**
+ * Name of the pool that sends DTR's clients to the new registry after a migration.
+ * The name does not start with `dtr`, so that draining a DTR replica leaves this pool alone.
+ */
 export const MIGRATED_POOL = 'moved_https'
 
 function buildMigratedRegistryPool(frontend: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {

@@ -20,7 +20,7 @@ type Endpoints = {
 export type RuntimeState = LoadedConfig & {
   readonly servers: ServerStates
   readonly endpoints?: Endpoints
-  /** Number of restarts, present only during a crash loop. The description and servers are then empty. */
+  /** Number of restarts of the balancer process. Present only during a crash loop, when the other fields are empty. */
   readonly restarts?: number
 }
 
@@ -36,7 +36,7 @@ interface ConfigInput {
 
 export interface ConfigText {
   readonly text: string
-  /** Digest by which the running process reports that it has loaded this configuration. */
+  /** Digest of this configuration. The running balancer reports it, which shows that the configuration is loaded. */
   readonly description: string
   /** Additional files that the configuration needs. */
   readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
@@ -48,7 +48,10 @@ export interface RuntimeApi {
   setState(state: 'ready' | 'drain', servers: readonly string[]): ExecOp
   /** Waits until the drained servers have no open sessions, for at most `seconds`. */
   waitUntilIdle(servers: readonly string[], seconds: number): ExecOp
-  /** Keeps new connections away from servers that are about to restart, beginning with all traffic on `first`. */
+  /**
+   * Keeps new connections away from servers that are about to restart.
+   * At the start, all traffic goes to the server `first`.
+   */
   startSteering(servers: readonly string[], first: HostName, seconds: number): ExecOp
   stopSteering(servers: readonly string[]): ExecOp
 }

@@ -9,7 +9,7 @@ import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
 import type { RuntimeApi } from './program.ts'
 import { programs } from './programs.ts'
 
-/** A pool at one moment of a rolling change: each server at the port that it has then. */
+/** A snapshot of a balancer pool during a rolling change, with the port that each server uses at that time. */
 export interface PoolState {
   readonly pool: Pool
   /** Servers that must get no clients. */
@@ -23,14 +23,14 @@ export interface Restart {
   readonly after: PoolState
 }
 
-/** Balancer operations around the restart of a server. Balancers that are stopped or did not answer get none. */
+/** Load balancer operations to run before and after a server's restart. Stopped or unreachable balancers are skipped. */
 export interface BalancerOps {
   readonly takeOut: readonly Op[]
-  /** Waits until the server gets clients, then drains the servers that are incompatible with it. */
+  /** Operations that wait until the restarted server gets clients, then drain the servers that are incompatible with it. */
   readonly putBack: readonly Op[]
   /** Checks that the server gets clients. */
   readonly inService: readonly Check[]
-  /** Checks for the configurations that `putBack` activates; the next restart may replace them. */
+  /** Checks that the configuration activated by `putBack` is loaded. They may stop holding at the next server's restart. */
   readonly leaves: readonly Check[]
 }
 
@@ -101,7 +101,7 @@ function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Resta
   const { host, before, after } = restart
   const { product } = after.pool
   const members = lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}
-  // An empty balancer is filled later by its own steps, once all members work.
+  // A balancer without servers needs no drain. Later steps add the servers once all of them work.
   if (Object.keys(members).length === 0) return NO_OPS
   const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>
     servers

@@ -1,7 +1,10 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { textArg } from '../os/text.ts'
 
-/** Requests for manifests from one address and account. Each pull and each push has at least one. */
+/**
+ * A client of the registry: one address and account, with its requests for manifests.
+ * Every pull or push makes at least one.
+ */
 export type RegistryClient = {
   readonly address: string
   readonly user: string
@@ -27,8 +30,9 @@ function parseRows({ code, stdout }: Exit): readonly (readonly string[])[] | und
 }
 
 /**
- * Counts on the host, since the log may be large. The registry logs `key=value` or JSON, and one request has several lines,
- * of which only some name the account. Arguments: CONTAINER SECONDS
+ * Counts each client's requests in the registry's log. Runs on the host, since the log may be large. Arguments:
+ * CONTAINER SECONDS.
+ * The log is `key=value` or JSON. One request has several lines, and only some of them name the account.
  */
 const registryLogScript = `docker inspect "$1" >/dev/null || exit
 { docker logs --since "$2s" "$1" 2>&1 && echo runbook-log-complete; } | awk '
@@ -70,7 +74,7 @@ export const registryClientsFact: Fact<readonly RegistryClient[]> = {
     })),
 }
 
-/** In HAProxy's TCP log, the client is two fields before the frontend. Argument: SECONDS */
+/** Reads client addresses from HAProxy's TCP log, where the client is two fields before the frontend. Argument: SECONDS. */
 const balancerLogScript = `{ journalctl --quiet --no-pager --output cat --identifier haproxy --since "-$1s" && echo runbook-log-complete; } | awk '
 $0 == "runbook-log-complete" { complete = 1 }
 $3 == "dtr_https_in" { sub(/:[0-9]+$/, "", $1); count[$1]++ }

@@ -2,10 +2,16 @@ import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { DtrTopology } from '../dtr/questions.ts'
 import { textArg } from '../os/text.ts'
 
-/** Written to DTR's hosts at a cutover, so that no later copy replaces newer images by DTR's older ones. */
+/**
+ * Marker file written to DTR's hosts when clients move to the new registry.
+ * It stops a later copy from overwriting newer images there.
+ */
 export const NOTE_PATH = '/etc/runbook-dtr-moved'
 
-/** The direction of the last switch of clients, and the registry that they had moved to. */
+/**
+ * Content of the migration's marker file: whether clients last moved to the new registry or back to DTR, and
+ * which registry that is.
+ */
 export type MigrationNote = { readonly way: 'cutover' | 'back'; readonly target: string }
 
 export function formatNote({ way, target }: MigrationNote): string {
@@ -29,7 +35,10 @@ export const noteFact: Fact<MigrationNote> = {
 
 export const askNote = (host: string): Question<MigrationNote> => factQuery(noteFact, host)
 
-/** Only DTR has "Healthy" in its answer to /_ping. Three tries reveal a balancer that has both registries in its pool. */
+/**
+ * Detects whether DTR or the new registry answers: only DTR's /_ping contains "Healthy". Asks three times, in
+ * case a balancer serves both.
+ */
 const answeredByScript = `for try in 1 2 3; do
   ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
   case $? in 126|127) exit 127 ;; esac

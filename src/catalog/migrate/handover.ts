@@ -17,14 +17,17 @@ import { describeDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
 /** Time that the operator has for changing DNS or the balancer. `resume` waits as long again. */
 const ARRIVAL_SECONDS = 3600
 
-/** A migration in which some clients may keep reaching the old registry, so that DTR stays read-only afterwards. */
+/** A migration after which DTR stays read-only, because some clients may still reach it. */
 export interface Handover {
   readonly way: 'copy' | 'cutover' | 'back'
   readonly target: ImageRegistry
   readonly selection: Selection
-  /** Addresses, by server name, that take over DTR's name. Absent if clients change to the target's own name. */
+  /**
+   * Addresses of the servers that take over DTR's host name, by server name.
+   * Absent if clients switch to the new registry's own name.
+   */
   readonly servers?: { readonly [name: string]: string }
-  /** The way back ends when the target has received nothing new for this long. */
+  /** When migrating back to DTR, copying ends once the new registry has received no new image for this long. */
   readonly quietSeconds: number
 }
 
@@ -46,7 +49,10 @@ export function listHandoverQueries(
   ]
 }
 
-/** Copies, makes DTR read-only for good, copies the rest, and switches DTR's name if clients keep it. */
+/**
+ * Builds the cutover steps: copy the images, make DTR permanently read-only, and copy the images pushed meanwhile.
+ * If clients keep using DTR's host name, that name is then pointed at the new registry.
+ */
 export function buildHandoverSteps(
   context: Context,
   wanted: DtrTopology,
@@ -56,7 +62,7 @@ export function buildHandoverSteps(
   const donor = chooseDonorReplica(wanted, context.facts)
   const also = lookUpAnswer(askServiceImages(wanted), context.facts) ?? []
   const transfer = { copy: describeDtrEndpoint(wanted, donor), into: target, also, ...selection }
-  // After the note, clients may have pushed to the target, so a second cutover copies nothing.
+  // If an earlier cutover left its marker file, clients may have pushed to the new registry. Copy nothing then.
   const isCopied = listNotes(wanted, context.facts).length > 0
   const first = isCopied ? [] : [copyImagesStep(donor.host, transfer, context.after)]
   const trusted = servers ? trustRegistrySteps(context, wanted, target.ca) : []
@@ -68,8 +74,9 @@ export function buildHandoverSteps(
 }
 
 /**
- * Returns clients to DTR. No standard makes the other registry read-only, so its images are copied until none arrive any
- * more, and tags that clients have pushed to DTR meanwhile are kept.
+ * Builds the steps that move clients back to DTR.
+ * The other registry cannot be made read-only in a standard way, so its images are copied until no new ones arrive.
+ * Tags that clients have pushed to DTR meanwhile are kept.
  */
 export function buildReturnSteps(context: Context, wanted: DtrTopology, handover: Handover): readonly Step[] {
   const { target, selection, quietSeconds } = handover
@@ -116,7 +123,7 @@ export function buildReturnSteps(context: Context, wanted: DtrTopology, handover
   return [opened, first, ...before, ...noted, ...switched, rest, ...cleared]
 }
 
-/** Lists the target's images that swarm services name by digest, under its own name or under DTR's. */
+/** Lists the new registry's images that swarm services reference by digest, under either registry's host name. */
 function listReturningImages(
   wanted: DtrTopology,
   { target, servers }: Handover,
@@ -126,7 +133,10 @@ function listReturningImages(
   return [...new Set(questions.flatMap(question => lookUpAnswer(question, facts) ?? []))].sort()
 }
 
-/** These steps have no undo: from here on, clients may push to the other registry. */
+/**
+ * Builds the steps that write the migration's marker file.
+ * They have no undo, because clients may push to the other registry afterwards.
+ */
 function noteSteps(wanted: DtrTopology, handover: Handover, needs: readonly StepId[]): readonly Step[] {
   const note = {
     way: handover.way === 'back' ? 'back' : 'cutover',
@@ -148,7 +158,7 @@ function noteSteps(wanted: DtrTopology, handover: Handover, needs: readonly Step
   }))
 }
 
-/** Plans moving DTR's name to the other side, and waiting until every engine arrives there. */
+/** Plans pointing DTR's host name at the other registry, and waiting until every Docker host reaches that registry. */
 function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handover): CutoverSteps {
   const { servers, way } = handover
   if (servers === undefined) return { before: [], then: () => [] }
@@ -164,7 +174,7 @@ function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handove
           ? { from: atTarget, to: atDtr, requires: dtrAnswers }
           : { from: atDtr, to: atTarget, requires: [] },
       )
-  // Hosts that cannot reach the name today are no clients.
+  // Wait only for hosts that can reach DTR's host name now. Other hosts are not clients.
   const clients = topology.docker.hosts.filter(
     host => lookUpAnswer(askAnsweredBy(wanted, host), context.facts)?.by !== 'nobody',
   )
@@ -202,7 +212,7 @@ function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handove
   }
 }
 
-/** Identifies a cutover by the flags that the way back has to repeat. */
+/** Returns the target URL and flags of a cutover. Migrating back must use the same ones. */
 function describeTarget({ target, selection: { map }, servers }: Handover): string {
   return [target.url, ...(map ? [`--map ${map.join(',')}`] : []), ...(servers ? ['--keep-name'] : [])].join(
     ' ',
@@ -223,7 +233,7 @@ export const handoverPages: readonly RulePage[] = [
   },
 ]
 
-/** Refuses a migration that contradicts the note of an earlier cutover. */
+/** Refuses a migration that contradicts the marker file left by an earlier cutover. */
 export function checkNotes(wanted: DtrTopology, handover: Handover, facts: Facts): readonly Finding[] {
   const found = { code: 'RB1250', severity: 'error', path: ['dtr'] } as const
   if (wanted.dtr.replicas.every(({ host }) => lookUpAnswer(askNote(host), facts) === undefined))

@@ -41,7 +41,7 @@ function summarizeRule(rule: Json | undefined): {
   return { action, repositories: isActive ? pattern.replaceAll(/^\{|\}$/g, '').split(',') : [] }
 }
 
-/** Returns the repositories of a rule for which no existing rule does the same. */
+/** Returns the repositories of a Harbor rule that no existing rule with the same action covers yet. */
 export function listUncovered(rule: Json, existing: readonly Json[]): readonly string[] {
   const { action, repositories } = summarizeRule(rule)
   const covered = existing
@@ -54,7 +54,10 @@ export function buildImmutabilityRule(repositories: readonly string[]) {
   return { action: 'immutable', template: 'immutable_template', ...buildSelectors(repositories) }
 }
 
-/** Returns one rule for each group of repositories with the same pruning, since Harbor allows only 15 rules. */
+/**
+ * Returns one Harbor retention rule per group of repositories with the same pruning policy, since Harbor allows
+ * only 15 rules.
+ */
 export function buildRetentionRules(repositories: {
   readonly [name: string]: RepositorySettings
 }): readonly Json[] {

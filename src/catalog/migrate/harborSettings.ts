@@ -4,11 +4,11 @@ import { pairRepositories, type Selection } from './names.ts'
 /** DTR's access levels, lowest first. */
 export const ACCESS_LEVELS = ['read-only', 'read-write', 'admin'] as const
 
-/** The right of one account to one repository. */
+/** The access right of one account to one repository. */
 export interface Grant {
   readonly user: string
   readonly level: (typeof ACCESS_LEVELS)[number]
-  /** The reason for the right, such as 'team dev/backend'. */
+  /** Where the access right comes from, such as 'team dev/backend'. */
   readonly through: string
 }
 
@@ -46,7 +46,7 @@ export interface DtrSettings {
   readonly repositories: readonly DtrRepository[]
   /** `scope` is a repository, a namespace, or '' for all. */
   readonly webhooks: readonly { readonly event: string; readonly scope: string; readonly url: string }[]
-  /** Lists that DTR did not give, with the reason. */
+  /** Lists that could not be read from DTR, each with the reason. */
   readonly unread: readonly string[]
 }
 
@@ -88,7 +88,7 @@ export interface Conversion {
   readonly projects: HarborProjects
   /** The reasons for each membership, by 'project/user'. */
   readonly reasons: ReadonlyMap<string, string>
-  /** Settings without a counterpart, one sentence each. */
+  /** DTR settings that have no equivalent in Harbor, each described in one sentence. */
   readonly notMigrated: readonly string[]
 }
 
@@ -106,7 +106,10 @@ const HARBOR_EVENTS: { readonly [dtrEvent: string]: string } = {
   SCAN_FAILED: 'SCANNING_FAILED',
 }
 
-/** Converts the settings. Harbor has rights and visibility per project, so a project gets only what holds for all its repositories. */
+/**
+ * Converts DTR's settings for Harbor. Harbor sets access and visibility per project, not per repository, so a
+ * project gets only the rights that all its repositories share.
+ */
 export function convertSettings(dtr: DtrSettings, selection: Selection): Conversion {
   const notMigrated = dtr.unread.map(reason => `not read: ${reason}`)
   const byName = new Map(dtr.repositories.map(repository => [repository.name, repository]))
@@ -200,7 +203,10 @@ function convertRepository(
   }
 }
 
-/** Webhooks start disabled, because Harbor sends another payload, and for every repository of the project. */
+/**
+ * Converts DTR's webhooks.
+ * They are created disabled, because Harbor sends a different payload and fires for the whole project.
+ */
 function convertWebhooks(
   webhooks: DtrSettings['webhooks'],
   project: string,

@@ -33,7 +33,10 @@ const migrationKinds: readonly KindPage[] = [
   },
 ]
 
-/** In a simulation, DTR's name leads elsewhere if a balancer has the migrated pool, or `shared.dtrNameMoved` is set. */
+/**
+ * Simulates the migration's scripts.
+ * DTR's host name reaches the new registry if a balancer was switched or `shared.dtrNameMoved` is set.
+ */
 const migrationModel: CommandModel = ({ argv }, host, estate) => {
   switch (argv[3]) {
     case 'runbook-migrate-note':
@@ -56,7 +59,10 @@ const migrationModel: CommandModel = ({ argv }, host, estate) => {
   }
 }
 
-/** The facts, pages and simulation of `runbook migrate`. No playbook wants this product; see products.ts. */
+/**
+ * Provides the host queries, help pages and simulation for `runbook migrate`.
+ * Playbooks never enable it; see products.ts.
+ */
 export const migration: Product = disableProduct({
   name: 'migration',
   facts: [noteFact, answeredByFact, registryClientsFact, balancerClientsFact, servicesFact, kubernetesFact],

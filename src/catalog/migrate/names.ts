@@ -83,7 +83,7 @@ export function pairRepositories(
   return { pairs: [...pairs.values()], problems }
 }
 
-/** Returns the source repositories if `only` names them all without `*`. The registry then need not list its repositories. */
+/** Returns the repositories listed in `only` if none has a wildcard. The source registry's catalog is then not needed. */
 export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
   if (only === undefined || only.some(name => name.includes('*'))) return undefined
   return reverse && map ? only.flatMap(name => renameRepository(name, { map }) ?? []) : only

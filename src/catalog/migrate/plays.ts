@@ -30,7 +30,7 @@ const FIRST_COPY_TIMEOUT_SECONDS = 48 * 3600
 /** Timeout of the final copy, during which pushes are blocked. */
 const FINAL_COPY_TIMEOUT_SECONDS = 3600
 
-/** The options of a migration. The plan uses DTR's playbook, extended by the open registry's hosts. */
+/** The options of a migration. The plan is based on DTR's playbook, extended by the hosts of the new registry. */
 export interface Migration extends Pick<Selection, 'except' | 'only'> {
   /** 'copy' only copies images; it does not redirect clients or change hosts. */
   readonly way: 'copy' | 'cutover' | 'back'
@@ -193,7 +193,7 @@ export function copyImagesStep(
     host,
     needs,
     run: [{ ...transfer, timeoutSeconds: isLast ? FINAL_COPY_TIMEOUT_SECONDS : FIRST_COPY_TIMEOUT_SECONDS }],
-    // The step has no goal, because only the copy itself can detect missing images.
+    // The step has no success check and always runs, because only the copy itself can detect missing images.
     goal: [],
     opaque: true,
     withinSeconds: 0,

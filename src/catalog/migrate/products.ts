@@ -22,10 +22,13 @@ import { checkActiveBackend } from './led.ts'
 import { createMigrationPlay, type Migration } from './plays.ts'
 import { describeRegistryEndpoint } from './registries.ts'
 
-/** Returns the products for a migration to the open registry behind DTR's balancer. */
+/**
+ * Returns the product definitions for a migration in which the open-source registry takes over behind DTR's load
+ * balancer.
+ */
 export function productsForMigration(migration: Migration): readonly Product[] {
   const { way, young, spec } = migration
-  // This cutover leaves no note, but must respect the note of another one.
+  // This kind of cutover writes no marker file, but must still respect the marker file of an earlier cutover.
   const asCopy = {
     way: 'copy',
     target: describeRegistryEndpoint(young, spec),
@@ -46,7 +49,7 @@ export function productsForMigration(migration: Migration): readonly Product[] {
   })
 }
 
-/** Returns the products for every other migration out of DTR. */
+/** Returns the product definitions for a migration from DTR to a registry that is not behind DTR's balancer. */
 export function productsForHandover(handover: Handover): readonly Product[] {
   const { way } = handover
   return activateDtrOnly({
@@ -66,14 +69,14 @@ export function productsForHandover(handover: Handover): readonly Product[] {
   })
 }
 
-/** Returns products that only read how to reach DTR, or with `search` who its clients are. */
+/** Returns product definitions that plan no steps and only query DTR. With `search`, they query DTR's clients instead. */
 export function productsForReading(search?: ClientSearch): readonly Product[] {
   return activateDtrOnly({
     asks: wanted => (search ? listClientQueries(wanted, search) : listDtrQueries(wanted)),
   })
 }
 
-/** Disables all products but DTR, whose play is the whole migration. */
+/** Disables all products except DTR, whose steps are replaced by the migration's steps. */
 function activateDtrOnly(parts: {
   readonly asks: (wanted: DtrTopology) => readonly FactRef[]
   readonly play?: Play

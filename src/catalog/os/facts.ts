@@ -2,7 +2,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { parseKeyValueLines, getProperty, formatJsonValue, textArg } from './text.ts'
 
-/** Uses only shell built-ins, since this probe runs on every host in every run. */
+/** Script that prints the machine's properties. Uses only shell built-ins, since it runs on every host in every run. */
 const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
 cpus=0
 while read -r name kb; do case $name in cpu[0-9]*) cpus=$((cpus + 1)) ;; esac; done </proc/stat
@@ -13,7 +13,7 @@ if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 ( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
 echo end=1`
 
-/** Stable properties of a machine. Values that change on their own are in `os.clock` and `os.disk`. */
+/** Stable properties of a machine. Values that change on their own are reported by `os.clock` and `os.disk` instead. */
 export const machineFact: Fact<{
   readonly hostname: string
   readonly distribution: string

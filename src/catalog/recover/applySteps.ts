@@ -16,9 +16,10 @@ const IGNORED_FINDING_CODES = [
   ...['RB0810', 'RB0811', 'RB0812'],
   // Recipes check for stopped Docker Engines themselves (RB0863), and some must leave them stopped.
   ...['RB1101', 'RB1102'],
-  // Findings about storage and settings. The step that writes the storage marker still refuses unknown hosts.
+  // Ignore findings about storage and settings.
+  // This is safe: the step that writes the storage's marker file still refuses unknown hosts.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
-  // A lost member must not be reported as a former member.
+  // During a recovery, do not report a lost registry host as a former member.
   'RB1054',
 ]
 
@@ -48,7 +49,7 @@ export function reuseApplySteps(
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
-    // Prefer the 'present' play, which starts an outdated Docker Engine without upgrading it.
+    // Prefer the procedure named 'present', which starts an outdated Docker Engine without upgrading it.
     const play = product.plays['present'] ?? product.plays.converge
     return [
       {

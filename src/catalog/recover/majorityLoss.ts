@@ -35,12 +35,13 @@ import {
 
 const path = ['dtr', 'replicas']
 
-/** Plans an emergency repair from the best survivor, then rejoins the remaining replicas one at a time. */
+/** Plans an emergency repair from the best surviving replica, then rejoins the remaining replicas one at a time. */
 export function planRegistryRepair(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    // A plan without facts is used to discover the required secrets, so it must contain every step.
+    // The plan is first built without host data, to find out which secrets it needs.
+    // That version must contain every step.
     const survivor =
       facts.size === 0
         ? dtrTopology.dtr.replicas[0]

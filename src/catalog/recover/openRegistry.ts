@@ -64,7 +64,10 @@ function listStorageMarkerQueries(topology: Topology) {
   return target ? replicaHosts(topology).map(host => askMarkers(topology, target, host)) : []
 }
 
-/** Removes new members from the topology: hosts without the registry and without a marker in the storage. */
+/**
+ * Removes hosts from the topology that were never set up: they have neither the registry nor a marker file in the
+ * storage.
+ */
 export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
@@ -74,7 +77,7 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
   })
   const isUninstalled = (host: HostName): boolean => {
     const member = lookUpAnswer(askMember(registry, host), facts)
-    // A host that was pruned keeps its package, and has lost its marker.
+    // A host removed with `--prune` still has the registry package, but no marker file in the storage any more.
     return (
       (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
       !hostsWithMarker.includes(host)
@@ -111,7 +114,8 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      // A plan without facts must contain every step.
+      // Keep every step if no host data has been read yet.
+      // That first version of the plan is used to find the required secrets.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
       const unwell = [...members.bare, ...members.silent, ...members.cutOff]
       const needed = [...unwell, ...findDrainedOrIncompatibleHosts(withoutLostHosts(topology, lost), facts)]

@@ -27,7 +27,8 @@ function startEngines(lost: readonly HostName[]): Play {
     const topology = withoutLostHosts(fullTopology, lost)
     const sleepers = findEnginesToStart(topology, facts)
     const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
-    // The start step triggers the query for the engine's on-disk state, so keep the step until that fact is known.
+    // Keep a stopped engine's start step until its on-disk state has been read, because that step is what
+    // requests the read.
     const isNeeded = (host: HostName): boolean =>
       sleepers.some(engine => engine.host === host) ||
       (isOff(host) && !facts.has(factKey(askStoppedEngine(host))))
@@ -56,7 +57,10 @@ function startEngines(lost: readonly HostName[]): Play {
   }
 }
 
-/** Starts every complete replica, even if the playbook no longer lists it, because the quorum may need it. */
+/**
+ * Starts every replica that has all its containers, even if the playbook no longer lists it, because the quorum
+ * may need it.
+ */
 function startReplicas(lostHosts: readonly HostName[]): Play {
   return ({ topology: fullTopology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
@@ -72,7 +76,7 @@ function startReplicas(lostHosts: readonly HostName[]): Play {
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(found.map(({ id }) => [id, { fresh: true, present: true }]))
-    // Listing the members needs a login, which may depend on a manager that stays down.
+    // Listing DTR's members needs a login, which fails if the UCP manager that verifies logins stays down.
     const woken = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
@@ -152,7 +156,8 @@ export const powerCut: Recipe = {
       [
         ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
           ...part,
-          // Skip the product checks: a start changes no membership, and the checks need a running cluster.
+          // Skip the products' preflight checks: they need a running cluster, and starting services changes no
+          // membership.
           ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
           ...(part.of === 'docker' && { play: startEngines(lostHosts) }),
         })),

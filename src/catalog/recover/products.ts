@@ -17,7 +17,7 @@ function removeEngineVersionChecks(step: Step): Step {
   return JSON.parse(JSON.stringify(step), omitVersionMatch) as Step
 }
 
-/** One product's role in a recovery recipe. */
+/** The steps and checks that one product contributes to a recovery procedure. */
 export interface RecipePart {
   readonly of: string
   readonly play: Play
@@ -26,7 +26,10 @@ export interface RecipePart {
   readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
 }
 
-/** Returns all products with their plays replaced by `parts`. The last part also reports whether the recipe applies. */
+/**
+ * Returns all products with their normal steps replaced by the recovery steps in `parts`.
+ * The last part also reports whether the recovery applies.
+ */
 export function buildRecoveryProducts(
   parts: readonly RecipePart[],
   applies: Recipe['applies'],

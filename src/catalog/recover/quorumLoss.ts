@@ -73,7 +73,8 @@ function pickSurvivorToRebuildFrom(
   lost: readonly HostName[],
 ): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
-  // A plan without facts is used to discover the required secrets, so it must contain every step.
+  // The plan is first built without host data, to find out which secrets it needs.
+  // That version must contain every step.
   const host =
     facts.size === 0
       ? getClusterSpec(remainingTopology)?.managers[0]

@@ -42,18 +42,24 @@ export interface Recipe {
   readonly title: string
   /** Symptoms that indicate this kind of loss. */
   readonly when: string
-  /** Recovery options for the operator, from the first thing to try to the last resort. */
+  /** The recovery options to show to the operator, from the first thing to try to the last resort. */
   readonly ladder: readonly string[]
   /** Documentation that the procedure is based on. */
   readonly source: string
-  /** Set if the recipe restores a backup. Never suggested automatically: a total loss looks like a new cluster. */
+  /**
+   * Set if the recovery restores a backup.
+   * It is never suggested automatically, because a total loss looks like a new cluster.
+   */
   readonly restores?: true
   /** Set if `runbook apply` cannot repair this loss. */
   readonly beyondApply?: true
-  /** Recipes whose work this recipe also does. They are not suggested when this recipe matches. */
+  /** Other recovery procedures that this one includes. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
   /** Returns findings against using this recipe; an empty list if the recipe matches the facts. */
   readonly applies: (context: RecoveryContext) => readonly Finding[]
-  /** Returns all products, with their plays replaced by the recovery's. Uninvolved products only provide facts. */
+  /**
+   * Returns all products with their normal steps replaced by the recovery's steps.
+   * Uninvolved products only provide host queries.
+   */
   readonly products: (lostHosts: readonly HostName[]) => readonly Product[]
 }

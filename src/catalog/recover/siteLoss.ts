@@ -39,7 +39,8 @@ function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly H
 function planManagerRecovery(lost: readonly HostName[]): Play {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
-    // A plan without facts must contain every step.
+    // Plan every step if no host data has been read yet.
+    // That first version of the plan is used to find the required secrets.
     if (context.facts.size === 0 || needsNewManagerCluster(recovery))
       return planNewManagerCluster(lost)(context)
     const topology = removeLostHostsKeepingWorkers(context.topology, lost)

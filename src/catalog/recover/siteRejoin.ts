@@ -61,7 +61,7 @@ function findRemovedWorkers({ topology, facts, lost }: RecoveryContext): readonl
       !lost.includes(host) &&
       !listedNodes.includes(host) &&
       getSwarmOutage(facts, host) === undefined &&
-      // A host that never joined was not removed either; `apply` joins it.
+      // A host whose join never completed is not a removed worker. `runbook apply` joins it instead.
       !hasStuckJoin(facts, host) &&
       isConnectedToPlaybookManager(topology, host, facts),
   )
@@ -208,7 +208,7 @@ export const siteRejoin: Recipe = {
           part.of === 'docker'
             ? {
                 ...part,
-                // A removed manager is started only by its own rejoin step.
+                // Do not start a removed manager here. Its rejoin step starts it later.
                 play: (context: Context) => {
                   const removed = findRemovedManagers({ ...context, lost })
                   return part

@@ -25,7 +25,7 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
   )
 }
 
-/** True if another survivor's data is as new as the best survivor's, or of unknown age. */
+/** True if another surviving replica's data is as new as the best candidate's, or of unknown age. */
 export function isNewestSurvivorAmbiguous([first, ...others]: readonly Survivor[]): boolean {
   const hasWriteTime = ({ writtenSeconds }: Survivor): boolean => writtenSeconds !== undefined
   return (

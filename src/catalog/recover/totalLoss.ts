@@ -102,7 +102,7 @@ export const openTotalLoss: Recipe = {
     if (!remainingTopology.registry)
       return [reportRecipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
     const question = queryStoredImages(remainingTopology)
-    // A bucket cannot be inspected from here, so the recipe is allowed for object stores.
+    // The content of an object store cannot be checked from here, so this recovery is always allowed for object stores.
     return question === undefined || lookUpAnswer(question, facts) === null
       ? []
       : [

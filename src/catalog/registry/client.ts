@@ -145,7 +145,7 @@ export function listClientQueries(topology: Topology, facts: Facts): readonly Qu
     factQuery(clientFact, host, {
       url,
       name: new URL(spec.externalUrl).host,
-      // A mirror has no test image of its own.
+      // A pull-through mirror accepts no pushes, so it has no test image of its own.
       manifest: spec.mirrorOf === undefined ? digest : '',
       config: configDigest,
       push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',

@@ -4,7 +4,10 @@ import type { Product } from '../product.ts'
 import { listStorageMarkerQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
-/** The products as the `collect` command plans them. The balancer stays active, so that members drained by an interrupted run are re-enabled. */
+/**
+ * The product definitions for `runbook collect` (garbage collection).
+ * They include the load balancer, so that hosts drained by an interrupted run are re-enabled.
+ */
 export const collectProducts: readonly Product[] = products.map(product => {
   const withoutFindings = { ...product, findings: () => [] }
   if (product.name === 'registry')

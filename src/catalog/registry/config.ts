@@ -76,8 +76,9 @@ function mergeAdjacentStrings(parts: readonly Value[]): Value {
 }
 
 /**
- * Renders the TLS and upload URL settings. Relative URLs work behind any name, port or TLS-terminating proxy, so a fixed host is set only for
- * a member without TLS whose playbook states `externalUrl`.
+ * Renders the registry's TLS and upload URL settings.
+ * Relative URLs are preferred, since they work behind any name, port or proxy.
+ * A fixed host is set only if the registry has no TLS and the playbook sets `externalUrl`.
  */
 function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'

@@ -99,7 +99,7 @@ function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName
 function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   const listener = lookUpAnswer(askListener(host, spec.port), facts)
   if (!listener || listener.unit === UNIT) return []
-  // A registry in a container runs outside the unit's control group, so it is recognized by port and program name.
+  // A containerized registry runs outside its systemd unit's control group, so recognize it by port and program name.
   const isOwnRegistry =
     lookUpAnswer(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
   if (isOwnRegistry) return []

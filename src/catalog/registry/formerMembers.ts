@@ -28,7 +28,10 @@ export const formerPages: readonly RulePage[] = [
   },
 ]
 
-/** Queries the hosts' markers in the storage, if a member can read the storage directly. */
+/**
+ * Queries the marker files that registry hosts have left in the shared storage, if a host can read the storage
+ * directly.
+ */
 export function listStorageMarkerQueries(topology: Topology): readonly FactRef[] {
   const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []

@@ -6,7 +6,11 @@ import { getStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
 import { isStoreFull, NO_SPACE, getLoadedFiles, resolveStoreName } from './state.ts'
 
-/** Simulates the test push and pull of `status`. Requests reach every member that a balancer has up, or without health checks every running member. */
+/**
+ * Simulates the test push and pull of `runbook status`.
+ * Requests go to the registry hosts that the load balancer reports as up.
+ * If the balancer has no health checks, they go to all running hosts.
+ */
 export function simulateClient(
   estate: Estate,
   from: string,

@@ -88,7 +88,7 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
   )
 }
 
-/** True if a member is out of service because it is outdated or its restart was interrupted. */
+/** True if a registry host is out of service because its configuration is outdated or its restart was interrupted. */
 export function isRolloutUnfinished(topology: Topology, facts: Facts): boolean {
   const { registry: spec } = topology
   if (!spec) return false
@@ -101,9 +101,10 @@ export function isRolloutUnfinished(topology: Topology, facts: Facts): boolean {
 }
 
 /**
- * Plans the balancer operations for one member's restart. Later members keep their old port until their turn. Members that are incompatible,
- * or switched off and outdated, are drained as soon as an updated member serves.
- * @param order the result of `listMembersInRolloutOrder`; empty if all members have the same settings
+ * Plans the load balancer operations around the restart of one registry host.
+ * Hosts that restart later keep their old port until then.
+ * As soon as an updated host serves clients, hosts with incompatible settings and outdated stopped hosts are drained.
+ * @param order the result of `listMembersInRolloutOrder`; empty if all hosts have the same settings
  */
 export function balancerOpsFor(
   topology: Topology,

@@ -16,12 +16,15 @@ const removalPlays: readonly (readonly [string, Play])[] = [
   ['loadBalancer', removeSharedAddress],
 ]
 
-/** The products for `reset`. They have no quorums, and their only checks protect resources of other clusters. */
+/**
+ * The product definitions for `runbook reset`.
+ * They protect no quorums, and check only that no other cluster's resources are removed.
+ */
 export const resetProducts: readonly Product[] = [
   ...removalPlays.flatMap(([name, converge]) =>
     products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
-  // The remaining products only provide fact definitions.
+  // The remaining products plan no steps and only provide their host queries.
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 

@@ -118,7 +118,10 @@ function buildLeaveSwarmStep(host: HostName, requires: readonly Check[], needs: 
   }
 }
 
-/** @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host */
+/**
+ * Builds the step that removes UCP's leftover containers and volumes from a host.
+ * @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host
+ */
 function buildRemoveUcpLeftoversStep(
   host: HostName,
   needs: readonly StepId[],
@@ -136,7 +139,7 @@ function buildRemoveUcpLeftoversStep(
     requires: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
     run: [{ exec: { argv: ['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
     goal: [clear],
-    // No cleanup is still running at this point, so a short wait is enough.
+    // A short timeout is enough, because no cleanup is still running at this point.
     withinSeconds: 5,
     takes: { p50Seconds: 10, p90Seconds: 60 },
     ...(uninstalls === undefined ? {} : { mayFollow: { checks: [clear], hosts: [uninstalls] } }),
@@ -155,7 +158,10 @@ function findManagerToUninstallUcp(
   return { host, version, image: `${image.split('/').slice(0, -1).join('/')}/ucp:${version}` }
 }
 
-/** Returns the managers whose ability to run the uninstaller is unknown; none if some manager can run it. */
+/**
+ * Returns the managers of which it is unknown whether they can run UCP's uninstaller.
+ * Empty if some manager is known to be able to.
+ */
 export function listManagersInUnknownState(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   if (findManagerToUninstallUcp(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {

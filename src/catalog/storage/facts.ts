@@ -11,7 +11,7 @@ interface MarksArgs {
   readonly target: DirectStorage
 }
 
-/** The markers that a host sees in the shared storage, or the error message if access was refused. */
+/** The marker files that a host sees in the shared storage, or the error message if access was refused. */
 export const markersFact: Fact<
   | { readonly marks: Json; readonly others?: readonly string[]; readonly unreadable?: never }
   | { readonly unreadable: string; readonly others?: never }
@@ -72,7 +72,7 @@ export function askMarkers(topology: Topology, target: DirectStorage, host: Host
   return factQuery(markersFact, host, marksArgs(topology, target))
 }
 
-/** Builds a check that `host` sees the markers of all `writers`. */
+/** Builds a check that `host` sees the marker files that all `writers` have written to the shared storage. */
 export function seesMarkersCheck(
   topology: Topology,
   target: DirectStorage,
@@ -89,7 +89,7 @@ export function askStorageTools(host: HostName) {
   return factQuery(storageToolsFact, host)
 }
 
-/** Returns checks that every replica host sees every marker. */
+/** Returns checks that the storage is really shared: every replica host sees the marker file of every other host. */
 export function buildSharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
   const hosts = replicaHosts(topology)
   return hosts.map(host => seesMarkersCheck(topology, target, host, hosts))

@@ -19,7 +19,8 @@ export const storage: Product = {
   quorums: () => [],
   healthy: topology => {
     const target = findDirectStorage(topology.storage)
-    // S3 is skipped, since only facts show whether a host's curl can sign requests. The plan's steps test S3 where possible.
+    // Skip S3, because it is not known offline whether a host's curl can sign requests.
+    // The plan's steps test S3 where possible.
     return target && target.kind !== 's3' && canTestStorage({ topology, facts: new Map() }, target)
       ? buildSharedStorageChecks(topology, target)
       : []

@@ -10,7 +10,7 @@ export function markerText(cluster: string, host: string): string {
   return `runbook ${cluster} ${host}`
 }
 
-/** Returns the expected marker content by host. */
+/** Returns the expected content of each host's marker file in the shared storage. */
 export function buildExpectedMarkers(
   cluster: string,
   hosts: readonly string[],

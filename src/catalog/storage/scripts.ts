@@ -19,7 +19,10 @@ done
 others
 echo end`
 
-/** Writes the host's marker, unless another cluster uses the storage. Planning cannot check that on a host without an NFS client. */
+/**
+ * Shell code that writes the host's marker file, unless another cluster uses the storage.
+ * The check is repeated here because planning cannot make it on a host without an NFS client.
+ */
 const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   if [ "$shared" != yes ] && [ -n "$(others)" ]; then
     echo "runbook: the registry of $(others | sed "s/^other //" | sort -u | tr "\\n" " ")keeps its images in this storage: runbook explain RB0872" >&2

@@ -12,7 +12,7 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
     return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
   const target = findDirectStorage(storage)
   const hosts = replicaHosts(topology)
-  // Storage that only the registry can access is covered by each replica's health check.
+  // Show no rows if hosts cannot access the storage directly. Each replica's health check covers the storage then.
   if (!target) return []
   return hosts.map(host => {
     const listing = lookUpAnswer(askMarkers(topology, target, host), facts)

@@ -3,8 +3,8 @@ import { removeLiveNodes } from './plays/depart.ts'
 import { getClusterSpec } from './clusterSpec.ts'
 
 /**
- * Removes nodes from the swarm. This is a separate product so that it runs after the registry and the load balancer
- * have stopped using the nodes.
+ * Removes nodes from the swarm.
+ * Defined separately so that its steps run last, after the registry and the load balancer have stopped using the nodes.
  */
 export const departure: Product = {
   name: 'departure',

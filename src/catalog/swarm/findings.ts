@@ -50,7 +50,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     [...ucpFindingPages, ...swarmFindingPages],
     [
       ...checkSwarmOutages(topology, facts),
-      // Foreign swarms can only be detected when one of the playbook's managers is already a manager.
+      // Hosts of a foreign swarm can only be detected if one of the playbook's managers is already an active manager.
       ...(stranded.length > 0 ? stranded : checkForeignSwarms(topology, swarm, primary, facts)),
       ...checkRenamedHosts(swarm, facts),
       ...checkDuplicateNodeNames(topology, swarm, primary, facts),

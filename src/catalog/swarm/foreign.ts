@@ -98,7 +98,8 @@ function createForeignSwarmFinding(
       help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
   const where = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
-  // Nodes may use other addresses than the playbook, so only the operator can identify this swarm.
+  // Nodes may advertise other addresses than those in the playbook, so only the operator can tell whether this
+  // swarm is the right one.
   if (isPrimaryOutsideSwarm)
     return {
       code: 'RB0840',

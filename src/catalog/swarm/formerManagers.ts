@@ -26,7 +26,10 @@ export function listFormerManagerQueries(topology: Topology): readonly FactRef[]
   ])
 }
 
-/** Refuses a new or restored swarm while hosts that have left the list of managers still manage one. */
+/**
+ * Refuses to create or restore a swarm while a host that the playbook no longer lists as a manager still manages
+ * a swarm.
+ */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   if (!managers.every(host => getSwarmField(facts, host, 'state') === 'inactive')) return []

@@ -15,7 +15,7 @@ export const swarm: Product = {
   facts: [swarmSettingsFact],
   asks: listSwarmPreflightQueries,
   plays: { converge: convergeSwarm },
-  // The docker product defines the manager quorum, because UCP clusters need it too.
+  // Empty: the quorum of swarm managers is defined in the docker module, because UCP clusters need it too.
   quorums: () => [],
   healthy: ({ swarm: spec }) => {
     if (!spec) return []
@@ -35,6 +35,6 @@ export const swarm: Product = {
   findings: checkSwarm,
   pages: [...rulePages, ...swarmFindingPages],
   kinds: swarmStepKinds,
-  // The docker product's simulation already covers swarm commands.
+  // Nothing to simulate here: the simulation of Docker already covers swarm commands.
   model: () => undefined,
 }

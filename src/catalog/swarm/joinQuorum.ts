@@ -25,7 +25,8 @@ export function checkJoinKeepsQuorum(
     host => !names.includes(host) && getSwarmOutage(facts, host) === undefined,
   )
   if (joining === undefined) return []
-  // A reachable, unlocked manager listed before the joining host is restored by an earlier step.
+  // A down manager does not block the join if an earlier step restores it: it must be reachable, unlocked and
+  // listed before the joining host.
   const comesBack = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(askEngine(topology, name), facts) !== undefined &&

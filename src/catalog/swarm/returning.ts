@@ -11,9 +11,10 @@ const FOUNDING_STEP_KINDS = ['ucp.install', 'swarm.init']
 const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']
 
 /**
- * Marks a join, install or settings step as possibly unnecessary (`mayFollow`). A host that is already a member, or
- * whose engine is stopped, may meet the step's goal once the engines run and quorum is back. Hosts outside the swarm,
- * or with a missing or different UCP version, always need the step.
+ * Marks a join, install or settings step as possibly unnecessary.
+ * A host that is already a member, or whose engine is stopped, may need nothing once the engines run and quorum
+ * is back.
+ * Hosts outside the swarm, or with a missing or different UCP version, always need the step.
  */
 export function markIfAlreadyMember(
   step: Step,

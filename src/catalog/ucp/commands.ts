@@ -132,7 +132,10 @@ function buildPullNeverFlags(ucp: UcpSpec): readonly string[] {
   return pickExtraFlags(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
 }
 
-/** Returns the batch size for worker upgrades; undefined if UCP upgrades the workers itself (always before 3.2). */
+/**
+ * Returns how many workers to upgrade per batch.
+ * Undefined if UCP upgrades the workers itself, as it always does before 3.2.
+ */
 export function getWorkerBatchSize({ upgrade, version }: UcpSpec): number | undefined {
   return isVersionAtLeast(version, '3.2.0') ? upgrade?.workersAtOnce : undefined
 }

@@ -59,7 +59,7 @@ export function findControllerOnHost(
 ): { readonly ucp: TwinUcp; readonly healthy: boolean } | undefined {
   const ucp = getSimulatedUcp(estate)
   const swarm = findSwarmOfHost(estate, host)
-  // Abandoned managers that restart together also regain the quorum of their UCP databases.
+  // If the managers abandoned by a quorum recovery restart together, their UCP databases regain a quorum too.
   const isInFormerSwarm = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
   if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(estate, host))
     return undefined

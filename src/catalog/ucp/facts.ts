@@ -215,7 +215,7 @@ export function parseWebCertificate(
   return { expires: new Date(endMs).toISOString(), names }
 }
 
-/** Reads the host port mapped to the controller's port 8443. The port is null while the controller is stopped. */
+/** Reads the host port that maps to the UCP controller's port 8443. The result is null while the controller is stopped. */
 export const controllerPortFact: Fact<{ readonly port: number | null }> = {
   name: 'ucp.front',
   about: "Where UCP's controller listens on a manager: null without one, else {port}.",

@@ -125,7 +125,10 @@ echo end=1`
 export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
 
-/** Ends the script without openssl. No certificate is verified, so openssl need not spend 30 ms on loading the system's CAs. */
+/**
+ * Shell code that exits if openssl is missing.
+ * It also skips loading the system's CAs (30 ms), since no certificate is verified.
+ */
 export const REQUIRE_OPENSSL = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 export SSL_CERT_FILE=/dev/null`
 
@@ -136,7 +139,7 @@ printf '%s\\n' "$text" | sed -n 's/^ *Not After *: */notAfter=/p'
 printf '%s\\n' "$text" | sed -n '/Subject Alternative Name/{n;s/^ */names=/p;}'
 echo end=1`
 
-/** Ends with 0 once /_ping of UCP or DTR on port $1 answers 200, or after some 5 s. */
+/** Polls /_ping of UCP or DTR on port $1. Exits as soon as it answers 200, or after about 5 s. */
 export const AWAIT_PING_SCRIPT = `command -v curl >/dev/null || exit
 for try in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
   sleep 0.3 || exit

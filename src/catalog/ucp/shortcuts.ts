@@ -10,7 +10,10 @@ import { engineShortcut, filterParameter, itemsOf, textAt } from '../docker/engi
 import { configsPath } from '../docker/shortcuts.ts'
 import { CURL_AS_ADMIN_SCRIPT, LOGIN_REFUSED } from './scripts.ts'
 
-/** Shortcuts for the probes in facts.ts. Each prints what the probe's script in scripts.ts prints. */
+/**
+ * Faster HTTP replacements for UCP's query scripts in scripts.ts.
+ * Each prints the same output as the script that it replaces.
+ */
 
 export const proxyImageShortcut = engineShortcut(['/containers/ucp-proxy/json'], proxy => [
   textAt(proxy, 'Config.Image'),
@@ -59,7 +62,7 @@ export function configSectionShortcut(port: string, section: string): Shortcut {
       response?.status === 200
         ? { code: 0, stdout: printSection(response.body, section), stderr: '' }
         : undefined,
-    // Repeating a refused login for each section could lock the account.
+    // If the login was refused, report that for all sections. Retrying the login per section could lock the account.
     toExitWithoutResponses: stdout =>
       stdout === `${LOGIN_REFUSED}\n` ? { code: 22, stdout: '', stderr: stdout } : undefined,
   }

@@ -26,8 +26,9 @@ const MSR_29 = 'https://docs.mirantis.com/msr/2.9/ops/upgrade.html'
 const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/'
 
 /**
- * Minimum versions between components. Where the vendor names none, the previous release is assumed: engine, UCP and
- * DTR are upgraded in this order, so each must work with the old version of the next.
+ * Minimum versions that engine, UCP and DTR require of each other.
+ * Where the vendor names none, the previous release is assumed.
+ * That follows from the upgrade order (engine, UCP, DTR): each must work with the old version of the next.
  */
 export const compatibilityRules: readonly CompatibilityRule[] = [
   { from: ['ucp', '3.0'], wants: ['engine', '17.06.2'], source: DOCKER_LEAST },

@@ -51,7 +51,7 @@ export function buildInterleavedUpgradeSteps(
     }
     facts = predictFactsAfter(topology, facts, move)
   })
-  // A single section makes the plan show the steps in execution order.
+  // Put all steps under one heading, so that the printed plan shows them in execution order.
   return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))
 }
 

@@ -52,7 +52,7 @@ export function createAzureForge(job: CiJob): Forge {
         return {
           id: `${getStringField(thread, 'id')}/comments/${getStringField(first, 'id')}`,
           body: getStringField(first, 'content'),
-          // A "like" changes lastUpdatedDate too, so prefer the other field.
+          // Prefer the time of the last content change, because a "like" also changes lastUpdatedDate.
           editedMs: getTimeField(first, 'lastContentUpdatedDate') || getTimeField(first, 'lastUpdatedDate'),
         }
       }
@@ -96,8 +96,8 @@ const LOWEST_APPROVING_VOTE = 5
 const SERVICE_IDENTITY = '00000002-0000-8888-8000-000000000000'
 
 /**
- * A vote names neither time nor commit. The time comes from the system thread that records the vote, and the commit from
- * the iteration of that time.
+ * Finds the pull request and its approvals. Azure's votes have no time or commit, so the time is read from the
+ * system thread that records the vote, and the commit from the push (iteration) that was current then.
  * @see https://learn.microsoft.com/en-us/rest/api/azure/devops/git/pull-request-threads/list
  * @see https://learn.microsoft.com/en-us/rest/api/azure/devops/git/pull-request-iterations/list
  */
@@ -142,7 +142,8 @@ function isVoteOf(thread: JsonObject, reviewerId: string): boolean {
   const voter =
     property('CodeReviewVotedByTfId') ||
     getStringField(thread, 'identities', property('CodeReviewVotedByIdentity'), 'id')
-  // Anybody can post a thread with these properties, but not in the name of the service or of the voter.
+  // Check the thread's author: anybody can post a thread with these properties, but cannot post it as the service
+  // or the voter.
   const writer = filterObjects(thread['comments'])[0]?.['author']
   const isGenuine =
     getField(writer, 'isContainer') === true ||

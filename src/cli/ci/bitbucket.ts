@@ -80,7 +80,7 @@ function readLinkedPages(call: Call, firstUrl: string): AsyncGenerator<JsonObjec
   return readPages(async () => {
     if (query === '') return []
     const answer = await call('GET', new URL(query, firstUrl).href)
-    // Take only the query of the link, so that the token is not sent elsewhere.
+    // Use only the query string of the next-page link, so that the token is never sent to another server.
     const next = getStringField(answer, 'next')
     query = URL.canParse(next) ? new URL(next).search : ''
     return getField(answer, 'values')
@@ -138,7 +138,7 @@ async function findPullRequest(
   }
 }
 
-/** Leaves the nickname out, because anybody can choose the nickname of somebody else. */
+/** Reads a Bitbucket account. The nickname is ignored, because anybody can choose the nickname of somebody else. */
 function readUser(user: unknown): Account {
   return readAccount(user, ['account_id', 'uuid'], getField(user, 'type') === 'user')
 }

@@ -4,19 +4,22 @@ import { escapeMarkdown } from '../../views/markdownText.ts'
 import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { type Forge, toUniqueIdentifier } from './forge.ts'
 
-/** Characters of a comment that are kept free for the marker, the approval line and the findings. */
+/** Number of characters reserved in a comment for its hidden marker, the approval line and the findings. */
 const RESERVED_CHARACTERS = 6000
 const MAX_FINDINGS = 10
 const MAX_FINDING_CHARACTERS = 200
 
-/** Returns the hidden first line by which the comment for a playbook is found again. */
+/** Returns a comment's hidden first line, by which runbook later finds the comment for this playbook. */
 export function formatMarker(forge: Forge, saved: SavedPlan, identify = toUniqueIdentifier): string {
   const encode = (name: string): string => identify(name, name.replace(/[^\w./-]/g, '_'))
   const id = `runbook:plan v1 file=${encode(saved.playbook)} env=${encode(saved.plan.name)}`
   return forge.html ? `<!-- ${id} -->` : `[//]: # (${id})`
 }
 
-/** Adapts Markdown to what the forge renders and runs. */
+/**
+ * Adapts Markdown to the code hosting service: to the markup that it can render, and to text that it would run as
+ * a command.
+ */
 export function adaptMarkdown(forge: Forge, text: string): string {
   if (forge.html) return forge.written?.(text) ?? text
   return text
@@ -26,12 +29,14 @@ export function adaptMarkdown(forge: Forge, text: string): string {
 }
 
 /**
- * Renders the comment that reviewers approve. `apply` renders it again from its own plan and compares the texts, so
- * nobody can put another plan behind the text that reviewers read. The text therefore leaves out all that can change while
- * the digest stays: the age of the plan, durations of earlier runs, a rehearsal, and findings such as free disk space.
+ * Renders the pull request comment that reviewers approve.
+ * `apply` renders the comment again from its own plan and compares the two texts.
+ * This proves that reviewers read the plan being applied.
+ * The text must therefore be reproducible.
+ * It omits the plan's age, durations of earlier runs, rehearsal results, and findings such as free disk space.
  */
 export function renderApprovableComment(forge: Forge, saved: SavedPlan, fullCommit: string): string {
-  // A saved plan has its keys sorted and a fresh one does not, which would show in the text.
+  // Normalize the key order, which differs between a saved plan and a fresh one and would change the rendered text.
   const { paces: _paces, rehearsed: _rehearsed, ...stable } = readSavedPlan(serializeSavedPlan(saved))
   const commit = fullCommit.slice(0, 12)
   const plan = renderMarkdownWithinBudget(
@@ -52,13 +57,16 @@ export function readApprovalLine(
   return commit === undefined || digest === undefined ? undefined : { commit, digest }
 }
 
-/** True if a comment begins with the expected text. Forges may change line ends and trailing spaces. */
+/**
+ * True if a comment begins with the expected text.
+ * Ignores line ends and trailing spaces, which hosting services may change.
+ */
 export function beginsWithText(body: string, expected: string): boolean {
   const normalize = (text: string): string => text.replace(/[ \t\r]+$/gm, '')
   return normalize(body).startsWith(normalize(expected))
 }
 
-/** Renders the warnings that follow an approvable comment. */
+/** Renders the warnings that are appended to the plan in a pull request comment. */
 export function renderWarnings({ findings }: SavedPlan): string {
   const warnings = findings.map(({ finding }) => finding).filter(({ severity }) => severity === 'warning')
   if (warnings.length === 0) return ''

@@ -9,7 +9,7 @@ import { Quit } from '../../workflow/terminal/exit.ts'
 export interface ExistingComment {
   readonly id: string
   readonly body: string
-  /** Time of the last edit, by the forge's clock. NaN if the forge does not tell. */
+  /** Time of the last edit, by the hosting service's clock. NaN if the service does not report it. */
   readonly editedMs: number
 }
 
@@ -23,9 +23,9 @@ export interface Account {
 /** An approval that its reviewer has not withdrawn and that nobody has dismissed. */
 export interface Review {
   readonly by: Account
-  /** Time of the approval, by the forge's clock. NaN if the forge does not tell. */
+  /** Time of the approval, by the hosting service's clock. NaN if the service does not report it. */
   readonly atMs: number
-  /** The head of the pull request at that time. Empty if the forge does not tell. */
+  /** The pull request's head commit at the time of the approval. Empty if the hosting service does not report it. */
   readonly commit: string
 }
 
@@ -34,7 +34,7 @@ export interface PullRequest {
   readonly author: Account
   /** The last commit that was pushed. */
   readonly head: string
-  /** A commit of the target branch that contains nothing of the pull request. */
+  /** A commit of the target branch that contains none of the pull request's changes. */
   readonly base: string
   readonly reviews: readonly Review[]
 }
@@ -201,7 +201,10 @@ export function findLatestTime(records: readonly unknown[], ...path: readonly st
   return records.length === 0 ? NaN : Math.max(...records.map(record => getTimeField(record, ...path)))
 }
 
-/** Returns the commit of the last push before a time, for forges whose approvals do not name a commit. */
+/**
+ * Returns the commit of the last push before a given time.
+ * Needed for hosting services whose approvals do not name a commit.
+ */
 export function findHeadAt(
   pushes: readonly { readonly atMs: number; readonly commit: string }[],
   timeMs: number,
@@ -248,7 +251,7 @@ export function getTimeField(value: unknown, ...path: readonly string[]): number
   return Date.parse(getStringField(value, ...path))
 }
 
-/** Reads an account from the given fields of a forge's user object. */
+/** Reads an account from the given fields of a user object in the hosting service's API. */
 export function readAccount(user: unknown, nameFields: readonly string[], isPerson: boolean): Account {
   const names = nameFields
     .map(field => getField(user, field))

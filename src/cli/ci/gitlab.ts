@@ -75,8 +75,8 @@ export function createGitlabForge(job: CiJob): Forge {
 }
 
 /**
- * An approval names no commit, and in older versions no time. The time comes from the system note that GitLab writes for
- * it, and the commit from the diff version of that time.
+ * Finds the merge request and its approvals. GitLab's approvals have no commit, and in older versions no time.
+ * The time is read from the approval's system note, and the commit from the diff version that was current then.
  * @see https://docs.gitlab.com/api/merge_request_approvals/
  * @see https://docs.gitlab.com/api/merge_requests/#get-merge-request-diff-versions
  */
@@ -123,7 +123,10 @@ async function findMergeRequest(
   }
 }
 
-/** GitLab's lists do not mark bots, but it names those of access tokens and service accounts by a pattern. */
+/**
+ * Reads a GitLab account.
+ * GitLab's lists do not mark bots, so token and service accounts are recognized by their name pattern.
+ */
 function readUser(user: unknown): Account {
   const isBot = /^((project|group)_\d+_bot|service_account_)/.test(getStringField(user, 'username'))
   return readAccount(user, ['username', 'id'], !isBot)

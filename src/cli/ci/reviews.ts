@@ -30,14 +30,14 @@ import {
 } from './forge.ts'
 import { detectForge } from './pullRequest.ts'
 
-/** The pull request of the commit that is being applied, with all that decides whether its reviews count. */
+/** The pull request of the commit being applied, with the data needed to decide whether its reviews are valid. */
 interface ReviewedChange {
   readonly forgeName: ReviewingForge
   readonly pull: PullRequest
-  /** Each version of the rules since the base of the pull request, by its commit. */
+  /** Each version of the approval rules since the pull request's base commit, by commit. */
   readonly earlierRules: ReadonlyMap<string, ApprovalRules>
   readonly comment: ExistingComment | undefined
-  /** The reason why the comment does not show the plan that is being applied. */
+  /** Set if the pull request's comment does not show the plan being applied. Explains the mismatch. */
   readonly commentProblem: string | undefined
 }
 
@@ -71,7 +71,7 @@ export async function requireReviewsOrSignatures(
     requireSignatures(required, saved, io)
     return
   }
-  // After the merge, the branch has the pull request's own rules. The earlier ones must be met too.
+  // A pull request must not weaken its own approval rules, so the earlier versions of the rules must be met too.
   for (const [source, rules] of [...change.earlierRules, [required.branch, required.rules] as const]) {
     const { reviewers, ignored } = judgeReviews(change, rules)
     const requesters = findPeopleByAccount(rules, change.forgeName, change.pull.author.names)
@@ -91,7 +91,10 @@ export async function requireReviewsOrSignatures(
   }
 }
 
-/** Returns a reason instead if there is no forge to ask, or no pull request. */
+/**
+ * Reads the pull request and its reviews.
+ * Returns an explanation instead if there is no hosting service or no pull request.
+ */
 async function readReviewedChange(
   { rules, branch }: RequiredApprovals,
   playbook: string,
@@ -130,7 +133,10 @@ async function readReviewedChange(
   }
 }
 
-/** @throws Quit if the checkout lacks the history, or if the pull request itself brought the rules */
+/**
+ * Reads the versions of the approval rules from before the merge.
+ * @throws Quit if the checkout lacks the history, or if the pull request itself added the rules
+ */
 function readEarlierRules(
   pull: PullRequest,
   commit: string,
@@ -154,7 +160,7 @@ function readEarlierRules(
     '--',
     RULES_FILE,
   ])
-  // The last change of the file is what the branch has now.
+  // Drop the newest commit: that version of the rules is the current one, which is checked separately.
   const commits = [base, ...(later?.match(/\w+/g) ?? [])].slice(0, -1)
   return new Map(
     commits.map(version => {

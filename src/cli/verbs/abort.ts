@@ -19,8 +19,8 @@ export interface AbortArgs {
 }
 
 /**
- * Kills the commands that a run is executing on its hosts. Nothing is undone, and the affected steps are left with an
- * unknown outcome.
+ * Kills the commands that a run is executing on its hosts.
+ * Nothing is undone, and the affected steps are recorded as having an unknown outcome.
  */
 export async function abort(args: AbortArgs, io: Io): Promise<number> {
   const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)

@@ -78,7 +78,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  // A saved plan or an `--only` selection runs exactly as given, without preparatory steps.
+  // A saved plan or an `--only` selection runs exactly as given, without first starting a stopped cluster.
   if (saved !== undefined || only !== undefined) return (await planAndRun(request, args, io)).code
   return wakeThenRun(request, args, io)
 }

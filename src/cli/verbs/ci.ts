@@ -96,7 +96,10 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   return exits.ok
 }
 
-/** Returns the comment's text. Any edit voids the reviews so far, so a job that runs again keeps an approvable comment. */
+/**
+ * Returns the text of the pull request comment.
+ * If the plan is unchanged, keeps the current text, because an edit would void existing reviews.
+ */
 function renderComment(args: CiArgs, saved: SavedPlan, forge: Forge, current: string, io: Io): string {
   const commit = getPushedCommit(io.env)
   if (commit !== undefined && forge.findPullRequest !== undefined && isApprovableByReviews(saved, io)) {
@@ -113,7 +116,10 @@ function renderComment(args: CiArgs, saved: SavedPlan, forge: Forge, current: st
   return `${marker}\n${adaptMarkdown(forge, renderMarkdownWithinBudget(getPlanReport(saved), options, budget))}`
 }
 
-/** The checked-out rules only choose the form of the comment. `apply` reads those of the base branch. */
+/**
+ * True if reviews can approve the plan.
+ * The checked-out rules only select the comment's format; `apply` enforces the base branch's rules.
+ */
 function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
   const path = resolve(io.cwd, file)

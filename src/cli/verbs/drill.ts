@@ -86,7 +86,7 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
     throw new Quit(
       'refused',
       `${at.id} was aborted on purpose, so it cannot be resumed`,
-      // A drill that was killed while aborting may still have active faults, so suggest undoing them first.
+      // A drill that was killed while aborting may have left injected faults active, so suggest undoing those first.
       `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes what is still on; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')

@@ -5,7 +5,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { copyShippedFiles, listShippedFiles } from '../../workflow/terminal/package.ts'
 
-/** Writes the example playbooks, and the schemas that their first lines name. Overwrites nothing. */
+/** Writes the example playbooks and the JSON schemas that they refer to. Never overwrites a file. */
 export function examples({ folder = '.' }: { readonly folder?: string }, io: Io): number {
   const target = resolve(io.cwd, folder)
   const paths = [...listShippedFiles('playbooks'), ...listShippedFiles('schemas')]

@@ -151,7 +151,7 @@ async function runOnEachHost(
   return new Map(results)
 }
 
-/** Runs the command as a read-only probe, without a lock or a job record on the host. */
+/** Runs the command as read-only: takes no lock and leaves no job record on the host. */
 function runReadOnlyCommand(
   argv: readonly string[],
   hosts: readonly HostName[],

@@ -55,7 +55,7 @@ export function importAnsiblePlaybook(
   return imported
 }
 
-/** Names the settings of `ansible.cfg` that change what tasks do, and that the import does not follow. */
+/** Lists the settings in `ansible.cfg` that affect tasks but that the import ignores. */
 function listIgnoredSettings(folder: string): readonly string[] {
   return ['ansible_managed', 'hash_behaviour', 'jinja2_native', 'private_role_vars', 'become_user']
     .filter(name => readSetting(folder, name) !== undefined)

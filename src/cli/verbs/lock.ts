@@ -94,7 +94,7 @@ async function freezeHosts(
   return exits.ok
 }
 
-/** Ends host locks. `release` ends only freezes, while `break` also ends locks held by runs. */
+/** Removes locks from hosts. `release` removes only change freezes, while `break` also removes locks held by runs. */
 async function endLocks(
   what: 'release' | 'break',
   leases: readonly HostLease[],

@@ -24,7 +24,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
-  /** DTR's playbook, or with `--from` that of the open registry. */
+  /** Path of DTR's playbook. With `--from`, the path of the open-source registry's playbook. */
   readonly file: string
   /** The URL of a registry, or the playbook of the open registry. */
   readonly to?: string

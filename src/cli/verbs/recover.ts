@@ -128,7 +128,8 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
-  // Lost hosts rejoin through a separate recipe, so replace the default advice to rerun the command.
+  // After this recovery, lost hosts rejoin through another recovery procedure.
+  // Suggest that instead of rerunning this command.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const { code } = await planAndRun(
     {

@@ -35,7 +35,10 @@ import type { OnFailure } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 
 export interface ResumeArgs extends DisplayFlags {
-  /** Run id. Holds the step id instead if it is the only argument to `--assume`, or the playbook with `--from-host`. */
+  /**
+   * The run id. If it is the only argument with `--assume`, it is a step id. With `--from-host`, it is the
+   * playbook's path.
+   */
   readonly run?: string
   readonly step?: string
   /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
@@ -80,7 +83,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   }
   const isEdited = await hasPlaybookChanged(kept, io)
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(kept)
-  // Only refuse a failed `apply`. Other runs keep their old plan, because replanning may be impossible halfway through.
+  // Refuse only a failed `apply`.
+  // Runs of other commands keep their old plan, because they may not be replannable halfway through.
   if (isEdited && hasFailed && origin.by === undefined) return refuseOldPlan(kept, io)
   await loadToolsToRun(plan)
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)

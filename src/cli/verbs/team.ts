@@ -101,7 +101,7 @@ export async function list(args: DatabaseArgs & { readonly json: boolean }, io: 
   })
 }
 
-/** Formats one JSON document with a line for each change and schedule, so that `grep` finds them too. */
+/** Formats one JSON document with each change and schedule on its own line, so that the output also works with `grep`. */
 function formatListJson(
   changes: readonly ChangeDetails[],
   schedules: readonly ScheduleStatus[],

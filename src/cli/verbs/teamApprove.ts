@@ -17,7 +17,7 @@ interface ApproveArgs {
   readonly database?: string
   readonly key?: string
   readonly as?: string
-  /** The digest of the plan that the approver has read, or its beginning. */
+  /** The digest of the plan that the approver has read, or a prefix of that digest. */
   readonly digest?: string
 }
 
@@ -58,8 +58,8 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
 }
 
 /**
- * Makes sure that the approver means the current plan: by its digest, by a yes after seeing it, or because the change
- * never had another plan.
+ * Ensures that the approver has seen the current plan.
+ * One of these must hold: the approver gave its digest, confirmed it on screen, or the change never had another plan.
  * @throws Quit otherwise
  */
 export async function requirePlanSeen(

@@ -32,7 +32,7 @@ export async function page(args: PageArgs, io: Io): Promise<number> {
   const folders = { runsDir: resolve(io.cwd, args.runsDir), drillsDir: resolve(io.cwd, args.drillsDir) }
   const render = (): Promise<string> =>
     TeamClient.use(url, async client => renderTeamPage(await readTeamPage(client, folders, Date.now())))
-  // Also before serving, so that a wrong database is an error of the command.
+  // Render the page once even before serving it, so that a wrong database makes the command fail at once.
   const html = await render()
   if (port === undefined) {
     if (out === undefined) io.out(html)

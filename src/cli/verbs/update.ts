@@ -35,7 +35,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   const chosen = isFolder ? listPlaybooks(folder) : [target]
   if (chosen.length === 0)
     throw new Quit('usage', `there is no playbook in ${folder}`, 'name one: runbook update FILE')
-  // Report a playbook that cannot be parsed as every other command does.
+  // Load each playbook the normal way first, so that syntax errors are reported as in every other command.
   for (const path of chosen)
     if (listGitSources(path, []) === undefined) await loadValidPlaybook(relative(io.cwd, path), io)
   if (locked) {
@@ -88,7 +88,10 @@ function listPlaybooks(folder: string): readonly string[] {
     })
 }
 
-/** Returns the old pins that were not fetched again, unless it is certain that no playbook of the folder uses them. */
+/**
+ * Returns the lock file entries that were not fetched again.
+ * They are dropped only if no playbook in the folder can be using them.
+ */
 function listPinsToKeep(
   oldPins: readonly Pin[],
   fetched: readonly Pin[],
@@ -97,11 +100,14 @@ function listPinsToKeep(
   const others = oldPins.filter(old => !fetched.some(pin => isSameSource(pin, old)))
   const used = playbooks.map(path => listGitSources(path, [...fetched, ...others]))
   const isFetched = (source: GitSource): boolean => fetched.some(pin => isSameSource(pin, source))
-  // A repository that was not fetched may be missing on this machine, and hide the repositories that it uses.
+  // Keep the old entries if any repository was not fetched: it may use further repositories that are unknown here.
   return used.every(sources => sources?.every(isFetched)) ? [] : others
 }
 
-/** Returns the pin of the same version, or else that of the version which the playbook named before. */
+/**
+ * Returns the old lock file entry for the same version, or else the entry for the version that the playbook used
+ * before.
+ */
 function findPreviousPin(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
   const ofRepository = oldPins.filter(({ git }) => git === pin.git)
   return (
@@ -123,7 +129,10 @@ function describeMove(pin: Pin, old: Pin | undefined): string {
     : `, MOVED in the repository from ${old.commit.slice(0, 12)}`
 }
 
-/** The old files serve only the comparison, so a commit that has left the repository does not stop the update. */
+/**
+ * Tries to restore the old files.
+ * They are needed only for the comparison, so a deleted commit does not stop the update.
+ */
 function tryRestore(folder: string, pin: Pin, io: Io): void {
   try {
     restoreCheckout(folder, pin, io)
@@ -133,7 +142,7 @@ function tryRestore(folder: string, pin: Pin, io: Io): void {
   }
 }
 
-/** Returns false if the playbook has errors with the new pins. */
+/** Shows how the playbook's plan changes with the updated step files. Returns false if the playbook now has errors. */
 async function showPlanChange(
   path: string,
   oldPins: readonly Pin[],

@@ -24,7 +24,7 @@ export interface CanaryContext {
 }
 
 export interface RunningCanaries {
-  /** Digest of the image that the pull canary fetches. Undefined until the first push succeeds. */
+  /** Digest of the image that the test client pulls. Undefined until the first push succeeds. */
   readonly digest: () => string | undefined
   readonly stop: () => Promise<void>
 }

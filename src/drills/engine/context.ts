@@ -41,9 +41,12 @@ export interface DrillContext {
   /** Stops the drill immediately. Active faults are left to `drill stop` and the undo timers. */
   readonly signal: AbortSignal
   readonly width: number
-  /** Hosts whose job records cover everything this drill has started there. Passed on to `execute`. */
+  /** Hosts that still have a record of every job that this drill started on them. Passed on to `execute`. */
   readonly continued?: ReadonlySet<HostName>
-  /** @throws Error if no plan can be made, for example if the recipe does not fit the state of the hosts */
+  /**
+   * Builds the plan of a drill phase.
+   * @throws Error if no plan can be made, for example if the recovery does not fit the state of the hosts
+   */
   readonly planOf: (phase: Phase, run: string) => Promise<PhasePlan>
   readonly undoPlan: (
     faults: readonly { readonly fault: string; readonly host: HostName }[],

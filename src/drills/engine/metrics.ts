@@ -9,7 +9,7 @@ export interface ServiceMetrics {
   readonly failed: number
   /** Number of attempts with an unknown result. They count as neither success nor failure. */
   readonly unknown: number
-  /** Time of the first failed attempt after the fault. `backAt` is the first success of the recovered service. */
+  /** Time of the first failed request after the fault. `backAt` is the time of the first success after the recovery. */
   readonly firstFailedAt?: string
   readonly backAt?: string
   /**
@@ -30,8 +30,9 @@ export interface DataLossMetrics {
   readonly lost: readonly string[]
   readonly unknown: number
   /**
-   * Recovery point: time from the last write before the first missing one until the fault. 0 if nothing written before
-   * the fault was lost. Null if that is unknown.
+   * Recovery point (RPO): the time span of writes lost before the fault, counted from the last write before the
+   * first lost one.
+   * 0 if nothing written before the fault was lost. Null if unknown.
    */
   readonly rpoSeconds: number | null
   /** True if even the oldest write is missing, so `rpoSeconds` is only a lower bound. */
@@ -51,7 +52,10 @@ export interface DrillMetrics {
   /** Time from the fault until it was detected. Like the other durations, null if either event did not happen. */
   readonly detectionSeconds: number | null
   readonly decisionSeconds: number | null
-  /** Time from the start of the recovery until the last service was back. Null if the services were back earlier. */
+  /**
+   * Time from the start of the recovery until the last service was back.
+   * Null if all services were back before the recovery started.
+   */
   readonly workSeconds: number | null
   /** Time from the last service being back until every quorum has all its members again. */
   readonly withoutSpareSeconds: number | null
@@ -110,7 +114,10 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
   }
 }
 
-/** Returns the time when the first fault command was recorded. That happens before sending, so it is never too late. */
+/**
+ * Returns the time at which the first fault command was recorded.
+ * Commands are recorded before they are sent, so the fault cannot be earlier.
+ */
 function findFaultStartTime(
   events: readonly Event[],
   kindByPhase: ReadonlyMap<string, string>,
@@ -161,7 +168,7 @@ function computeServiceMetrics(
   const isLater = ({ at }: CanaryAttempt): boolean =>
     lastStruckAt !== undefined && parseTimeMs(at) > parseTimeMs(lastStruckAt)
   const brokeAgain = after.some(attempt => isLater(attempt) && attempt.ok === false)
-  // Push and metadata run rarely, so one success counts as healthy (see watch.ts) and the drill may end after it.
+  // Push and metadata requests are infrequent, so a single success counts as recovered (see watch.ts).
   const minSuccesses = service === 'pull' ? goodRun : 1
   const isRun = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
@@ -207,8 +214,8 @@ function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
 }
 
 /**
- * Finds when all quorums finally regained their size from before the fault. Returns `short` if they never did, and
- * nothing if they never lost a member.
+ * Finds the time at which all quorums regained their size from before the fault.
+ * The result has `short` if they never did, and is empty if they never lost a member.
  */
 function findRedundancyRestoredTime(
   events: readonly Event[],

@@ -138,7 +138,10 @@ async function prepareCanariesWithRetry(context: CanaryContext, sequence: number
   }
 }
 
-/** True if a fault command was already sent. Preconditions are then skipped, as the fault may be why they fail. */
+/**
+ * True if a fault command was already sent.
+ * A resumed drill then skips its preconditions, which the fault itself may break.
+ */
 function hasStartedFault({ id, drill, past }: DrillContext): boolean {
   return drill.phases.some(
     phase =>
@@ -148,8 +151,8 @@ function hasStartedFault({ id, drill, past }: DrillContext): boolean {
 }
 
 /**
- * True if a phase failed because `drill stop` or a timer had already undone the fault. Retrying would fail the same
- * way.
+ * True if a phase failed because `drill stop` or a timer had already undone the injected fault.
+ * Retrying would fail the same way.
  */
 function wasFaultUndoneTooEarly({ id, kind }: Phase, events: readonly Event[]): boolean {
   const isPlanned = events.some(event => event.kind === 'planned' && event.phase === id)

@@ -16,7 +16,7 @@ export interface DrillMonitor {
   /** Queries the hosts for quorum members and faults. Keeps the previous counts if no host answers. */
   readonly look: () => Promise<GroupCounts>
   readonly groups: () => GroupCounts
-  /** Updates the tracked state from a canary, fault or quorum event. */
+  /** Updates the tracked state from an event about a test request, a fault or a quorum. */
   readonly note: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
@@ -108,7 +108,8 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
     },
     servicesAreGood: services.areGood,
     groupsAreFull: () => {
-      // Compare with the original sizes: a group that has shrunk is not full. A group without members does not exist.
+      // Compare each group with its size before the drill, so that a shrunken group does not count as complete.
+      // Empty groups are ignored.
       const all = Object.entries(baseline ?? {})
       return (
         all.length > 0 && all.every(([name, { members }]) => members > 0 && (known[name]?.up ?? 0) >= members)

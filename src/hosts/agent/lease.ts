@@ -1,4 +1,4 @@
-/** A fencing token that proves ownership of a host's lease: the lease's sequence number and a random value. */
+/** A fencing token that proves ownership of a host's lock (lease): the lease's sequence number and a random value. */
 export interface Fence {
   readonly epoch: number
   readonly nonce: string

@@ -1,4 +1,7 @@
-/** Forwards the prompt of `ssh`, its argument, to the waiting runbook and prints the answer. Exits with 1 if there is no answer. */
+/**
+ * The askpass program for `ssh`. Forwards the prompt (its argument) to the runbook process and prints the answer.
+ * Exits with 1 without an answer.
+ */
 export const ASKPASS_SCRIPT = `const socket = require('node:net').connect(process.env.RUNBOOK_ASKPASS)
 let answer = ''
 socket.on('error', () => process.exit(1))
@@ -7,5 +10,5 @@ socket.on('end', () => (answer === '' ? process.exit(1) : process.stdout.write(a
 socket.end(JSON.stringify([process.env.SSH_ASKPASS_PROMPT || '', process.argv[2] || '']))
 `
 
-/** The single executable runs no script files. With this first argument it runs `ASKPASS_SCRIPT`. */
+/** Command-line flag that makes the single executable act as the askpass program, since it cannot run script files. */
 export const ASKPASS_FLAG = '--askpass'

@@ -296,7 +296,8 @@ export function createAuthSequence(
       if (methods !== null) offered = methods
       if (partial === true) wantsMore = true
       if (last !== undefined && methods !== null && partial !== true) {
-        // The server does not accept this method yet (it may want the password first), so keep the attempt for later.
+        // The server does not accept this login method yet (it may want the password first), so keep the attempt
+        // for later.
         if (!methods.includes(last.method)) remaining.unshift(last)
         else if (last.method !== 'publickey') refused.add('password').add('keyboard-interactive')
       }

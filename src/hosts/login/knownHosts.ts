@@ -129,7 +129,10 @@ function matchesHostPatterns(patterns: string, name: string): boolean {
   return found
 }
 
-/** Matches `*` and `?` patterns. Avoids regular expressions, which untrusted patterns could make very slow. */
+/**
+ * Matches a pattern with `*` and `?` wildcards.
+ * Avoids regular expressions, which untrusted patterns could make very slow.
+ */
 export function matchesWildcard(pattern: string, text: string): boolean {
   let p = 0
   let t = 0

@@ -223,7 +223,7 @@ async function openTunnel(
   const connection = await jump.connection()
   const opening = connection.forward(route.address, route.port)
   let timer: NodeJS.Timeout | undefined
-  // Use a timeout here, because the jump host would keep trying for two minutes.
+  // Use a timeout, because the jump host would otherwise keep trying to connect for two minutes.
   const timeout = new Promise<undefined>(resolve => (timer = setTimeout(resolve, seconds * 1000, undefined)))
   try {
     const stream = await Promise.race([opening, timeout])

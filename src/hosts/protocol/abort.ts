@@ -92,7 +92,7 @@ export async function abortJob(
     timeoutMs: ABORT_TIMEOUT_MS,
     onLine: () => undefined,
   })
-  // Starting a job fails on a full disk. Retry as a probe, which needs no disk space.
+  // Starting a job fails on a full disk. Retry as a plain command without a job record, which needs no disk space.
   if (end.code === NOT_STARTED_CODE)
     [end = end] = await session.probe([line], { timeoutMs: ABORT_TIMEOUT_MS })
   const { code, stdout } = end
@@ -103,7 +103,10 @@ export async function abortJob(
     : { state: state as Exclude<AbortResult['state'], 'ended'> }
 }
 
-/** A job starts only if its launcher can create the file `sup`, so creating that file first blocks the job. */
+/**
+ * Prevents a job from starting by creating its file `sup` first.
+ * A job starts only if its launcher can create that file.
+ */
 const CANCEL_SCRIPT = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C

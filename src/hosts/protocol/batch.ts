@@ -15,8 +15,9 @@ export type BatchEffect =
   | { readonly write: string; readonly content: Uint8Array; readonly mode: string }
 
 /**
- * One step of a batch. The effects run if all `needs` checks pass and the `goal` is empty or not yet met. The goal is
- * checked again afterwards.
+ * One step of a batch.
+ * Its commands run if all `needs` checks pass and the `goal` checks do not all pass yet (or there are none).
+ * The `goal` checks are run again afterwards.
  */
 export interface BatchStep {
   readonly needs: readonly BatchCheck[]
@@ -41,7 +42,7 @@ export interface BatchListener {
 /** Steps that run in order until the first failure. */
 export interface Batch {
   readonly steps: readonly BatchStep[]
-  /** Job names of upcoming batches, so that the host can create all job folders at once. */
+  /** Job names of upcoming batches, so that the host can create all their job folders in one go. */
   readonly soon?: readonly string[]
   readonly fence?: Fence
   readonly listener: BatchListener

@@ -2,7 +2,10 @@ import { parsePathProbe } from '../../plan/pathProbe.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
 import type { CommandLine } from '../session.ts'
 
-/** The purpose of a check: a precondition, the goal before the effects, or the goal after the effects. */
+/**
+ * When a check runs: as a precondition, before the step's commands to see if they are needed, or after them to
+ * verify the result.
+ */
 export type CheckRole = 'needs' | 'goal' | 'after'
 
 /** The remote calls that make up a batch. The host answers with a stream of progress events, not once per call. */
@@ -30,7 +33,7 @@ export type BatchCall =
       readonly known: readonly [string, string]
       readonly line: CommandLine
     }
-  /** Ends the initial checks of a step. With `always`, the effects run unconditionally. */
+  /** Ends the initial checks of a step. With `always`, the step's commands run whatever the checks found. */
   | { readonly call: 'act'; readonly always?: true }
   | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: CommandLine }
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }

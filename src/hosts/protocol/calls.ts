@@ -13,7 +13,10 @@ export type AgentCall =
   | BatchCall
   /** Starts the session. `env` overrides the login environment for all commands. */
   | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
-  /** Runs a read-only command. A `fallback` runs only if the last `joint` has failed. */
+  /**
+   * Runs a read-only command. A 'joint' call answers several queries at once, and a 'fallback' call runs only if
+   * the preceding 'joint' call failed.
+   */
   | {
       readonly call: 'probe' | 'joint' | 'fallback'
       readonly id: number
@@ -51,7 +54,7 @@ export type AgentCall =
   | { readonly call: 'close'; readonly id: number; readonly size: number }
   /** Defines additional shell functions on the host. */
   | { readonly call: 'more'; readonly text: string }
-  /** Makes the following calls of the message conditional on this lease. */
+  /** Makes the host reject the remaining calls of this message unless this lock (lease) is still the current one. */
   | { readonly call: 'fence'; readonly epoch: number; readonly nonce: string }
   | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAction }
   /** Fetches the last lines of the host's audit log. */

@@ -2,20 +2,26 @@ import type { Exit } from '../../plan/fact.ts'
 import type { HttpResponse } from '../../plan/shortcut.ts'
 import type { CommandLine } from '../session.ts'
 
-/** Time limit for all requests of one curl. A slow server is then asked by the probes' own commands, with their own limits. */
+/**
+ * Time limit for all HTTP requests of one combined curl call.
+ * After a timeout, each query runs its own command with its own limit.
+ */
 export const SHORTCUT_SECONDS = 5
 
-/** Ends each response. The control character cannot occur in a header or in JSON. */
+/** Separator printed after each HTTP response. This control character cannot occur in a header or in JSON. */
 const END_MARK = '\n\u0002'
 
-/** Probes whose shortcuts share one curl. */
+/** Several host queries whose HTTP requests are combined into one curl call. */
 export interface JointRequest {
   readonly line: CommandLine
   readonly urls: readonly string[]
   readonly members: readonly CommandLine[]
 }
 
-/** Groups the probes that have a shortcut by server and login. A URL that several probes need is requested once. */
+/**
+ * Groups the queries that can be answered over HTTP by server and login.
+ * A URL that several queries need is requested once.
+ */
 export function joinShortcuts(lines: readonly CommandLine[]): readonly JointRequest[] {
   const groups = new Map<string, CommandLine[]>()
   for (const line of lines) {
@@ -38,7 +44,10 @@ export function joinShortcuts(lines: readonly CommandLine[]): readonly JointRequ
   })
 }
 
-/** Returns one result per member of the request. An undefined result means that the member's own command must run. */
+/**
+ * Splits the output of a combined curl call into one result per query.
+ * An undefined result means that the query must run its own command.
+ */
 export function splitJointResult({ urls, members }: JointRequest, exit: Exit): readonly (Exit | undefined)[] {
   // curl's exit code is that of the last URL. A failure of an earlier URL shows only on stderr.
   const responses = exit.code === 0 && exit.stderr === '' ? parseResponses(urls, exit.stdout) : undefined

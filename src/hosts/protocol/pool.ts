@@ -65,7 +65,7 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
         shell => {
           opening -= 1
           all.add(shell)
-          // Put the new shell at the far end, because shells that are already running answer sooner.
+          // Put the new shell last in line for tasks, because shells that are already running answer sooner.
           free.unshift(shell)
           dispatch()
         },

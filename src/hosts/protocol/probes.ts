@@ -10,22 +10,23 @@ import { MAX_SHELLS } from './pool.ts'
 import { appendNote, ceilToSeconds, requestResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { ShellLost } from './shell.ts'
 
-/** A call whose id is assigned when its message is put together. */
+/** A remote call without its id, which is assigned when the message is assembled. */
 type ProbeCall = Extract<AgentCall, { readonly call: 'probe' | 'joint' | 'fallback' | 'paths' }>
 
-/** Calls that run in order on one shell and together answer some probes. */
+/** Remote calls that run in order on one shell and together answer one or more read-only queries. */
 interface CallGroup {
   readonly lines: readonly CommandLine[]
   readonly calls: readonly ProbeCall[]
-  /** Returns one result per line. An undefined result means that the line must be repeated by itself. */
+  /** Returns one result per command line. An undefined result means that the command must be run again separately. */
   readonly split: (exits: readonly Exit[]) => readonly (Exit | undefined)[]
 }
 
 const UNANSWERED: Exit = { code: undefined, stdout: '', stderr: '' }
 
 /**
- * Runs the probes in one round trip. Path queries share one command, and so do HTTP requests to one server. A probe whose
- * share of a joint answer is uncertain is repeated by itself in a second round trip.
+ * Runs read-only commands in one round trip.
+ * Queries about paths are combined into one command, and so are HTTP requests to one server.
+ * If a combined command gives no clear result for a query, that query is run separately in a second round trip.
  */
 export async function runProbes(
   link: HostLink,
@@ -37,7 +38,8 @@ export async function runProbes(
   const paths = groupPathQueries(lines, timeoutMs)
   const jointOf = new Map(joints.flatMap(group => group.lines.map(line => [line, group] as const)))
   const pathLines = new Set(paths.flatMap(group => group.lines))
-  // Joint requests keep the position of their first probe, so a hanging server delays only what came after that probe.
+  // Run a combined HTTP request at the position of its first query.
+  // A hanging server then cannot delay the queries before it.
   const ordered = lines.flatMap(line =>
     pathLines.has(line) ? [] : (jointOf.get(line) ?? groupAlone(line, timeoutMs)),
   )
@@ -47,14 +49,18 @@ export async function runProbes(
   return lines.map(line => results.get(line) ?? repeated.get(line) ?? UNANSWERED)
 }
 
-/** Runs a blocking command on a shell of its own. The command goes as a `joint` call, which a host may refuse. */
+/**
+ * Runs a blocking command (a long poll) on a dedicated shell.
+ * Returns 'failed' if the host refuses or cannot spare a shell.
+ */
 export async function holdAnswerOpen(
   link: HostLink,
   line: CommandLine,
   timeoutMs: number,
 ): Promise<'ended' | 'expired' | 'failed'> {
   return link.use(async (shell, pool) => {
-    // Polls, jobs and the lease must not queue behind a held answer.
+    // If the host limits the number of shells, do not block one: queries, jobs and lock heartbeats would have to
+    // wait for it.
     if (pool.limit() < MAX_SHELLS) return 'failed'
     const call = { call: 'joint', id: 0, seconds: ceilToSeconds(timeoutMs), line } as const
     const [code] = (await requestResponse(shell, [call], 0, timeoutMs + RESPONSE_GRACE_MS)).status
@@ -70,7 +76,10 @@ function groupAlone(line: CommandLine, timeoutMs: number): CallGroup {
   return { lines: [line], calls: [buildCall('probe', line, timeoutMs)], split: exits => exits }
 }
 
-/** The members' own commands go in the same message. The host runs them only if the joint request fails. */
+/**
+ * Builds a combined HTTP request, followed by each query's own command as a fallback that runs only if the
+ * combined request fails.
+ */
 function groupRequests(request: JointRequest, timeoutMs: number): CallGroup {
   return {
     lines: request.members,
@@ -104,7 +113,10 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
   })
 }
 
-/** Distributes the groups over the idle shells. With `onLease`, uses one shell, because the lease must be read first. */
+/**
+ * Distributes groups of calls over the idle shells.
+ * With `onLease`, uses a single shell, because the host's lock must be read first.
+ */
 async function spreadOverShells(
   link: HostLink,
   groups: readonly CallGroup[],
@@ -128,7 +140,7 @@ async function spreadOverShells(
   return results
 }
 
-/** Sends the probes in one message. The id of each call must equal its index. */
+/** Sends read-only calls in one message. The id of each call must equal its index. */
 async function sendProbes(
   link: HostLink,
   calls: readonly ProbeCall[],
@@ -137,7 +149,7 @@ async function sendProbes(
   if (calls.length === 0) return []
   const look: readonly AgentCall[] =
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
-  // A joint request that times out must not shorten the time that is left for the other commands.
+  // Give combined HTTP requests extra time, so that their timeout does not use up the time of the other commands.
   const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
   return link.use(async shell => {
     const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))
@@ -150,7 +162,7 @@ async function sendProbes(
       timeoutMs + jointMs + RESPONSE_GRACE_MS,
       ends,
     )
-    // A shell that never started is a connection failure, not a probe timeout.
+    // If the shell never started, report a connection failure rather than a command timeout.
     if (result === 'late' && !shell.greeted()) throw new ShellLost(false, 'it did not answer in time')
     if (ends.has(calls.length)) onLease?.(parseLease(held.text()))
     return outputs.map(({ out, err }, id) => {

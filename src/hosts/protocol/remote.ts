@@ -101,7 +101,10 @@ async function sendBriefCall(
   }, true)
 }
 
-/** Resending after a lost connection is safe, because the host never grants the same epoch twice. */
+/**
+ * Sends an operation on the host's lock.
+ * Resending after a lost connection is safe, because a host grants each lock number only once.
+ */
 async function sendLeaseAction(link: HostLink, action: LeaseAction): Promise<LeaseStatus> {
   const { out, err, code, again } = await sendBriefCall(link, { call: 'lease', id: 0, act: action })
   const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())

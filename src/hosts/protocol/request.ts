@@ -8,7 +8,7 @@ export const RESPONSE_GRACE_MS = 20_000
 export interface CallResponse {
   readonly out: Buffer
   readonly err: string
-  /** The words of the call's end marker. The first word is the exit code. */
+  /** The fields of the marker line that ends a call's output. The first field is the exit code. */
   readonly status: readonly string[]
 }
 

@@ -186,7 +186,7 @@ function createBatchParser(steps: readonly BatchStep[], first: number, listener:
 
 interface EffectOutput {
   hear(stream: 'out' | 'err', bytes: Uint8Array, onLine: (text: string) => void): void
-  /** Builds the effect's result. `onLine` receives runbook's own notes, such as a timeout message. */
+  /** Builds the result of the command. `onLine` receives runbook's own messages, such as a timeout notice. */
   exit(state: string, code: string, effect: BatchEffect | undefined, onLine: (text: string) => void): Exit
 }
 

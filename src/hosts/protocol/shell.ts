@@ -165,7 +165,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
       return wanted.map(text => encodeCall({ call: 'more', text }))
     }
     parts.unshift(...more(Math.max(...calls.map(scriptsNeededBy))))
-    // A batch usually follows taking a lease, so send the batch functions now.
+    // A batch of steps usually follows locking the host, so send the shell functions for batches now.
     if (calls.some(call => call.call === 'lease' && call.act.verb === 'take')) parts.push(...more(1))
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {

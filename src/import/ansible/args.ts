@@ -10,11 +10,14 @@ const FALSE = /^(no|off|0|false|f|n|0\.0)$/i
 
 const ESCAPES: { readonly [char: string]: string } = { n: '\n', r: '\r', t: '\t' }
 
-/** Thrown when a variable decides what kind of step a task becomes. The task is then converted once for each value. */
+/**
+ * Thrown when a variable decides what kind of step an Ansible task becomes.
+ * The task is then converted once for each possible value.
+ */
 export class OpenChoice extends Error {
   readonly key: string
   readonly cel: string
-  /** Values that get a step even if no host has them today. */
+  /** Common values of the argument. A step is generated for each, even if no host currently uses that value. */
   readonly usual: readonly Json[]
 
   constructor(key: string, cel: string, usual: readonly Json[]) {
@@ -31,7 +34,7 @@ export class ModuleArgs {
   readonly #scope: Scope
   readonly #decided: ReadonlyMap<string, Json>
 
-  /** @param decided values for the keys that have thrown `OpenChoice` */
+  /** @param decided the value to assume for each argument that depends on a variable (see `OpenChoice`) */
   constructor(values: VariableMap, scope: Scope, decided: ReadonlyMap<string, Json> = new Map()) {
     // Treat a null value like a missing key.
     this.#values = new Map(Object.entries(values).filter(([, value]) => value !== null))
@@ -47,7 +50,7 @@ export class ModuleArgs {
     return value
   }
 
-  /** Reads a text for a key that runbook leaves out where its expression gives null, as it does for `omit`. */
+  /** Reads an optional string argument. Its expression may yield null (Ansible's `omit`), and the key is then left out. */
   optionalText(...keys: readonly string[]): string | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
@@ -71,7 +74,7 @@ export class ModuleArgs {
     return value
   }
 
-  /** Reads a text that the converter has to know, such as a state or the name of a template. */
+  /** Reads a string argument whose value must be known during the conversion, such as a state or a template name. */
   choice(
     keys: string | readonly string[],
     usual: readonly string[] = [],
@@ -86,7 +89,10 @@ export class ModuleArgs {
     return value === null ? undefined : stringifyValue(value)
   }
 
-  /** @param isOpen true if both values get a step, and not only those that hosts have today */
+  /**
+   * Reads a boolean argument.
+   * @param isOpen if the value is a variable, generate steps for both true and false, not only for the current values
+   */
   flag(keys: string | readonly string[], isOpen = false): boolean | undefined {
     const [key = '', ...aliases] = [keys].flat()
     const whole = this.#peekWhole([key, ...aliases])
@@ -100,7 +106,7 @@ export class ModuleArgs {
     return (this.#decide(key, cel, isOpen ? [true, false] : []) as boolean | null) ?? undefined
   }
 
-  /** Reads a list or a comma-separated string. An item that is one expression may give a list. */
+  /** Reads a list or a comma-separated string. An item that consists of a single expression may itself yield a list. */
   list(...keys: readonly string[]): readonly string[] | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined

@@ -118,7 +118,7 @@ function noEquivalent(name: string): UnsupportedError {
   return new UnsupportedError(`'${name}' is an Ansible variable without a runbook equivalent`)
 }
 
-/** Creates a value that exists only member by member. */
+/** Creates an object-like value whose fields can be translated individually, but which cannot be used as a whole. */
 export function byMember(member: (key: CelValue) => CelValue): CelValue {
   return { cel: '', member }
 }

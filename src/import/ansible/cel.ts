@@ -40,7 +40,7 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
   return allOf(terms)
 }
 
-/** Applies Python's rules: false, 0, None and empty values do not hold. */
+/** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
 export function toCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
   if (value.isSecret) return 'true'
@@ -49,14 +49,14 @@ export function toCondition(value: CelValue, scope?: Scope): string {
   return (scope?.kindOf(value) ?? value.kind) === 'truth' ? cel : `truthy(${cel})`
 }
 
-/** Returns a value that CEL's text functions accept. */
+/** Converts a value to a string that CEL's string functions accept. */
 export function toText(value: CelValue, scope: Scope): CelValue {
   const { constant } = requireValue(value)
   if (typeof constant === 'number' && value.kind === 'number') return createLiteral(String(constant))
   return scope.kindOf(value) === 'text' ? value : createCall('toText', [value], 'text')
 }
 
-/** Returns a value that runbook prints as Jinja would. */
+/** Converts a value so that runbook prints it the way Jinja would. */
 export function toPrintable(value: CelValue, scope: Scope): CelValue {
   if (value.isSecret) return value
   const kind = scope.kindOf(requireValue(value))
@@ -121,7 +121,10 @@ function translateChoice({ when, yes, no }: Expression & { is: 'choice' }, scope
   return no === undefined ? { ...choice, definedIf: condition } : choice
 }
 
-/** Translates `a.b` and `a[b]`. A member may always be missing later, whatever today's values hold. */
+/**
+ * Translates the field access `a.b` or `a[b]`.
+ * The field is treated as possibly missing, even if the current values have it.
+ */
 export function translateMember(container: CelValue, key: CelValue, scope: Scope): CelValue {
   if (container.member !== undefined) return container.member(key)
   if (container.isSecret) throw new UnsupportedError('reading a field of a secret is not supported')

@@ -10,11 +10,11 @@ export interface CelValue {
   /** The CEL source, such as 'vars.port'. */
   readonly cel: string
   readonly needsParentheses?: true
-  /** Set if the expression gives this kind of value, whatever the variables hold. */
+  /** The type of the result, if it is the same for all values of the variables. */
   readonly kind?: ValueKind
   /** The value, if it is the same everywhere and depends on no variable. */
   readonly constant?: Json
-  /** For a value that may be undefined: the CEL condition under which it is defined. */
+  /** For a value that may be undefined: a CEL condition that is true if it is defined. */
   readonly definedIf?: string
   /** For a value that may be undefined: the CEL optional, such as 'item.?port'. */
   readonly optional?: string
@@ -22,13 +22,16 @@ export interface CelValue {
   readonly condition?: string
   /** True if the value may be Ansible's `omit`. The CEL expression then gives null. */
   readonly mayBeOmitted?: true
-  /** True for a list of Python's tuples. CEL has lists in their place, which a loop can take apart but which print differently. */
+  /**
+   * True for a list of Python tuples.
+   * CEL uses lists instead, which loops can unpack the same way but which print differently.
+   */
   readonly hasTuples?: true
   /** True if the expression reads a secret from the environment. */
   readonly isSecret?: true
-  /** For a value that exists only member by member, such as the result of a task. */
+  /** Translates a field access. Set for values that cannot be used as a whole, such as a task's registered result. */
   readonly member?: (key: CelValue) => CelValue
-  /** For a variable that nothing defines: told whether the variable is read, or only tested. */
+  /** Set for an undefined variable. Called on each use, with whether the value is read or only tested for existence. */
   readonly onUse?: (use: 'read' | 'test') => void
 }
 
@@ -53,7 +56,7 @@ export function createLiteral(value: Json): CelValue {
   }
 }
 
-/** Creates a value from CEL source that has an operator at its top level. */
+/** Creates a value from CEL source whose outermost element is an operator, so that it may need parentheses. */
 export function createCompound(cel: string, kind?: ValueKind): CelValue {
   return { cel, needsParentheses: true, ...(kind !== undefined && { kind }) }
 }
@@ -63,7 +66,7 @@ export function createCall(name: string, args: readonly (CelValue | string)[], k
   return { cel: `${name}(${sources.join(', ')})`, ...(kind !== undefined && { kind }) }
 }
 
-/** Creates `condition ? yes : no`. CEL wants both branches to have one type, which `dyn` provides. */
+/** Creates `condition ? yes : no`. CEL requires both branches to have the same type, so `dyn` is used to unify them. */
 export function createChoice(condition: string, yes: CelValue, no: CelValue): CelValue {
   if (condition === 'true' || yes.cel === no.cel) return yes
   if (condition === 'false') return no
@@ -87,7 +90,7 @@ function printStructure(value: Json, printText: (text: string) => string): strin
   return `{${members.join(', ')}}`
 }
 
-/** Turns a playbook value, whose texts may hold `${{ … }}`, into one CEL expression. */
+/** Converts a playbook value, whose strings may contain `${{ … }}`, into one CEL expression. */
 export function fromPlaybookValue(value: Json): CelValue {
   if (!JSON.stringify(value).includes('${{')) return createLiteral(value)
   if (typeof value !== 'string')
@@ -145,14 +148,14 @@ export function createCondition(cel: string): CelValue {
   return asTerm(cel, / /) === cel ? { cel, kind: 'truth' } : createCompound(cel, 'truth')
 }
 
-/** Marks the value as read. @throws UnsupportedError unless an expression can compute with it */
+/** Records that the value is read. @throws UnsupportedError if the value cannot be used in a computation */
 export function requireValue(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret) throw new UnsupportedError('an expression computes with a secret')
   return requireWhole(value)
 }
 
-/** Like `requireValue`, but accepts a secret and `omit`, which can be passed on. */
+/** Like `requireValue`, but also accepts a secret or Ansible's `omit`, which can be passed on but not computed with. */
 export function requireWhole(value: CelValue): CelValue {
   if (value.cel === '')
     throw new UnsupportedError('facts and results of tasks can only be read member by member')

@@ -31,7 +31,8 @@ export function completePlaybook(
     ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
     ...remarkPlaceholders(steps, ['steps'], report),
   ]
-  // A step may only name declared variables. An optional one is read in a way that fails where it is missing.
+  // Steps may not refer to undeclared variables.
+  // Rewrite reads of optional ones as `vars.?NAME.value()`, which fails only at evaluation.
   const optional = new Set([...store.undefined.keys()].filter(name => !asked.includes(name)))
   const readOptional = <T>(value: T): T =>
     JSON.parse(

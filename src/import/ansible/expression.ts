@@ -122,7 +122,7 @@ class Parser {
   #unary(): Expression {
     const isNegative = this.#take('-') !== undefined
     let node = this.#primary()
-    // A minus sign binds more tightly than a filter, and less tightly than a member.
+    // Unary minus binds more tightly than a filter, and less tightly than field access.
     if (isNegative) node = { is: 'negative', of: this.#postfix(node, false) }
     return this.#postfix(node, true)
   }

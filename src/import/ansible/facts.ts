@@ -2,13 +2,13 @@ import type { OwnStep, Playbook } from '../../playbook/schema.gen.ts'
 
 type Facts = NonNullable<Playbook['facts']>
 
-/** A command that only reads, and whose result later tasks use. */
+/** A read-only command whose registered result later tasks use. */
 export interface Reading {
   readonly argv: readonly string[]
   readonly format: 'text' | 'json'
-  /** The step before the task, if there is one. */
+  /** Name of the step that precedes this task, if there is one. */
   readonly after: string | undefined
-  /** Records a difference from Ansible for the task. */
+  /** Reports to the user that the converted task behaves differently from Ansible. */
   readonly remark: (text: string) => void
 }
 
@@ -17,12 +17,12 @@ const READ_BEFORE_THE_RUN =
 const READ_BEFORE_EACH_USE =
   'the result is read again before each step that uses it, so it changes if one of those steps changes it'
 
-/** The `facts:` of the playbook that is being written. */
+/** Collects the `facts:` section of the generated playbook. */
 export class PlaybookFacts {
   readonly #fixed = new Map<string, string>()
   readonly #readings = new Map<string, Reading>()
 
-  /** Defines a fact that no step changes, and returns its CEL expression. */
+  /** Defines a playbook fact whose value no step changes, and returns the CEL expression that reads it. */
   defineFixed(name: string, shell: string): string {
     this.#fixed.set(name, shell)
     return `facts.${name}`
@@ -36,8 +36,9 @@ export class PlaybookFacts {
   }
 
   /**
-   * Returns the facts that are used. A fact is read after the step before its task, if all its uses can wait that long.
-   * @param others the texts besides steps that may use facts: variables and templates
+   * Returns the playbook facts that are actually used.
+   * A fact is read at its task's position in the run, unless a use needs it at planning time.
+   * @param others other texts that may use facts: variables and templates
    */
   selectUsed(steps: readonly OwnStep[], others: readonly string[]): Facts {
     const facts: Facts = {}
@@ -51,7 +52,8 @@ export class PlaybookFacts {
       const users = leaves.filter(step => mentions(name, JSON.stringify(step)))
       const isNeededEarly = [...others, ...users.map(printEarlyParts)].some(text => mentions(name, text))
       if (users.length === 0 && !isNeededEarly) continue
-      // Several steps that run where something is missing usually make it, and must all see that it was missing.
+      // If several steps run only when something is missing, the first usually creates it.
+      // All must see the state from before the run.
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
@@ -72,7 +74,7 @@ function isNextUser(leaves: readonly OwnStep[], after: string, user: OwnStep | u
   return leaves[leaves.findIndex(({ name }) => name === after) + 1] === user
 }
 
-/** Lists all steps, each group without its steps. */
+/** Flattens nested steps into one list. Groups are included without their child steps. */
 function listLeaves(steps: readonly OwnStep[]): readonly OwnStep[] {
   return steps.flatMap(step => {
     const { steps: inner, ...group } = step
@@ -82,7 +84,7 @@ function listLeaves(steps: readonly OwnStep[]): readonly OwnStep[] {
   })
 }
 
-/** Returns the parts of a step that have to be known when the plan is made. */
+/** Returns the parts of a step that must be known at planning time, as text. */
 function printEarlyParts({ when, ...step }: OwnStep): string {
   const canWait = (key: string, value: unknown): unknown =>
     key === 'content' || (key === 'argv' && Array.isArray(value))

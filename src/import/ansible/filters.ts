@@ -18,8 +18,10 @@ import type { Scope } from './scope.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 /**
- * Filters that are one CEL expression: parameters with their defaults, the expression, and its kind.
- * In the expression, `$0` is the input and `$1` the first parameter. `#0` and `#1` are the same as texts.
+ * Jinja filters that translate to a single CEL expression.
+ * Each entry has the parameters with defaults, the expression and its type.
+ * In the expression, `$0` is the input and `$1` the first parameter.
+ * `#0` and `#1` are the same values converted to strings.
  */
 const SIMPLE_FILTERS: {
   readonly [name: string]: readonly [parameters: string, cel: string, kind?: ValueKind]
@@ -78,7 +80,7 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
   switch (name) {
     case 'd':
     case 'default':
-      // The fallback of a value that is always defined is never evaluated.
+      // If the input is always defined, Jinja never evaluates the default, so it needs no translation.
       if (input.definedIf === undefined && call.given.length < 2 && call.named['boolean'] === undefined)
         return input
       return translateDefault(
@@ -174,7 +176,7 @@ function translateDefault(
   if (!isStrict && replacesFalse?.constant !== true)
     throw new UnsupportedError("'default' with these arguments")
   if (isStrict && definedIf === 'true') return value
-  // The fallback may be undefined as well, which a second `default` catches.
+  // The default value may itself be undefined, which a following `default` filter can handle.
   const open = fallback.definedIf === undefined ? {} : { definedIf: `${definedIf} || ${fallback.definedIf}` }
   const { onUse: _, optional: __, definedIf: ___, ...other } = requireWhole(fallback)
   if (isStrict && optional !== undefined && !optional.includes('[?')) {

@@ -5,7 +5,7 @@ import { mapItems } from './filters.ts'
 import type { Scope } from './scope.ts'
 import type { TemplateNode } from './templateNodes.ts'
 
-/** Returns the list that `{% for … in … %}` goes through. A trailing `if` selects among the items. */
+/** Translates the list of a Jinja `{% for … in … %}` loop, including a trailing `if` that filters the items. */
 export function translateLoopSource({ names, of }: TemplateNode & { is: 'for' }, scope: Scope): CelValue {
   const node = parseJinjaExpression(of)
   const translateList = (list: Expression): CelValue => {
@@ -20,7 +20,7 @@ export function translateLoopSource({ names, of }: TemplateNode & { is: 'for' },
   return scope.kindOf(source) === 'list' ? source : createCall('items', [source], 'list')
 }
 
-/** Gives the item its name, or each of its members one, as in `for key, value in …`. */
+/** Binds the loop variable to the item, or several variables to the item's elements, as in `for key, value in …`. */
 export function bindLoopNames(names: readonly string[], item: CelValue, scope: Scope): Scope {
   return names.reduce(
     (inner, name, i) =>

@@ -24,10 +24,10 @@ export interface Notification {
 
 const MAX_IMPORT_DEPTH = 10
 
-/** The handlers of a play, and the notifications since they last ran. */
+/** The handlers of an Ansible play, and the notifications that they have received since they last ran. */
 export class Handlers {
   pending: Notification[] = []
-  /** Placeholders for files of handlers that could not be read. */
+  /** Placeholder steps for handler files that could not be read. */
   #refused: OwnStep[] = []
   readonly #all: Handler[] = []
   readonly #report: ImportReport
@@ -69,7 +69,7 @@ export class Handlers {
     }
   }
 
-  /** Converts the handlers that were notified since the last flush, in definition order. Those of roles come first. */
+  /** Converts the handlers that were notified since the last flush, in definition order. Handlers of roles come first. */
   flush(
     convert: (location: SourceLocation, inherited: InheritedContext) => readonly OwnStep[],
   ): readonly OwnStep[] {
@@ -111,13 +111,17 @@ function listNames({ location, inherited: { scope } }: Handler): readonly string
     const { role } = scope.fields
     return role === undefined ? names : names.flatMap(name => [name, `${role} : ${name}`])
   } catch (error) {
-    // Ansible skips a handler whose name it cannot work out. A step that notifies it gets a remark.
+    // Ansible skips a handler whose name cannot be evaluated.
+    // Steps that notify such a handler get a comment in the output.
     if (error instanceof UnsupportedError) return []
     throw error
   }
 }
 
-/** Returns the names under `notify`. A name with a variable counts with every value that it has today. */
+/**
+ * Returns the handler names under `notify`.
+ * A name that contains a variable is expanded with every current value of the variable.
+ */
 export function resolveTopics(names: readonly Json[], scope: Scope): readonly string[] {
   return names.flatMap(name => {
     const text = stringifyValue(name)

@@ -132,7 +132,10 @@ export function importInventory(
   return { draft: { playbook, remarks, head }, said: report }
 }
 
-/** Finds variables that must be set on the host itself, because its roles alone would not give the value Ansible uses. */
+/**
+ * Finds the variables that must be set directly on a host, because its runbook roles would give a different value
+ * than its Ansible groups.
+ */
 function resolveGroupConflicts(
   groups: readonly string[],
   roles: ReadonlyMap<string, VariableMap>,

@@ -30,12 +30,12 @@ export function withCondition(
   }
 }
 
-/** Removes the folder of the role or playbook from the front of a name, since files are searched there anyway. */
+/** Strips the role's or playbook's folder from the start of a file name, since files are searched in that folder anyway. */
 export function stripOwnFolder(name: string): string {
   return name.replace(/^\{\{\s*(role_path|playbook_dir)\s*\}\}\//, '')
 }
 
-/** Searches next to the including file first. @throws MissingFileError */
+/** Finds an included task file, searching next to the including file first. @throws MissingFileError */
 export function findTaskFile(
   name: string,
   { source }: SourceLocation,
@@ -49,7 +49,7 @@ export function findTaskFile(
   return found.path
 }
 
-/** A file that an include may mean. Of a list of them, the first whose condition holds is taken. */
+/** A file that an include with a variable name may refer to. The first candidate whose condition holds is used. */
 interface Candidate {
   readonly when: string
   readonly name: string
@@ -61,7 +61,7 @@ export interface Candidates {
   readonly isRequired: boolean
 }
 
-/** Lists the existing files that the name of an include stands for, on any known system. Understands `first_found`. */
+/** Lists the existing files that an include's name can resolve to on any known operating system. Supports `first_found`. */
 export function listCandidates(
   task: VariableMap,
   given: Json | undefined,
@@ -87,7 +87,10 @@ export function listCandidates(
   return { files, isRequired }
 }
 
-/** Compares only the variable in a name such as `setup-{{ family }}.yml`. */
+/**
+ * Returns a CEL condition that a file name expression yields `name`.
+ * For `setup-{{ family }}.yml`, it compares just the variable.
+ */
 function compareName(cel: string, name: string): string {
   const [, before = '', variable, after = ''] =
     /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/.exec(cel) ?? []
@@ -146,7 +149,7 @@ export function includeVariables(
   return { files, isRequired }
 }
 
-/** Returns no variables for an encrypted file. Unknown names then count as secrets. */
+/** Loads a variable file. An encrypted file yields no variables, and undefined variables are then assumed to be secrets. */
 export function loadVariables(path: string, { fields: { files, store } }: Scope): VariableMap {
   if (files.read(path)?.startsWith('$ANSIBLE_VAULT') !== true) return asMap(loadSourceFile(path, files).value)
   store.hasVault = true
@@ -158,7 +161,7 @@ export function setFacts(task: VariableMap, args: VariableMap, around: string, s
   const { cacheable, ...values } = args
   const { assigned } = scope.fields.store
   const before = new Map(assigned)
-  // All values of one task are computed from the variables as they were before it.
+  // Evaluate all values of a `set_fact` task against the variables from before the task, as Ansible does.
   const after = Object.entries(values).map(([name, raw]) => {
     if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' as the name of a variable`)
     const isUndefinedTest = (term: Json): boolean =>
@@ -178,7 +181,10 @@ export function setFacts(task: VariableMap, args: VariableMap, around: string, s
   for (const [name, value] of after) if (value !== undefined) assigned.set(name, value)
 }
 
-/** Loads an entry of `vars_files`. A list means its first file that exists. A file that depends on the host is loaded like `include_vars`. */
+/**
+ * Loads an entry of `vars_files`. For a list, loads the first file that exists. A host-dependent name is handled
+ * like `include_vars`.
+ */
 export function loadVarsFile(entry: Json, scope: Scope): VariableMap {
   const { files: lookup, store } = scope.fields
   const { files } = listCandidates({ with_first_found: entry }, '{{ item }}', scope, name => {

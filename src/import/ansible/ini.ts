@@ -95,7 +95,7 @@ function parsePythonLiteral(text: string): Json {
   if (text === 'True') return true
   if (text === 'False') return false
   if (text === 'None') return null
-  // Python prints 2.0 with its fraction, which a number here would lose.
+  // A number such as 2.0 must stay a string: Python prints the fraction, but a JavaScript number would lose it.
   if (/^[+-]?(0|[1-9][0-9_]*)(\.\d*[1-9]0*)?$/.test(text)) return Number(text.replaceAll('_', ''))
   // Python ignores a comment after a literal.
   const [, quoted] = /^('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")\s*(?:#.*)?$/.exec(text) ?? []

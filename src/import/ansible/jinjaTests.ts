@@ -17,7 +17,7 @@ const OPERATORS: ReadonlyMap<string, string> = new Map(
   }).flatMap(([operator, names]) => names.split(' ').map(name => [name, operator] as const)),
 )
 
-/** The results of CEL's `kindOf` for which a test holds. Python counts booleans as numbers. */
+/** For each Jinja type test, the results of CEL's `kindOf` that pass it. Python counts booleans as numbers. */
 const KINDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['none', ['null']],
   ['string', ['string']],

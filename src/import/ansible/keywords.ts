@@ -17,11 +17,14 @@ export interface InheritedContext {
   /** The value of `become_user`. */
   readonly user?: string
   readonly env?: { readonly [name: string]: string }
-  /** Enclosing conditions. Those of blocks and imports are evaluated again for each task, so each is a function. */
+  /**
+   * Conditions of the enclosing blocks and imports.
+   * Each is a function, because Ansible evaluates it again for every task.
+   */
   readonly when: readonly ((scope: Scope) => string)[]
   readonly notify: readonly Json[]
   readonly ignoresErrors?: true
-  /** For handlers: the steps whose changes they follow. */
+  /** For handlers: the steps that trigger the handler when they change something. */
   readonly causes?: readonly string[]
   /** First host of the play, if known. Used for `run_once`. */
   readonly first?: string
@@ -64,7 +67,7 @@ export function isKeyword(key: string): boolean {
 export interface ModuleCall {
   /** The name of the module without its collection. */
   readonly module: string
-  /** The arguments. A command line or the name of a file is `_raw_params`. */
+  /** The module's arguments. A free-form command line or file name is stored under `_raw_params`. */
   readonly args: VariableMap
 }
 

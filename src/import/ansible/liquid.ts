@@ -5,10 +5,13 @@ import type { Scope } from './scope.ts'
 import { parseTemplate, type TemplateNode, type WhitespaceOptions } from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** Matches a variable path that means the same in Liquid and CEL. Liquid has members `size`, `first` and `last` of its own. */
+/**
+ * Matches a variable path that means the same in Liquid and CEL. Excludes `size`, `first` and `last`, which are
+ * built into Liquid.
+ */
 const PATH = /^(?!.*\.(size|first|last)\b)[A-Za-z_]\w*(\.[A-Za-z_]\w*|\[\d+\])*$/
 
-/** Names that mean something in every template, in Liquid or in CEL, or that this translation uses. */
+/** Names that template variables must not use, because Liquid, CEL or this converter already uses them. */
 const RESERVED =
   `host hosts machine vars roles item facts forloop value holds list empty blank nil null true false and or not contains in
   as break const continue else for function if import let loop namespace package return var void while int uint double
@@ -30,14 +33,17 @@ const LOOP: CelValue = {
   },
 }
 
-/** Converts a Jinja template to a Liquid template that gives the same text. `{% let %}` evaluates what Liquid cannot. */
+/**
+ * Converts a Jinja template to a Liquid template with the same output.
+ * Expressions that Liquid lacks use the custom `{% let %}` tag.
+ */
 export function convertTemplateToLiquid(source: string, scope: Scope, defaults: WhitespaceOptions): string {
   const [header = '', settings] = /^#jinja2:(.*)\n/.exec(source.replaceAll('\r\n', '\n')) ?? []
   const text = source.replaceAll('\r\n', '\n').slice(header.length)
   const options = { ...defaults, ...(settings !== undefined && parseHeader(settings)) }
   const nodes = parseTemplate(text.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
-  // Jinja drops the last line end, and Ansible adds line ends until there are as many as in the template.
+  // Reproduce the trailing newlines: Jinja drops the last one, and Ansible then restores as many as the template has.
   const wanted = /\n*$/.exec(text)?.[0].length ?? 0
   const last = nodes.at(-1)
   if (wanted === 0) return liquid
@@ -65,8 +71,8 @@ class LiquidWriter {
   }
 
   /**
-   * Writes the template, or the body of a loop. A `set` inside an `if` holds until the end of this scope, so its variable
-   * gets the value from outside first.
+   * Writes a template or a loop body. In Jinja, a `set` inside an `if` lasts until the end of this scope, so such
+   * variables are first initialized with their outer value.
    */
   writeScope(nodes: readonly TemplateNode[], around: Scope): string {
     let scope = around
@@ -93,7 +99,7 @@ class LiquidWriter {
     return variable
   }
 
-  /** @param shared the Liquid variables of the names that are set within conditions */
+  /** @param shared Liquid variable names for the Jinja variables that are set inside an `if` */
   #writeNodes(nodes: readonly TemplateNode[], around: Scope, shared: ReadonlyMap<string, string>): string {
     let scope = around
     const parts = nodes.map(node => {
@@ -145,7 +151,7 @@ class LiquidWriter {
     const inner = bindLoopNames(node.names, { cel: variable }, scope.bind(variable, cel, true))
     const body = this.writeScope(node.body, inner.withLocal('loop', LOOP))
     const otherwise = node.otherwise.length === 0 ? '' : `{% else %}${this.writeScope(node.otherwise, scope)}`
-    // The names of this loop are free for the next one.
+    // Release this loop's variable names, so that the next loop can reuse them.
     for (const name of this.#taken) if (!before.has(name)) this.#taken.delete(name)
     const head = PATH.test(cel)
       ? `{% for ${variable} in ${cel} %}`

@@ -17,9 +17,9 @@ import { asList, asMap } from './variables.ts'
 
 export interface Loop {
   readonly forEach: Json
-  /** The scope of the loop's body, which knows the loop variable. */
+  /** The scope of the loop's body, including the loop variable. */
   readonly scope: Scope
-  /** A CEL expression that tells the items apart in step names, where runbook finds none by itself. */
+  /** A CEL expression that distinguishes the items in step names. Set only if runbook cannot derive a label itself. */
   readonly label?: string
 }
 
@@ -31,7 +31,7 @@ export function findLoopKey(task: VariableMap): string | undefined {
 
 /**
  * Converts a task's `loop` or `with_*` keyword. Returns undefined if the task has none.
- * @param guard a condition without which the list may be undefined
+ * @param guard a condition that must hold for the list to be defined
  */
 export function convertLoop(task: VariableMap, scope: Scope, guard: () => string): Loop | undefined {
   const key = findLoopKey(task)
@@ -52,7 +52,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
     condition === 'true'
       ? list
       : `\${{ ${createChoice(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
-  // runbook has one `item`, so an inner loop hides the variable of an outer one.
+  // runbook has only one loop variable, `item`, so an inner loop hides the variable of an outer loop.
   const hidden = [...scope.fields.loopVars.keys()].map(
     name => [name, 'belongs to an outer loop, which an inner loop cannot see'] as const,
   )
@@ -115,7 +115,10 @@ function convertList(key: string, source: Json, scope: Scope): Json {
   throw new UnsupportedError(`'${key}'`)
 }
 
-/** Returns undefined if runbook tells the items apart by itself: by their `name`, `key` or `path`, or as texts. */
+/**
+ * Returns an expression that labels loop items.
+ * Undefined if runbook can label them itself: strings, or maps with `name`, `key` or `path`.
+ */
 function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
   const isDistinct = (pick: (item: Json) => Json | undefined): boolean =>
     lists.every(items => {

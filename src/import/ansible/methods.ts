@@ -13,10 +13,10 @@ import type { Scope } from './scope.ts'
 import { SECRET_NOT_COPIED } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** JSON for the characters that `strip` removes by default. A blank would end the parameter. */
+/** The characters that Python's `strip` removes by default, as JSON. A literal space would end the parameter here. */
 const BLANKS = String.raw`"\u0020\t\r\n"`
 
-/** Python's methods, in the form of the simple filters. */
+/** Translations of Python methods to CEL, in the same format as `SIMPLE_FILTERS`. */
 const METHODS: { readonly [name: string]: readonly [string, string, ValueKind] } = {
   endswith: ['suffix', '#0.endsWith(#1)', 'truth'],
   find: ['sub', '#0.indexOf(#1)', 'number'],
@@ -77,7 +77,8 @@ function readLookupFile(name: string, { fields: { files, role } }: Scope): strin
   const found = files.find(name, 'files', role)
   const text = found && files.read(found.path)
   if (text === undefined) throw new UnsupportedError(`'${name}' cannot be read`)
-  // The text goes into the playbook, so anything but public keys and certificates may be a secret.
+  // The file's text would be copied into the playbook, so treat everything except public keys and certificates as
+  // a secret.
   const isPublic =
     /^(\s*(#.*|.*\b(ssh|ecdsa|sk)-[\w@.-]+ AAAA.*|-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----)\n?)+$/
   if (!isPublic.test(text.trimEnd()))

@@ -26,7 +26,7 @@ import { UnsupportedError } from './unsupported.ts'
 import { asList } from './variables.ts'
 import { convertVariants, type Variant } from './variants.ts'
 
-/** What the tasks of a playbook share. */
+/** State shared by the conversion of all tasks of a playbook. */
 export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
   readonly report: ImportReport
   handlers: Handlers
@@ -47,7 +47,10 @@ export interface TaskAtHand {
 const CHANGED =
   /^\s*(\w+)(?:\.changed|\['changed'\]|\s+is\s+changed|\s*\|\s*changed)(?:\s*\|\s*bool|\s*==\s*[Tt]rue)?\s*$/
 
-/** Takes `a.changed or b is changed` out of the conditions of a task. `possible` holds where one of those tasks runs. */
+/**
+ * Extracts conditions such as `a.changed or b is changed` from a task's `when`.
+ * In the result, `possible` holds if one of those tasks runs.
+ */
 export function splitChangeTrigger(
   when: Json | undefined,
   { registered }: Conversion,
@@ -69,7 +72,10 @@ export function splitChangeTrigger(
   }
 }
 
-/** Joins those conditions that can be translated by themselves. The result holds wherever all of them do. */
+/**
+ * Combines the conditions that can be translated and skips the rest.
+ * The result is true whenever the full condition is true.
+ */
 export function translateKnownTerms(terms: readonly Json[], scope: Scope): string {
   return allOf(
     terms.map(term => {
@@ -199,7 +205,7 @@ function readStepKeys(task: VariableMap, { first }: InheritedContext): Pick<OwnS
   })
 }
 
-/** @throws UnsupportedError for a step that runbook would refuse */
+/** Validates a converted step. @throws UnsupportedError if runbook would reject the step */
 function checkStep(
   step: ConvertedStep,
   { isHandler, env, scope }: TaskContext,
@@ -240,7 +246,8 @@ function assembleSteps(
     return variant.steps.map(({ purpose, followsChange, when: own = 'true', ...action }): OwnStep => {
       const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
       const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
-      // A step whose name mentions `item` is named by that name alone, so it needs a label in any case.
+      // If a step's name contains `item`, runbook adds no label of its own to tell loop items apart.
+      // Always add one here.
       const label = loop?.label ?? (loop !== undefined && /\bitem\b/.test(base) ? 'label(item)' : undefined)
       const name = label === undefined ? base : `${base} \${{ ${label} }}`
       const condition = allOf([when, variant.when, own])

@@ -18,20 +18,21 @@ import { convertValue, translateWhole } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 import type { IncludedVariables } from './variables.ts'
 
-/** Longer values get a variable of their own instead of standing inside an expression. */
+/** Values longer than this are stored in a variable instead of being inlined into an expression. */
 const MAX_INLINE_CHARS = 60
 
 /** The value of a variable where it is not defined. */
 const UNDEFINED: CelValue = { ...createLiteral(null), definedIf: 'false' }
 
 /**
- * Translates a variable by Ansible's order of precedence. Like Ansible, this evaluates a definition where the variable is
- * used, so one name can become several variables: `port`, `port_2`.
+ * Translates a variable, following Ansible's order of precedence.
+ * As in Ansible, a definition is evaluated where it is used.
+ * One name can therefore become several variables: `port`, `port_2`.
  */
 export function resolveName(name: string, scope: Scope): CelValue {
   const { locals, loopVars, params, resolving, store } = scope.fields
   if (resolving.includes(name)) {
-    // A parameter such as `port: "{{ port }}"` means the variable outside.
+    // In a self-referencing parameter such as `port: "{{ port }}"`, the inner name refers to the outer variable.
     if (resolving.filter(other => other === name).length > 1 || !Object.hasOwn(params, name))
       throw new UnsupportedError(`the variable '${name}' refers to itself`)
   } else if (!locals.has(name) && !loopVars.has(name) && Object.hasOwn(params, name))
@@ -47,8 +48,8 @@ export function resolveName(name: string, scope: Scope): CelValue {
 }
 
 /**
- * Records `set_fact`: where the condition holds, the variable has the new value from here on.
- * @param isDefault true if the task only runs where the variable is not defined yet
+ * Records a `set_fact` assignment. Later tasks see the new value on the hosts where the condition holds.
+ * @param isDefault true if the task runs only where the variable is not defined yet
  */
 export function assignVariable(
   name: string,
@@ -72,14 +73,14 @@ export function assignVariable(
   )
 }
 
-/** Returns the variable unless nothing defines it. */
+/** Returns the translated variable, or undefined if it is not defined anywhere. */
 function findDefinition(name: string, scope: Scope): CelValue | undefined {
   const { store } = scope.fields
   if (store.assigned.has(name)) return scope.with({ params: {} }).resolve(name)
   return resolveIncluded(name, store.included, scope)
 }
 
-/** A converted definition: a playbook value, or an expression that knows more about itself. */
+/** A converted variable definition: either a plain JSON value, or a CEL expression with its metadata. */
 type Converted = { readonly json: Json } | CelValue
 
 function convertDefinition(name: string, raw: Json, scope: Scope): Converted {
@@ -89,7 +90,10 @@ function convertDefinition(name: string, raw: Json, scope: Scope): Converted {
   return whole ?? { json: convertValue(raw, scope, [name]) }
 }
 
-/** Definitions are converted without the conditions of the task, so that all tasks get the same variable. */
+/**
+ * Returns the scope for converting a variable's definition.
+ * It omits the task's conditions, so that all tasks share one variable.
+ */
 function enterDefinition(name: string, scope: Scope): Scope {
   const { store, resolving } = scope.fields
   const situations = store.hosts.map(host => ({ host, locals: {} }))
@@ -103,7 +107,7 @@ function defineVariable(name: string, raw: Json, scope: Scope, isDefault = false
 function saveVariable(name: string, converted: Converted, scope: Scope, isDefault = false): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  // Variables of a playbook do not see the item of a loop.
+  // A value that uses `item` cannot become a playbook variable, because those cannot see a loop's item.
   const isLocal = /\bitem\b/.test(value.cel.replaceAll(/"(?:[^"\\]|\\.)*"|\.\??\w+/g, ''))
   if (isLocal || value.isSecret || value.mayBeOmitted || value.member !== undefined) return value
   const { definedIf } = value
@@ -125,7 +129,7 @@ function inlineOrSave(name: string, converted: Converted, scope: Scope): CelValu
 
 type Branch = readonly [condition: string, value: CelValue]
 
-/** Stores the value of the first branch whose condition holds. */
+/** Stores a variable whose value is that of the first branch with a true condition. */
 function storeChoice(name: string, branches: readonly Branch[], otherwise: CelValue, scope: Scope): CelValue {
   const values = [...branches.map(([, value]) => value), otherwise]
   if (values.some(value => value.cel === '')) values.forEach(requireWhole)
@@ -220,7 +224,7 @@ function selectHosts(names: readonly string[]): string {
   return `host.name in ${createLiteral(names).cel}`
 }
 
-/** True if the import of the inventory has written this value as a full translation here would. */
+/** True if the imported inventory already contains this variable with the value that converting it here would give. */
 function isCopiedFromInventory(name: string, raw: Json, host: string, scope: Scope): boolean {
   const { store } = scope.fields
   const own = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
@@ -232,7 +236,7 @@ function isCopiedFromInventory(name: string, raw: Json, host: string, scope: Sco
 
 function resolveUndefined(name: string, { fields: { store, isCertain } }: Scope): CelValue {
   if (store.hasVault) return createSecret(name)
-  // A variable of this name belongs to another role or play, and is not visible here.
+  // A variable of this name exists, but belongs to another role or play and is not visible here.
   if (Object.hasOwn(store.all, name))
     return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
   if (!store.undefined.has(name)) store.undefined.set(name, 'optional')

@@ -29,7 +29,7 @@ export function translateBinary(
   const second = translateExpression(right, scope.with({ isCertain: false }))
   const condition = (operator === 'and' ? allOf : anyOf)([holds, toCondition(second, scope)])
   if (scope.kindOf(first) === 'truth' && scope.kindOf(second) === 'truth') return createCondition(condition)
-  // As a value, `a or b` gives one of its operands.
+  // Outside a condition, `a or b` yields one of its operands rather than a boolean.
   const [yes, no] = operator === 'or' ? [first, second] : [second, first]
   const { definedIf, optional, ...value } = createChoice(holds, requireWhole(yes), requireWhole(no))
   return { ...value, condition }
@@ -63,7 +63,8 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
     throw new UnsupportedError(
       `'${operator}' between ${leftKind ?? 'any value'} and ${rightKind ?? 'any value'}`,
     )
-  // Python rounds down and CEL towards zero, which differs for negative numbers.
+  // Emulate Python's modulo.
+  // Python's division rounds down and CEL's rounds towards zero, which differs for negative numbers.
   const remainder = `(${a} % ${b} + ${b}) % ${b}`
   if (operator === '%') return createCompound(remainder, 'number')
   if (operator === '//') return createCompound(`(${a} - ${remainder}) / ${b}`, 'number')

@@ -11,7 +11,7 @@ import { type ConvertedStep, shellScript, type TaskContext } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { convertVariants } from './variants.ts'
 
-/** The highest exit code that a step can accept. Higher ones mean a time limit, a missing program or a signal. */
+/** The highest exit code that a step can treat as success. Higher codes mean a timeout, a missing program or a signal. */
 const MAX_EXIT_CODE = 123
 
 const FALSE = /^(false|no)$/i
@@ -20,7 +20,7 @@ function isCommandModule({ module }: ModuleCall): boolean {
   return /^(command|shell|raw|script)$/.test(module)
 }
 
-/** Turns a task that only reads, and registers its result, into facts. Returns false for any other task. */
+/** Converts a read-only task with `register` into playbook facts. Returns false for any other task. */
 export function registerReading(
   task: VariableMap,
   call: ModuleCall,
@@ -124,7 +124,10 @@ export function applyFailureRules(
   }
 }
 
-/** Works out which exit codes `failed_when` accepts. @throws UnsupportedError if it asks for more than the exit code */
+/**
+ * Returns the exit codes that `failed_when` treats as success.
+ * @throws UnsupportedError if the condition uses more than the exit code
+ */
 function listGoodExits(
   { failed_when: condition, register }: VariableMap,
   scope: InheritedContext['scope'],

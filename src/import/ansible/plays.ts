@@ -29,7 +29,7 @@ export interface PlayImportOptions {
   readonly name: string
   readonly head: readonly string[]
   readonly beside: PlaybookFiles
-  /** The converted inventory. Without it, the user has to fill in the hosts. */
+  /** The converted inventory. If absent, the user has to fill in the hosts by hand. */
   readonly hosts?: { readonly inventory: Inventory; readonly beside: VarsFiles } & Translated
 }
 
@@ -38,7 +38,7 @@ export interface ImportedPlays {
   readonly said: readonly ImportReportEntry[]
   /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
-  /** Numbers of tasks. Tasks that need no step, such as `debug`, count for neither. */
+  /** Task counts for the import report. Tasks that need no step, such as `debug`, are not counted. */
   readonly tasks: { readonly translated: number; readonly left: number }
 }
 
@@ -174,7 +174,8 @@ class PlayConverter {
     this.#tasks.doneRoles.clear()
     handlers.register(childLocation(location, 'handlers'), inherited)
     const preTasks = this.#tasks.convertList(childLocation(location, 'pre_tasks'), inherited)
-    // Roles register their handlers when they run. Tasks before them may notify those already.
+    // A role's handlers are registered only when the role is converted, but earlier tasks may already have
+    // notified them.
     if (handlers.pending.length > 0)
       for (const { name } of roles) registerRoleHandlers(name, inherited, handlers)
     const steps = [
@@ -199,7 +200,10 @@ class PlayConverter {
     return [{ name: this.#conversion.report.takeName(getPlayTitle(play)), ...group, steps }]
   }
 
-  /** Builds the context that all tasks of a play inherit. The variables of its roles are visible to all of them. */
+  /**
+   * Builds the context that all tasks of a play inherit.
+   * The variables of the play's roles are visible to all its tasks.
+   */
   #buildContext(
     play: VariableMap,
     hosts: readonly string[] | undefined,
@@ -268,7 +272,8 @@ class PlayConverter {
           'nobody is named who logs in: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }',
         ),
       )
-    // Steps get the secrets and expressions of the inventory from the translation of the tasks, so those notes are obsolete.
+    // Drop the inventory's remarks about secrets and Jinja expressions, because converting the tasks has handled
+    // those values.
     const isSettled = (text: string): boolean => /a secret is not copied|more Jinja than/.test(text)
     const ofInventory = (hosts?.draft.remarks ?? []).filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),

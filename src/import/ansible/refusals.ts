@@ -11,7 +11,10 @@ import { translateWhole } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
-/** Creates the placeholder of a task that cannot be converted, and marks what the task would have set as unknown. */
+/**
+ * Creates a placeholder step for a task that cannot be converted.
+ * Variables that the task would have set are marked as unknown.
+ */
 export function refuseTask(
   { location, task, title, around }: TaskAtHand,
   why: string,
@@ -51,13 +54,14 @@ export function refuseTask(
       ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
       : [],
   )
-  // Where the placeholder has a condition, a variable keeps its earlier value on all hosts that can be planned.
+  // If the placeholder has a condition, its variables keep their earlier values: hosts that meet the condition
+  // cannot be planned anyway.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
   return [step]
 }
 
-/** Returns the condition that the task's list has items, if the list is one variable. */
+/** Returns a condition that the task's loop list is not empty. Works only if the list is a single variable. */
 function findLoopCondition(task: VariableMap, scope: Scope): string {
   try {
     const list = translateWhole(

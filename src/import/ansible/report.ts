@@ -9,14 +9,14 @@ export interface UnconvertedTask {
   readonly original: string
 }
 
-/** Names the steps of an import, and records what became of each task. */
+/** Assigns names to the imported steps, and records the result of converting each task. */
 export class ImportReport {
   readonly entries: ImportReportEntry[] = []
   /** Placeholder steps that the user has to rewrite by hand. */
   readonly placeholders = new Map<OwnStep, UnconvertedTask>()
   /** Maps each difference from Ansible to the names of the affected steps. */
   readonly differences = new Map<string, string[]>()
-  /** Whether each task was translated, by its place. A task that is used twice counts once. */
+  /** Whether each task was translated, keyed by its source position. A task that is included twice counts once. */
   readonly tasks = new Map<string, boolean>()
   readonly #taken = new Set<string>()
 
@@ -54,7 +54,7 @@ export class ImportReport {
 
   /**
    * Creates a placeholder for a task that cannot be converted. It has no action, so `runbook validate` rejects it.
-   * @param when for a task that not every host runs: its condition. The placeholder then refuses only the plans that need it
+   * @param when the task's condition, if any. The placeholder then blocks only plans for hosts that meet the condition
    */
   refuse(title: string, why: string, location: SourceLocation, when?: string): OwnStep {
     const name = this.takeName(title)

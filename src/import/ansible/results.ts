@@ -14,7 +14,7 @@ import type { Scope } from './scope.ts'
 import { shellScript } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** The place of a task whose result is registered. */
+/** The context of a task that registers its result in a variable. */
 export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
   readonly name: string
   readonly scope: Scope
@@ -24,7 +24,7 @@ export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
 
 type Members = { readonly [name: string]: (() => CelValue) | undefined }
 
-/** Creates the result of a task. A task that is skipped has only the members that every task has. */
+/** Creates the registered result of a task. If the task is skipped, the result has only the fields common to all tasks. */
 export function createResult(
   { name, when }: Pick<ResultContext, 'name' | 'when'>,
   members: Members,
@@ -43,8 +43,8 @@ export function createResult(
 }
 
 /**
- * Defines a fact and returns its CEL expression. The command of a fact cannot depend on the system, so there is one fact for
- * each command that a known system leads to.
+ * Defines a playbook fact and returns the CEL expression that reads it.
+ * A fact's command must be the same on all operating systems, so a command that varies by system becomes several facts.
  */
 function defineFact(
   context: ResultContext,
@@ -146,7 +146,7 @@ const READING_PROGRAMS =
 const READING_CALLS =
   /^(command -v |dpkg (-l|-s|--list|--status|--print-architecture|--get-selections)\b|rpm -q|systemctl (is-\w+|status|show|list-\S+|cat)\b|hostname( -[fsdiI]| --fqdn)?$|locale -a$|sort$|uniq$|set -\w*o pipefail$|awk (-F ?\S+ )?'\{ ?print [$\w ,]*\}'$|\S+ (--version|version|-V)$|(\S*\/)?(apache2|httpd|nginx|node|php|ruby) -v$|java -version$)/
 
-/** True if every command of the line is known to change nothing. Only such a line may run when a plan is made. */
+/** True if every command in the shell line is known to change nothing. Only such lines may run during planning. */
 export function isReadOnly(line: string): boolean {
   const plain = line.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE').replaceAll(/\d?>&\d|\d?> ?\/dev\/null/g, '')
   if (/[>`]|\$\(|<\(/.test(plain)) return false

@@ -10,7 +10,7 @@ import { asList, asMap } from './variables.ts'
 export interface RoleCall {
   readonly name: string
   readonly location: SourceLocation
-  /** An `include_role` task that does the same as the entry. */
+  /** An `include_role` task that is equivalent to this entry of `roles` or `dependencies`. */
   readonly task: VariableMap
 }
 
@@ -68,7 +68,7 @@ interface EnteredRole {
   readonly meta: SourceLocation | undefined
 }
 
-/** @param from the name of the role's file of tasks */
+/** @param from the name of the task file to load from the role */
 export function enterRole(
   name: string,
   from: string,

@@ -15,22 +15,29 @@ export interface SampleHost {
   readonly vars: VariableMap
 }
 
-/** One situation in which a task may run: a host, its system once that matters, and the items of enclosing loops. */
+/**
+ * A context in which a task may run: a host, its operating system if relevant, and the current items of enclosing
+ * loops.
+ */
 export interface Situation {
   readonly host: SampleHost
   readonly system?: SampleSystem
   readonly locals: VariableMap
 }
 
-/** The value is undefined if the expression fails, or depends on what only the real host can tell. */
+/**
+ * The result of evaluating an expression in one context.
+ * The value is undefined if evaluation fails or needs the real host.
+ */
 export interface Sample {
   readonly situation: Situation
   readonly value: Json | undefined
 }
 
 /**
- * Evaluates translated expressions with today's values. The results choose between translations that are all right, and
- * name the files that a task can mean. A translation that holds only for the sampled values refuses all others.
+ * Evaluates translated expressions with the inventory's current values.
+ * The results are used to pick among equally correct translations, and to find the files that a task can refer to.
+ * If a translation is correct only for these values, the generated step rejects all other values.
  */
 export class Sampler {
   readonly #vars: VariableMap
@@ -45,7 +52,10 @@ export class Sampler {
     this.#roles = roles
   }
 
-  /** A situation without a system is tried with every sample system if the expression needs one. */
+  /**
+   * Evaluates an expression in each context.
+   * If the expression needs the operating system and none is set, tries every known system.
+   */
   sample(cel: string, situations: readonly Situation[]): readonly Sample[] {
     return situations.flatMap(situation => {
       try {

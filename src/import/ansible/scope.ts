@@ -7,7 +7,7 @@ import type { Sample, Situation, VariableMap } from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
 import type { PlaybookVariables } from './variables.ts'
 
-/** Bounds the work on large inventories and long loops. */
+/** Maximum number of host and loop item combinations to evaluate. Bounds the work for large inventories and long loops. */
 const MAX_SITUATIONS = 500
 
 interface ScopeFields {
@@ -17,20 +17,20 @@ interface ScopeFields {
   /** Unconverted variables in Ansible's order of precedence. The inventory comes between `defaults` and `vars`. */
   readonly defaults: VariableMap
   readonly vars: VariableMap
-  /** Parameters of a role or an include, which beat `include_vars` and `set_fact`. */
+  /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
   /** Variables of loops around the task. */
   readonly loopVars: ReadonlyMap<string, CelValue | string>
-  /** Variables of a template or an expression, which the definitions of other variables do not see. */
+  /** Local variables of a template or an expression. They are not visible in the definitions of other variables. */
   readonly locals: ReadonlyMap<string, CelValue>
   /** Names whose definitions are being converted, outermost first. */
   readonly resolving: readonly string[]
   readonly situations: readonly Situation[]
-  /** False under a condition that may not hold, where an undefined variable may do no harm. */
+  /** False inside a condition that may be false. An undefined variable is not necessarily an error there. */
   readonly isCertain: boolean
 }
 
-/** The variables that an Ansible expression sees at one place of a playbook. Immutable. */
+/** The variables that are visible to an Ansible expression at one position in a playbook. Immutable. */
 export class Scope {
   readonly fields: ScopeFields
 
@@ -73,7 +73,7 @@ export class Scope {
     return this.fields.store.sampler.sample(cel, this.fields.situations)
   }
 
-  /** Returns the distinct values that the expression has today. */
+  /** Returns the distinct values of the expression, evaluated with the inventory's current variables. */
   listValues(cel: string): readonly Json[] {
     const values = this.sample(cel).flatMap(({ value }) => (value === undefined ? [] : [value]))
     return [...new Map(values.map(value => [JSON.stringify(value), value]))]
@@ -81,7 +81,7 @@ export class Scope {
       .map(([, value]) => value)
   }
 
-  /** Returns the kind that the value always has, or else the one that it has everywhere today. */
+  /** Returns the value's static type. Without one, returns the type that it has on all hosts with the current variables. */
   kindOf(value: CelValue): ValueKind | undefined {
     if (value.kind !== undefined || value.constant === null) return value.kind
     const samples = this.sample(value.cel).flatMap(({ value: sample }) =>
@@ -94,12 +94,15 @@ export class Scope {
     return new Set(samples).size === 1 ? samples[0] : undefined
   }
 
-  /** True if the condition is known to be false for some host, system or item, or there is no item. */
+  /** True if the condition is known to be false for some host, operating system or loop item, or if the loop is empty. */
   mayBeFalse(condition: string): boolean {
     return condition !== 'true' && this.sample(condition).some(({ value }) => value !== true)
   }
 
-  /** Narrows the situations to those in which the condition may hold. A condition that holds nowhere today keeps them all. */
+  /**
+   * Returns a scope limited to the hosts and loop items for which the condition may hold.
+   * If there are none, keeps them all.
+   */
   where(condition: string): Scope {
     if (condition === 'true') return this
     const samples = this.sample(condition)
@@ -110,7 +113,11 @@ export class Scope {
     })
   }
 
-  /** Gives each situation a CEL variable: the value, or with `isLoop` each of its items. An empty loop gets a blank item. */
+  /**
+   * Returns a scope in which `variable` has the value of the expression.
+   * With `isLoop`, the variable takes each item of the list in turn.
+   * An empty list gets one dummy item.
+   */
   bind(variable: string, cel: string, isLoop: boolean): Scope {
     const samples = this.sample(cel)
     const assign = ({ situation }: Sample, value: Json | undefined): Situation =>
@@ -128,7 +135,10 @@ export class Scope {
   }
 }
 
-/** Stands for the items of a list that is empty today, so that defaults such as `item.state | default('present')` are seen. */
+/**
+ * Key of the dummy item for a currently empty list, which lets defaults such as `item.state | default('present')`
+ * be evaluated.
+ */
 const BLANK_KEY = 'item-of-an-empty-list'
 const BLANK_ITEM: Json = { [BLANK_KEY]: null }
 

@@ -6,21 +6,21 @@ import { VAULTED } from './yamlValues.ts'
 export const SECRET_NOT_COPIED =
   'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
 
-/** Names of settings about a secret, such as `password_max_days`. */
+/** Matches names of settings that concern a secret but are not secret themselves, such as `password_max_days`. */
 const SETTING_NAME =
   /[_-](days|age|min|max|len|length|size|bits|count|retries|ttl|timeout|lifetime|expires?|file|path|dir|url|uri|name|user|type|method|algorithm|encryption|policy|authentication|enabled|state|mode|owner|group|command|id)$/i
 
-/** Names of keys that are public by nature. */
+/** Matches the names of variables that hold public keys, which are not secrets. */
 const PUBLIC_KEY_NAME =
   /(^|[_-])(gpg|apt|rpm|repo|repository|pub|public|authorized)[_-]?(sign(ing)?[_-])?key$/i
 
-/** Values that are settings wherever they stand. */
+/** Matches values that are never secrets, whatever the variable is called. */
 const SETTING_VALUE =
   /^["']?(|yes|no|true|false|on|off|none|null|all|always|on_create|required|optional|[!*]+|(\/[\w.-]+){2,}\/?|https?:\/\/[^@\s?]+)["']?$/i
 
 const PUBLIC_KEY = /^(ssh|ecdsa|sk)-[\w@.-]+ AAAA/
 
-/** True if the value is a secret itself. Lists and maps are not: their members are judged one by one. */
+/** True if the value is a secret. Always false for lists and maps, whose elements are checked individually. */
 export function isSecretVariable(name: string, value: Json): boolean {
   if (typeof value === 'number') return /(password|passwd|pass|secret|token)$/i.test(name) && value > 999
   if (typeof value !== 'string') return false
@@ -28,7 +28,7 @@ export function isSecretVariable(name: string, value: Json): boolean {
   if (!isSecretName(name) || SETTING_NAME.test(name) || PUBLIC_KEY_NAME.test(name)) return false
   if (SETTING_VALUE.test(value) || PUBLIC_KEY.test(value) || /^\s*\{[{%][^]*[%}]\}\s*$/.test(value))
     return false
-  // In a list of settings, `key` is the name of a setting.
+  // A field called `key` often holds the name of a setting. It is not a secret if its value looks like such a name.
   return name !== 'key' || !/^[A-Za-z][A-Za-z_.:/-]*\d{0,2}[A-Za-z_.:/-]*$/.test(value)
 }
 
@@ -45,7 +45,7 @@ export function isVariableReference(text: string): boolean {
   return text.replace(REFERENCE, '').trim() === ''
 }
 
-/** Hides secret values in a text. References to variables and settings such as `NOPASSWD: ALL` stay. */
+/** Hides secret values in a text. Keeps references to variables, and settings such as `NOPASSWD: ALL`. */
 export function redactLiteralSecrets(text: string): string {
   const kept: string[] = []
   const keep = (found: string): string => `\u0001${kept.push(found) - 1}\u0001`

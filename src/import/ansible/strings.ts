@@ -20,7 +20,7 @@ import { parseTemplate, type TemplateNode } from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { UNSAFE, VAULTED } from './yamlValues.ts'
 
-/** Converts a Jinja string to a text with `${{ … }}`. The expression gives null where the string gives `omit`. */
+/** Converts a Jinja string to a string with `${{ … }}` expressions. Ansible's `omit` becomes null. */
 export function convertString(text: string, scope: Scope): string {
   if (text.includes(VAULTED) || redactLiteralSecrets(text) !== text)
     throw new UnsupportedError(SECRET_NOT_COPIED)
@@ -33,7 +33,7 @@ export function convertString(text: string, scope: Scope): string {
   if (parts.length === 1 && last?.mayBeOmitted) return toInterpolation(last)
   const print = (some: readonly CelValue[]): string =>
     some.map(part => toInterpolation(toPrintable(part, scope))).join('')
-  // Jinja drops the last line end, and Ansible adds line ends until there are as many as in the string.
+  // Reproduce the trailing newlines: Jinja drops the last one, and Ansible then restores as many as the string has.
   const solid = parts.findLastIndex(
     part =>
       part.isSecret ??
@@ -54,7 +54,7 @@ export function convertString(text: string, scope: Scope): string {
   )
 }
 
-/** Translates a string that is one `{{ … }}` and nothing else, which keeps the type of its value. */
+/** Translates a string that consists of a single `{{ … }}`. Such a string keeps the type of the expression's value. */
 export function translateWhole(text: string, scope: Scope): CelValue | undefined {
   if (!/^\{\{[^]*\}\}\n?$/.test(text)) return undefined
   const [only, ...others] = parseTemplate(text.replace(/\n$/, ''))
@@ -65,7 +65,7 @@ export function translateWhole(text: string, scope: Scope): CelValue | undefined
   if (value.cel === '' || value.isSecret || value.mayBeOmitted) return value
   const kind = scope.kindOf(value)
   if (text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth') return undefined
-  // Ansible turns a number into a text, unless the expression is just the name of a variable.
+  // Ansible converts a numeric result to a string, unless the expression is just a variable name.
   return node.is !== 'name' && (kind === 'number' || kind === 'float')
     ? createCall('text', [requireWhole(value)], 'text')
     : value

@@ -1,6 +1,9 @@
 import type { Json } from '../../plan/step.ts'
 
-/** Ansible's names of each system, by its ID in /etc/os-release: distribution, family, and releases to try out. */
+/**
+ * For each ID in /etc/os-release: Ansible's distribution name, its family name, and sample releases for
+ * evaluating conditions.
+ */
 const SYSTEMS: { readonly [id: string]: readonly [string, string, string] } = {
   debian: ['Debian', 'Debian', '12:bookworm 13:trixie 11:bullseye 10:buster'],
   ubuntu: ['Ubuntu', 'Debian', '24.04:noble 22.04:jammy 20.04:focal 18.04:bionic'],
@@ -16,7 +19,7 @@ const SYSTEMS: { readonly [id: string]: readonly [string, string, string] } = {
   arch: ['Archlinux', 'Archlinux', 'NA:NA'],
 }
 
-/** Families and distributions that steps do not run on, so a task for them alone is never needed. */
+/** Operating systems that runbook's steps do not support. A task that runs only on these is never needed. */
 export const OTHER_SYSTEMS: ReadonlySet<Json | undefined> = new Set(
   'AIX Darwin DragonFly FreeBSD HP-UX MacOSX NetBSD OpenBSD SmartOS Solaris SunOS Windows Win32NT'.split(' '),
 )
@@ -40,7 +43,10 @@ export const SAMPLE_SYSTEMS: readonly SampleSystem[] = Object.entries(SYSTEMS).f
     }),
 )
 
-/** Returns a CEL expression for Ansible's name of the host's distribution or family. It fails on other systems. */
+/**
+ * Returns a CEL expression for the host's distribution or family as Ansible names it.
+ * The expression fails on unsupported systems.
+ */
 export function buildSystemName(of: 'distribution' | 'family'): string {
   const names = Object.entries(SYSTEMS).map(([id, row]) => `"${id}": "${row[of === 'family' ? 1 : 0]}"`)
   return `{${names.join(', ')}}[machine.distribution]`

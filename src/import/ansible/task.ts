@@ -5,13 +5,19 @@ import type { Scope } from './scope.ts'
 
 /** Access to the files next to the Ansible playbook. */
 export interface PlaybookFiles {
-  /** Searches the folder for this kind of file, in the role first. The path returned is relative to the output playbook. */
+  /**
+   * Finds a file in the folder for its kind, trying the role first.
+   * The returned path is relative to the output playbook.
+   */
   readonly find: (
     name: string,
     kind: 'files' | 'templates' | 'tasks' | 'vars',
     role?: string,
   ) => FoundFile | undefined
-  /** Returns the path of a role's file for this part, or undefined if the role has none. */
+  /**
+   * Returns the path of a role's file for the given part, such as its tasks or defaults.
+   * Undefined if the role has no such file.
+   */
   readonly part: (role: string, part: RolePart, file?: string) => string | undefined
   /** Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
@@ -33,7 +39,7 @@ export interface TaskContext {
   readonly env?: { readonly [name: string]: string }
   /** True if the task only runs after another task has changed something. */
   readonly isHandler: boolean
-  /** Folders that earlier tasks have made. */
+  /** Folders that earlier tasks have created. */
   readonly folders: Set<string>
   /** Returns a CEL condition that holds if the path exists before the task. */
   readonly exists: (path: string) => string
@@ -42,7 +48,10 @@ export interface TaskContext {
 }
 
 export interface ConvertedStep extends Partial<OwnStep> {
-  /** For all but the main step of a task: what this step adds, for its name. */
+  /**
+   * Describes an additional step generated for a task, and is used in that step's name.
+   * Absent for the task's main step.
+   */
   readonly purpose?: string
   /** True if the step runs only when the step before it has changed something. */
   readonly followsChange?: true
@@ -56,7 +65,10 @@ export type ModuleConverter = (args: ModuleArgs, task: TaskContext) => Converted
 
 export type ModuleTable = { readonly [name: string]: ModuleConverter }
 
-/** Builds a command that runs unless a check succeeds. A handler runs it whenever it is notified, so it must be harmless to repeat. */
+/**
+ * Builds a command step that is skipped if a check succeeds.
+ * In a handler it runs on every notification, so it must be safe to repeat.
+ */
 export function runUnless(
   task: TaskContext,
   argv: readonly string[],
@@ -65,7 +77,7 @@ export function runUnless(
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }
 
-/** Lets a command run as the user of the task. */
+/** Makes a command step run as the task's user. */
 export function withUser(step: ConvertedStep, { user }: TaskContext): ConvertedStep {
   return user === undefined || typeof step.command !== 'object'
     ? step
@@ -73,8 +85,8 @@ export function withUser(step: ConvertedStep, { user }: TaskContext): ConvertedS
 }
 
 /**
- * Builds a step that refuses the plan where the condition holds, and does nothing elsewhere.
- * @param message a CEL expression
+ * Builds a step that blocks the plan on hosts where the condition holds, and does nothing on other hosts.
+ * @param message a CEL expression for the error message
  */
 export function refuseWhere(condition: string, message: string): Pick<OwnStep, 'when' | 'command'> {
   const when = allOf([condition, `refuse(${message})`])

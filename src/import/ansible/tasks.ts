@@ -88,7 +88,7 @@ export class TaskConverter {
       return steps
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
-      // A variable that only this task needs must not be asked for.
+      // The task is not converted, so the user need not supply the variables that only this task uses.
       for (const [name, use] of store.undefined)
         if (use === 'needed') store.undefined.set(name, needed.get(name) ?? 'optional')
       return refuseTask({ location, task, title, around }, error.message, inherited, this.#conversion)
@@ -121,7 +121,7 @@ export class TaskConverter {
     return candidates === undefined ? [] : this.#requireCandidate(title, when, candidates)
   }
 
-  /** Returns a step that refuses a host for which none of the files is meant, as Ansible does. */
+  /** Returns a step that fails on hosts for which none of the include's candidate files applies, as Ansible does. */
   #requireCandidate(title: string, when: string, { files, isRequired }: Candidates): readonly OwnStep[] {
     const noFile = allOf([when, negate(anyOf(files.map(file => file.when)))])
     if (!isRequired || noFile === 'false') return []
@@ -231,7 +231,8 @@ export class TaskConverter {
       findTaskFile(name, location, scope),
     )
     const steps = files.flatMap(({ path, when }, i) => {
-      // Names of one pattern exclude each other. Only `first_found` needs the earlier ones ruled out.
+      // The files of one name pattern are mutually exclusive.
+      // Only `first_found` needs a condition that rules out the earlier files.
       const condition = allOf([
         ...(isFirstFound(task) ? files.slice(0, i).map(earlier => negate(earlier.when)) : []),
         when,

@@ -6,17 +6,17 @@ import type { CelValue } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
 import { type SampleHost, Sampler, type VariableMap } from './samples.ts'
 
-/** Variables that a task with `include_vars` loads. */
+/** Variables that an `include_vars` task loads. */
 export interface IncludedVariables {
   /** CEL condition under which the task runs. */
   readonly when: string
-  /** The first file whose condition holds is loaded. */
+  /** Candidate variable files. The first one whose condition holds is loaded. */
   readonly files: readonly { readonly when: string; readonly name: string; readonly values: VariableMap }[]
-  /** True if it is an error when no file fits. */
+  /** True if it is an error when none of the candidate files applies. */
   readonly isRequired: boolean
 }
 
-/** The variables of the playbook that is being written, and what tasks have set so far. */
+/** Holds the variables of the generated playbook, and the values that tasks have set so far. */
 export class PlaybookVariables {
   /** Converted playbook-level variables. */
   readonly all: { [name: string]: Json }
@@ -26,9 +26,9 @@ export class PlaybookVariables {
   /** The inventory's variables as Ansible gives them to each host, not yet converted. */
   readonly inventory: ReadonlyMap<string, VariableMap>
   readonly included: IncludedVariables[] = []
-  /** Values from `set_fact` and `register`. A text is the reason why the value could not be converted. */
+  /** Values from `set_fact` and `register`. A string entry is the reason why the value could not be converted. */
   readonly assigned = new Map<string, CelValue | string>()
-  /** Names that nothing defines, and how they are used. */
+  /** Variables that are used but not defined anywhere, with how each is used. */
   readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
   /** True if a whole file is encrypted, so that any unknown name may be a secret. */
   hasVault = false
@@ -59,8 +59,9 @@ export class PlaybookVariables {
   }
 
   /**
-   * Stores a converted value and returns its name. A name that already means something else gets a number.
-   * @param yieldsToHosts true for a role's default, which the variable of a host overrides
+   * Stores a converted value and returns its variable name.
+   * If the name is taken by another value, a number is appended.
+   * @param yieldsToHosts true for a role's default, which a host variable overrides
    */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
     const base = wanted.replaceAll(/\W/g, '_')
@@ -72,7 +73,7 @@ export class PlaybookVariables {
     }
   }
 
-  /** Returns the variables that these texts use, directly or through other variables, and those of the inventory. */
+  /** Returns the inventory's variables, plus the variables that these texts use directly or through other variables. */
   selectUsed(texts: readonly string[]): VariableMap {
     const used = new Set(this.#inventoryNames)
     const visit = (text: string): void => {

@@ -5,9 +5,9 @@ import type { VariableMap } from './samples.ts'
 import type { ConvertedStep, ModuleConverter, TaskContext } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** The steps of a task for one combination of the values that decide what kind of step it is. */
+/** The steps generated for a task whose kind depends on variables, for one combination of their values. */
 export interface Variant {
-  /** The deciding values, where others have a variant too. */
+  /** The variable values that distinguish this variant from the task's other variants. */
   readonly labels: readonly string[]
   readonly when: string
   readonly steps: readonly ConvertedStep[]
@@ -17,8 +17,9 @@ export interface Variant {
 const MAX_VARIANTS = 24
 
 /**
- * Converts a module call. Where a variable decides the kind of step, as in `state: "{{ item.state }}"`, there is a variant for
- * each value. Their conditions refuse any other value, so no later change of the variable is ignored.
+ * Converts a module call.
+ * If a variable decides the kind of step, as in `state: "{{ item.state }}"`, generates one variant per value.
+ * The variants' conditions reject any other value, so that a later change of the variable is not silently ignored.
  */
 export function convertVariants(
   convert: ModuleConverter,
@@ -61,7 +62,8 @@ function splitByValue(
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       const holders = samples.filter(sample => sample.value === value)
-      // A file that is missing for another system does no harm: a host of that system is refused.
+      // A file that is missing only for another operating system is not an error here: hosts with that system are
+      // rejected at planning time.
       const isOfOtherSystem =
         error.isMissingFile && holders.every(({ situation }) => situation.system !== undefined)
       if (holders.length > 0 && !isOfOtherSystem) throw error

@@ -17,8 +17,8 @@ import { upgradesFact, versionsFact } from './upgrade.ts'
 const MAX_OUTPUT_CHARS = 2_000
 
 /**
- * The exit code of a playbook's check command, plus its trimmed output if the check expects one. The playbook's author promises
- * that the command is read-only.
+ * Runs a check command from the playbook and reports its exit code, plus its trimmed output if the check expects one.
+ * The command is trusted to be read-only.
  */
 export const commandFact: Fact = {
   name: 'step.command',
@@ -39,7 +39,7 @@ export const commandFact: Fact = {
     if (result.code === undefined || result.timedOut || result.code === 124) return undefined
     const wanted = getProperty(args, 'output')
     const actual = result.stdout.trim()
-    // The expected output is already public in the playbook, so it needs no masking.
+    // Output that equals the expected output is already public in the playbook, so it needs no masking.
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },

@@ -1,4 +1,7 @@
-/** The part that `line`, `block` and `replace` share: the host edits a copy of the file, validates it and moves it into place. */
+/**
+ * Code shared by the `line`, `block` and `replace` steps.
+ * The host edits a copy of the file, validates the copy and moves it into place.
+ */
 import type { Exit, Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { EditSpec } from '../../playbook/steps.ts'
@@ -21,7 +24,7 @@ import { replaceText } from './replaceText.ts'
 import { buildUndo, nameUndoNote } from './undoNote.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 
-/** The arguments of the `step.line` fact that describe an edit. An edit with `with` replaces text; any other edits lines. */
+/** Describes an edit of a file. If it has the key `with`, it replaces text by pattern; otherwise it edits whole lines. */
 export type Edit = { readonly [name: string]: string | true }
 
 const LINES_SCRIPT_NAME = 'runbook-step-line'
@@ -92,7 +95,7 @@ export function draftEditStep(
   const [script, name] = selectEditScript(args)
   const test =
     spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...at, 'validate'])
-  // Removing lines from a missing file is no change, so that file cannot have the permissions.
+  // When removing lines, a missing file is fine and is not created. Its permissions then count as correct.
   const permissionsArgs = { path, ...(edit['state'] === 'absent' && { ifMissing: permissions }) }
   return {
     goal: [

@@ -7,7 +7,7 @@ export interface LineEdit {
   /** Limits the edit to one INI-style `[section]`. */
   readonly section?: string
   readonly match?: (line: string) => boolean
-  /** Replaces only this match, and keeps the others. */
+  /** Replaces only this occurrence of the pattern, and keeps the others. */
   readonly occurrence?: 'first' | 'last'
   /** Finds the line next to which new text is inserted. */
   readonly anchor?: (line: string) => boolean

@@ -14,14 +14,14 @@ export const EDIT_OPTIONS = [
 ] as const
 
 /**
- * Returns a script that checks or edits a file. Arguments: operation, path, temporary path, state, create, step name, section,
- * `match` pattern, `after` pattern, text, options, and an optional validation command. Operations:
+ * Returns a script that checks or edits a file. Arguments: operation, path, temporary path, state, create, step
+ * name, section, `match` pattern, `after` pattern, text, options, and an optional validation command. Operations:
  * - look: prints `same`, `other`, or `none` if the file is missing.
  * - show: prints the mode and the edited text.
  * - try: validates the edited text without changing the file.
- * - set: replaces the file (or a symlink's target) with the edited copy, and keeps the old file in the undo note.
- * @param defineEdit shell code that defines `edit`, which prints the edited `$file`. `edit` returns 10 if nothing changes, and 11
- *   if the file needs an edit that cannot be made
+ * - set: replaces the file (or a symlink's target) with the edited copy, and saves the old file for a rollback.
+ * @param defineEdit shell code that defines `edit`, which prints the edited `$file`. `edit` returns 10 if nothing
+ *   changes, and 11 if the file needs an edit that cannot be made
  */
 function buildEditScript(defineEdit: string): string {
   return `# shellcheck disable=SC2034 # each edit reads only some of the arguments
@@ -168,7 +168,10 @@ print $new;
 exit $code' <"$file"
 }`)
 
-/** Puts back the file from the undo note, unless the file was changed since the edit. Arguments: path, temporary path. */
+/**
+ * Restores the copy of a file saved for a rollback, unless the file has changed since the edit.
+ * Arguments: path, temporary path.
+ */
 export const RESTORE_FILE_SCRIPT = `real=$(readlink -f -- "$1") || exit
 if [ -e "$note/after" ] && [ "$(sha256sum <"$real")" = "$(cat "$note/after")" ]; then
   if [ -e "$note/before" ]; then cp -a -- "$note/before" "$2" && mv -f -- "$2" "$real"; else rm -f -- "$real"; fi || exit

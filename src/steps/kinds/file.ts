@@ -131,7 +131,8 @@ function resolveSourceFile(
   const here = [...at, 'source']
   const name = read.text(sourceOf.name, here)
   const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
-  // The file name depends on an unknown machine, so show the unresolved name in place of the content.
+  // The file name depends on machine details that are not known yet, so show the unresolved name in place of the
+  // content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(

@@ -25,7 +25,7 @@ type FirewallState = {
   readonly backend: string
   readonly active: boolean
   readonly rule: boolean
-  /** True if the rule exists, or if the host has no firewall and the step does not name one. */
+  /** True if the rule exists. Also true if the host has no firewall and the step does not require a specific one. */
   readonly open: boolean
 }
 

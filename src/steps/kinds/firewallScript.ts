@@ -1,6 +1,9 @@
 import { NOTE_FUNCTIONS } from './undoNote.ts'
 
-/** Sets `$backend` to the firewall that is active, else to one that is installed, else to `none`. Sets `$active`. */
+/**
+ * Shell code that sets `$backend` to the active firewall, else to an installed one, else to `none`.
+ * Also sets `$active`.
+ */
 const DETECT_BACKEND = `export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 is_installed() { case $1 in ufw) command -v ufw ;; firewalld) command -v firewall-cmd ;; *) command -v nft ;; esac >/dev/null; }
 is_active() {
@@ -51,9 +54,11 @@ const FIREWALLD = `firewalld_rule() {
 }`
 
 /**
- * A packet must pass every input chain, so the rule goes into each one whose table the host's configuration declares. Tables of
- * other programs, such as fail2ban, are left alone. The rule is appended, unless the chain ends by rejecting everything. The same
- * command is added to the configuration file for the next boot.
+ * Shell code that manages a rule in nftables.
+ * A packet must pass every input chain, so the rule is added to each chain in the host's configuration.
+ * Tables of other programs, such as fail2ban, are left alone.
+ * The rule is appended, unless the chain ends by rejecting everything.
+ * The rule is also added to the configuration file for the next boot.
  */
 const NFTABLES = `nftables_rule() {
   config=/etc/nftables.conf
@@ -97,7 +102,10 @@ export const LOOK_SCRIPT = `backend=$1 from=$2
 ${FUNCTIONS}
 if [ "$backend" != none ] && "\${backend}_rule" has "$3"; then echo "$backend $active yes"; else echo "$backend $active no"; fi`
 
-/** Adds or removes rules, and then enables the firewall. Arguments: backend, source, `add` or `remove`, enable, undo note, ports. */
+/**
+ * Adds or removes rules, then enables the firewall.
+ * Arguments: backend, source, `add` or `remove`, enable, name of the rollback record, ports.
+ */
 export const SET_SCRIPT = `backend=$1 from=$2 change=$3 enable=$4 wanted=$1
 ${NOTE_FUNCTIONS}
 ${FUNCTIONS}
@@ -114,7 +122,11 @@ if [ "$enable" = yes ] && [ $active = no ]; then
 fi
 end_note`
 
-/** Reverts the changes in the undo note. The firewall is disabled first, since the rules let SSH in. Arguments: source, reverse change. */
+/**
+ * Reverts the firewall changes recorded for a rollback.
+ * Disables the firewall first, since removing the rules could lock out SSH.
+ * Arguments: source, reverse change.
+ */
 export const RESTORE_SCRIPT = `backend=$(cat "$note/backend") from=$1 || exit
 if [ -e "$note/enabled" ]; then
   if [ "$backend" = ufw ]; then ufw disable; else systemctl disable --now firewalld; fi || exit

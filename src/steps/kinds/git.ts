@@ -166,7 +166,7 @@ function draftGitStep(
       { fact: gitFact.name, host, args: { path, url, version: revision }, is: 'same' },
       ...(owner === '' ? [] : [{ fact: 'step.path', host, args: { path }, is: { owner } }]),
     ],
-    // The script ignores the branch argument, which is only there for readers of the plan.
+    // The script ignores the branch argument. It is passed only so that the plan shows the branch.
     run: [
       scriptOp(
         CHECKOUT_SCRIPT,
@@ -210,7 +210,7 @@ function resolveBranchToCommit(
   throw invalidValue([...at, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
 }
 
-/** Warns of a checkout whose commit the plan cannot name, because its host has no git yet. */
+/** Warns if the plan cannot show which commit will be checked out, because git is not installed on the host yet. */
 export function findUnpinnedBranch(check: Check, path: Finding['path']): readonly Finding[] {
   const version = check.fact === gitFact.name ? textArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []

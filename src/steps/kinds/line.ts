@@ -62,7 +62,10 @@ function draftBlockStep(spec: BlockSpec, context: HostContext, at: Path): StepDr
   return draftEditStep(spec, { text, begin, end, ...placement }, context, at)
 }
 
-/** Evaluates the keys that say whether the text is in the file, and where new text goes. @throws StepError */
+/**
+ * Evaluates the step's keys that say whether the text must be present or absent, and where to insert it.
+ * @throws StepError
+ */
 function readPlacement(spec: LineSpec | BlockSpec, context: HostContext, at: Path): Edit {
   const { insertAfter, insertBefore } = spec
   if (insertAfter !== undefined && insertBefore !== undefined)

@@ -87,7 +87,10 @@ function normalizeFsType(type: string): string {
   return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
 }
 
-/** True for a UUID, label, device symlink, folder or image file. For these the kernel reports the underlying device and its type. */
+/**
+ * True if the mount source is a UUID, label, device symlink, folder or image file.
+ * The kernel then reports the underlying device instead.
+ */
 function isReportedUnderOtherName(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }

@@ -36,7 +36,7 @@ export const NFS_DEFAULTS = {
 
 const CACHE_TIMES = ['acregmin', 'acregmax', 'acdirmin', 'acdirmax']
 
-/** Returns the named NFS options that decide whether clients see each other's writes, as the kernel spells them. */
+/** Extracts the NFS options that affect whether clients see each other's writes, in the kernel's spelling. */
 export function parseNfsSettings(options: string): MountSettings {
   const cacheTimes = (seconds: number): MountSettings =>
     Object.fromEntries(CACHE_TIMES.map(name => [name, seconds]))

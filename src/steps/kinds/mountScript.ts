@@ -1,4 +1,4 @@
-/** Options that need no new NFS mount when they are dropped: generic ones, and NFS defaults. */
+/** Options that can be dropped without unmounting an NFS share: generic mount options and NFS defaults. */
 const REMOUNTABLE =
   'defaults|r[ow]|(no)?(suid|dev|exec|auto|atime|diratime|intr)|relatime|_netdev|nofail|x-.*|[bf]g|retry=.*|hard|(proto=)?tcp|sec=sys'
 

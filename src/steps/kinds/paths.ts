@@ -276,7 +276,8 @@ export const simulateFileCommands: CommandSimulator = (line, host, estate) => {
       ':',
     )
     const [newUser = '', newGroup = ''] = ownership.split(':')
-    // Packages bring users that are named after them. Any other unknown user leaves the command unsimulated instead of failing.
+    // Assume that installed packages create users named after them.
+    // For any other unknown user, leave the command unsimulated instead of failing.
     const isOfPackage = Object.keys(getOsState(estate, host).packages).some(name => name.startsWith(newUser))
     if (newUser !== '' && !isOfPackage && !hasUser(estate, host, newUser)) return undefined
     const { owners } = editStepState(estate, host)

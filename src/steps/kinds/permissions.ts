@@ -24,7 +24,10 @@ export type Permissions = { readonly [name in 'mode' | 'owner' | 'group']?: stri
 const LOOK_SCRIPT_NAME = 'runbook-step-permissions'
 const SET_SCRIPT_NAME = 'runbook-step-permissions-set'
 
-/** Prints `TYPE|MODE|OWNER|GROUP` of a path, then each distinct such line of a tree. Arguments: path, `yes` for the tree. */
+/**
+ * Prints `TYPE|MODE|OWNER|GROUP` of the path $1. If $2 is `yes`, also prints each distinct combination found
+ * below that path.
+ */
 const LOOK_SCRIPT = `LC_ALL=C stat -L -c '%F|%a|%U|%G' -- "$1" || exit
 [ "$2" = yes ] || exit 0
 tree=$(find -H "$1" ! -type l -printf '%y|%m|%u|%g\\n') && printf '%s\\n' "$tree" | sort -u`
@@ -130,7 +133,7 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, at: S
   }
 }
 
-/** Sets permissions of a simulated file or folder, and records the previous state under the undo note. */
+/** Sets the permissions of a simulated file or folder, and saves the previous ones for a rollback. */
 export function setSimulatedPermissions(
   estate: Estate,
   host: string,

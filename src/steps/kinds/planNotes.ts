@@ -1,4 +1,4 @@
-/** Facts that tell a plan's reader more about a pending step. They change no step, and no digest covers their answers. */
+/** Host queries that add explanatory remarks to the steps of a plan. They do not affect the steps or the plan's digest. */
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
@@ -9,7 +9,10 @@ import { gitFact, RUN_AS_OWNER } from './git.ts'
 const PACKAGES_SCRIPT_NAME = 'runbook-step-dependencies'
 const COMMIT_SCRIPT_NAME = 'runbook-step-commit'
 
-/** Simulates an installation with the host's present package lists. The empty cache paths keep apt from writing. */
+/**
+ * Dry-runs a package installation with the host's current package lists.
+ * Empty cache paths keep apt from writing anything.
+ */
 const PACKAGES_SCRIPT = `command -v apt-get >/dev/null || { echo unknown; exit; }
 plan=$(LC_ALL=C apt-get -s -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= install "$@" 2>/dev/null) || { echo unknown; exit; }
 printf '%s\\n' "$plan" | grep '^Inst '
@@ -66,13 +69,16 @@ const commitFact: Fact<{ readonly commit: string }> = {
 
 export const planNoteFacts: readonly Fact[] = [dependenciesFact, commitFact]
 
-/** A question to a step's host, and the note that its answer gives. An empty note is not shown. */
+/**
+ * A host query about a step, and a function that turns the answer into a remark in the plan.
+ * An empty remark is not shown.
+ */
 interface NoteQuery {
   readonly ref: FactRef
   readonly describe: (answer: Json) => string
 }
 
-/** Returns undefined for a step about which the host has nothing more to tell. */
+/** Returns the host query that provides a remark about this step, or undefined if there is none. */
 export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | undefined {
   const checkout = goal.find(({ fact }) => fact === gitFact.name)?.args
   if (checkout !== undefined)
@@ -119,7 +125,10 @@ function describeExtraPackages(
   ].join('; ')
 }
 
-/** Simulated packages have no known dependencies. A simulated checkout names its revision in `.git/HEAD`. */
+/**
+ * Simulates the queries for plan remarks.
+ * Simulated packages have no dependencies, and a checkout's revision is read from `.git/HEAD`.
+ */
 export const simulatePlanNotes: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name === PACKAGES_SCRIPT_NAME) return exit(0, 'end\n')

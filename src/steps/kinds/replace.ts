@@ -32,6 +32,7 @@ export const replaceKind: StepKind<ReplaceSpec> = {
   does: 'Replaces every match of the pattern `match` in a file. The keys `after` and `before` limit this to a part of the file. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
   draft: draftReplaceStep,
-  // A replacement may produce or remove the text that a later edit of the same file looks for.
+  // Mark the whole file as changed, because a replacement may add or remove text that a later edit of the file
+  // looks for.
   touches: draft => ({ goalPaths: true, paths: listGoalArguments(draft, 'path') }),
 }

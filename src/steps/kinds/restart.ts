@@ -6,8 +6,8 @@ import type { ChangeTrigger } from '../placing/onChange.ts'
 import { afterSuccess, clearSimulatedNotes } from '../placing/noteFacts.ts'
 
 /**
- * Restarts or reloads a unit, unless it is running and has no pending note. Runs daemon-reload first if the unit file has
- * changed [org.freedesktop.systemd1(5), NeedDaemonReload].
+ * Restarts or reloads a unit, unless it is running and no `onChange` trigger is pending.
+ * Runs daemon-reload first if the unit file has changed [org.freedesktop.systemd1(5), NeedDaemonReload].
  */
 const RESTART_SCRIPT = `${SET_NOTES_FOLDER}
 [ -d "$runbook_owed/$4" ] || [ "$3" = elsewhere ] || ! systemctl is-active --quiet "$2" || exit 0

@@ -8,8 +8,9 @@ import type { StepEntry } from '../entries.ts'
 import { stepFinding } from '../pages.ts'
 
 /**
- * Returns the risk of a playbook step. A step that deletes data is irreversible whatever its `risk:` says, so that a change
- * cannot lower the approvals that it needs. For a command the text is only a hint, and `risk:` or `undo:` overrides it.
+ * Returns the risk level of a user-defined step.
+ * A step that deletes data is always irreversible, so that setting `risk:` cannot reduce the required approvals.
+ * For a command, deletion is only guessed from its text, so `risk:` or `undo:` overrides the guess.
  */
 export function assessRisk(
   declared: StepSpec['risk'],
@@ -25,7 +26,7 @@ export function assessRisk(
     : { risk: declared ?? draft.risk ?? 'none' }
 }
 
-/** Reports a `risk:` that is lower than the risk of what the step deletes. */
+/** Reports a step that deletes data but declares a lower `risk:`. */
 export function findUnderstatedRisk({ spec, path }: StepEntry): readonly Finding[] {
   const { risk, name, actions } = spec
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []

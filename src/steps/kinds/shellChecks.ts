@@ -6,7 +6,10 @@ const ABSENT = '[!0]||*No such file or directory*'
 const SHA256_GLOB = '[0-9a-f]'.repeat(64)
 const SUPPORTED_MEMBERS = new Set(['kind', 'mode', 'owner', 'group', 'sha256', 'same'])
 
-/** Handles only `true`, because no goal uses this fact to require that a path is absent. */
+/**
+ * Returns the shell pattern for "the path exists". The opposite case is not handled, because no step checks
+ * absence this way.
+ */
 export function existsShellCheck(expected: Json): ShellCheck | undefined {
   return expected === true ? buildShellCheck('0|there|*', [ABSENT, ''], true) : undefined
 }
@@ -29,12 +32,12 @@ export function pathShellCheck(expected: Json, quick: boolean): ShellCheck | und
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
   const contentLine = formatExpectedChecksumLine(wanted)
   if (type === undefined || contentLine === undefined) return undefined
-  // A quick check reads no content. A full check needs a regular file and content to compare.
+  // A quick check cannot compare content. A full check works only for a regular file with expected content.
   if (quick ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
   const mode = modeGlob(wanted['mode'])
   const words = [type, mode, ...['owner', 'group'].map(name => accountGlob(wanted[name]))]
   if (words.includes(undefined)) return undefined
-  // Exit code 0 guarantees that the digest or comparison after the stat line is complete.
+  // Exit code 0 guarantees that the output after the stat line (a digest or comparison result) is complete.
   const known = quick
     ? '0|*|[0-7]*|?*|?*|*'
     : `0|regular*|[0-7]*|?*|?*\n${CONTENT_GLOBS[contentCheckKind(wanted)]}`

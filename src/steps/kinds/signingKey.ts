@@ -10,7 +10,10 @@ import { draftUploadStep } from './upload.ts'
 /** The part of a `packageSource` step that puts the signing key on the host. */
 interface SigningKey extends Pick<Change, 'goal' | 'run'> {
   readonly path: string
-  /** Lines for the source's file that name a downloaded key, so that another URL or digest downloads the key again. */
+  /**
+   * Comment lines for the repository's file that record the key's URL and digest.
+   * If either changes, the key is downloaded again.
+   */
   readonly comments?: readonly string[]
 }
 

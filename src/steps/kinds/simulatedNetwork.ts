@@ -5,7 +5,7 @@ import { exit } from '../../catalog/os/model.ts'
 import { findControllerOnHost } from '../../catalog/ucp/estate.ts'
 import type { CommandSimulator } from '../stepKind.ts'
 
-/** Simulates the port and HTTP probes of `waitFor`. */
+/** Simulates the port and HTTP checks of the `waitFor` step. */
 export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
   const [program] = argv
   if (program === 'curl' && argv.at(-1) === 'runbook-step') {

@@ -27,7 +27,7 @@ export interface SimulatedStepState {
   boots?: number
   /** Whether each firewall rule exists, by its text. The key `active` is true once the firewall is enabled. */
   firewall?: { readonly [rule: string]: boolean }
-  /** The state that each undo note restores. A null file did not exist. */
+  /** The state saved for each rollback, by record name. A null file means that the file did not exist. */
   undo?: {
     readonly [note: string]: {
       readonly files?: { readonly [path: string]: { readonly content: string; readonly mode: string } | null }

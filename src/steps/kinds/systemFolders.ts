@@ -15,7 +15,10 @@ export function isSystemFolder(path: string): boolean {
   return /^\/[^/]*$/.test(path) || PROTECTED_FOLDERS.includes(path)
 }
 
-/** True for a folder whose files need their own owners and modes for the system to work. A folder such as /data is not one. */
+/**
+ * True for a system folder whose files must keep their individual owners and modes.
+ * False for a data folder such as /data.
+ */
 export function holdsSystemFiles(path: string): boolean {
   return (
     /^\/(|bin|boot|dev|etc|home|lib|lib64|proc|run|sbin|sys|usr|var)$/.test(path) ||

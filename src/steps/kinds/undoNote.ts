@@ -7,9 +7,10 @@ import { type CommandSimulator, parseScriptCall, scriptOp } from '../stepKind.ts
 import { editStepState, readStepState } from './simulatedState.ts'
 
 /**
- * Shell code for the undo note: a folder on the host in which a step records the state that it is about to replace, so that
- * `rollback` restores exactly that state. `open_note NAME` sets `$note`. `begin_note NAME` also discards the step's older note,
- * except that of an attempt that did not reach `end_note`.
+ * Shell functions for undo notes.
+ * An undo note is a folder on the host where a step saves the state that it replaces, for `rollback`.
+ * - `open_note NAME` sets `$note` to the folder.
+ * - `begin_note NAME` also discards the step's previous note, unless that attempt was interrupted before `end_note`.
  */
 export const NOTE_FUNCTIONS = `open_note() { note=$HOME/.runbook/undo/$1; [ ! -O /var/lib/runbook ] || note=/var/lib/runbook/undo/$1; }
 begin_note() {
@@ -33,12 +34,18 @@ export const undoableFact: Fact<boolean> = {
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
 }
 
-/** Returns the name of a step's note. A host keeps one note for each step and subject: that of the latest change. */
+/**
+ * Returns the name of the folder in which a step saves state for a rollback.
+ * A host keeps only the latest change per step and subject.
+ */
 export function nameUndoNote(slug: string, subject: string, wanted: Json): string {
   return `${digest([slug, subject]).slice(0, 12)}/${digest(wanted).slice(0, 8)}`
 }
 
-/** Returns the undo of a step. `restore` is shell code that reads `$note` and `args`, and exits if it fails. */
+/**
+ * Builds a step's rollback.
+ * `restore` is shell code that reads the saved state from the folder `$note`, and must exit on failure.
+ */
 export function buildUndo(host: HostName, note: string, restore: string, args: readonly string[]): Change {
   const script = `${NOTE_FUNCTIONS}\nopen_note "$1"\nshift\n[ -d "$note" ] || exit 0\n${restore}\nrm -rf -- "\${note%/*}"`
   return {

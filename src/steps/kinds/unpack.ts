@@ -10,7 +10,10 @@ import type { FileTarget } from './paths.ts'
 const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
 const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'
 
-/** Locates the record of an extraction, which lists the archive's digest and member, then each file's size, time and name. */
+/**
+ * Shell code that locates the record of an extraction.
+ * The record has the archive's digest and member, and each file's size, time and name.
+ */
 const LOCATE_RECORD = `records=$HOME/.runbook/unpacked
 [ ! -O /var/lib/runbook ] || records=/var/lib/runbook/unpacked
 record=$records/$(printf %s "$path" | sha256sum | cut -c1-32)
@@ -89,8 +92,8 @@ export function validateArchiveMember(name: string, at: StepError['path']): stri
 }
 
 /**
- * Returns the goal and the operation that extract a member and delete the archive at `part`. By default the files keep the
- * archive's mode and belong to root.
+ * Returns the check and the operation that extract an archive member and then delete the archive at `part`.
+ * By default the files keep the archive's mode and belong to root.
  */
 export function draftExtraction(
   { path, owner = '', group = '' }: FileTarget,

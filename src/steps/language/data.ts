@@ -7,14 +7,15 @@ interface Deferred {
   readonly value: Value
 }
 
-/** Name of the fact that reads a playbook fact with `after`. */
+/** Name of the host query for playbook facts that have `after`, and so are read only during the run. */
 export const LATER_FACT = 'step.later'
 /** Name of the fact that evaluates a condition at run time. */
 export const CONDITION_FACT = 'step.condition'
 
 /**
- * A reference to a value that is unavailable during planning: a secret, a secret fact, or a fact with `after`. Expressions can
- * pass it on but cannot compute with it.
+ * A reference to a value that is unavailable during planning: a secret, or a playbook fact that is read only
+ * during the run.
+ * Expressions can pass the reference on but cannot compute with it.
  */
 export class DeferredValue implements Deferred {
   readonly reference: string
@@ -46,7 +47,7 @@ export function isDeferred(value: Data): value is Deferred {
   return value instanceof DeferredValue
 }
 
-/** True if the value depends on a fact with `after` and contains no secret. */
+/** True if the value depends on a playbook fact that is read only during the run, and contains no secret. */
 export function isKnownOnlyAtRunTime(value: Value): boolean {
   if (typeof value === 'string') return false
   if ('join' in value)

@@ -4,10 +4,16 @@ import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, Defe
 import { StepError } from '../errors.ts'
 import type { Scope } from './scope.ts'
 
-/** A condition to be evaluated at run time, with a snapshot of its inputs. Late inputs are stored as references. */
+/**
+ * A condition to be evaluated at run time, with a snapshot of its inputs.
+ * Inputs that are not known yet are stored as references.
+ */
 export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
 
-/** The inputs of an expression: `vars` members (`reads`), facts (`asks`, where '' means any) and top-level names. */
+/**
+ * The inputs of an expression: the variables it uses (`reads`), the facts it uses (`asks`, where '' means any)
+ * and its top-level names.
+ */
 interface ExpressionInputs {
   readonly reads: readonly string[]
   readonly asks: readonly string[]
@@ -32,7 +38,10 @@ export function findLateInputs(
   return found
 }
 
-/** Resolves an expression that is just a late value or a member of one. @throws StepError if it computes with a late value */
+/**
+ * Resolves an expression that merely refers to a run-time value or one of its fields.
+ * @throws StepError if it computes with such a value
+ */
 export function resolveLateReference(
   source: string,
   late: ReadonlyMap<string, DeferredValue>,
@@ -82,7 +91,7 @@ export function snapshotInputs(
 function toStorableJson(value: Data): Json {
   if (isDeferred(value)) {
     const late = value.value
-    // Pick the JSON form, so that the value keeps its type.
+    // Request the value as JSON, so that it keeps its type.
     if (
       typeof late === 'object' &&
       'fact' in late &&

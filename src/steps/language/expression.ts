@@ -25,7 +25,7 @@ import { getStepTool } from './interpreters.ts'
 export interface ExpressionLanguage {
   /** Returns the CEL type of an expression. @throws StepError on a syntax or type error */
   typeOf(source: string): string
-  /** The language inside a `forEach`, where `item` is defined as well. */
+  /** Returns the variant of this language for use inside `forEach`, where `item` is defined too. */
   readonly looped: ExpressionLanguage
   /** Returns the names under `vars` that the expression reads. */
   reads(source: string): readonly string[]
@@ -72,7 +72,7 @@ export function evaluateInTemplate(
 interface Declarations {
   readonly vars?: CelTypes
   readonly facts?: CelTypes
-  /** True if any other name may be a variable of a template. */
+  /** True inside a template, where an undeclared name may be a local variable. */
   readonly hasLocals?: true
 }
 

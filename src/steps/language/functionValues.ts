@@ -1,6 +1,9 @@
 import { DeferredValue } from './data.ts'
 
-/** Conversions for the functions of expressions. CEL passes whole numbers as bigint, and maps as objects or as Map. */
+/**
+ * Value conversions for the functions available in expressions.
+ * CEL passes integers as bigint, and maps as objects or as Map.
+ */
 
 export function isMapValue(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isSecret(value)
@@ -81,7 +84,7 @@ export function compareValues(a: unknown, b: unknown): number {
   return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
 }
 
-/** Returns the line ends that the text lacks to end with `count` of them. */
+/** Returns the newlines to append so that the text ends with `count` newlines. */
 export function listMissingLineEnds(text: string, count: number): string {
   const present = /\n*$/.exec(text.slice(-count))?.[0].length ?? 0
   return '\n'.repeat(Math.max(0, count - present))

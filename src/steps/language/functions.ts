@@ -18,7 +18,7 @@ import { getStepTool } from './interpreters.ts'
 const MAX_RANGE = 10_000
 const MAX_LABEL_CHARS = 40
 
-/** Functions beyond CEL's own, by signature. Each treats values as the Jinja filter of the same purpose does in Ansible. */
+/** Custom CEL functions, by signature. Each behaves like the corresponding Jinja filter in Ansible. */
 const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown } = {
   'refuse(string): dyn': refuse,
   'oneOf(dyn, list): dyn': (value: unknown, allowed: unknown[]) =>
@@ -82,7 +82,10 @@ function refuse(message: string): never {
   throw new StepError('RB0962', [], message, 'change the value, or write the step that this case needs')
 }
 
-/** Names a loop item. A digest is added unless the item is a plain word, so that similar items get different step ids. */
+/**
+ * Returns a label for a loop item.
+ * Unless the item is a plain word, a hash is appended so that similar items get different step ids.
+ */
 function buildLabel(item: unknown): string {
   const collect = (value: unknown): readonly string[] => {
     if (isSecret(value)) return []

@@ -7,7 +7,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { CONDITION_FACT } from './data.ts'
 import { listStepEntries, listGroupEntries } from '../entries.ts'
 
-/** The interpreters that playbook steps may need. They are slow to load, so each is imported only on demand. */
+/** The interpreters that user-defined steps may need. They are slow to load, so each is imported only on demand. */
 export interface StepTools {
   readonly cel: typeof Cel
   readonly liquid: typeof Liquid

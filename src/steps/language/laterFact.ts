@@ -4,7 +4,7 @@ import { getProperty, textArg } from '../../catalog/os/text.ts'
 import { playbookFact } from './playbookFacts.ts'
 import { LATER_FACT } from './data.ts'
 
-/** The output of a playbook fact with `after`, read at run time just before it is used. */
+/** Reads a playbook fact that has `after`. Such a fact is read during the run, just before it is used. */
 export const laterFact: Fact = {
   name: LATER_FACT,
   subject: (_, host) => `what a command under 'facts' says on ${host}`,

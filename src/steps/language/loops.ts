@@ -30,7 +30,7 @@ export interface LoopContext {
   /** Returns the playbook path at which a host's variable is defined. */
   readonly pathOf: (host: HostName, name: string) => Path
   readonly mistaken: (path: Path, error: StepError) => void
-  /** Reports a list or condition that cannot be evaluated until a host has answered. */
+  /** Called for a loop list or condition that cannot be evaluated until a host has been queried. */
   readonly open: (path: Path, host: HostName, why: UndecidedError) => void
 }
 
@@ -38,7 +38,7 @@ export interface LoopContext {
 interface LoopFrame {
   readonly labels: readonly string[]
   readonly prefix: string
-  /** Like `labels`, but including loops outside the current `uses` file. */
+  /** The labels of the current items of all enclosing loops, including loops outside the current `uses` file. */
   readonly items: readonly string[]
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
@@ -77,7 +77,7 @@ function expandSpecs(
   })
 }
 
-/** Returns the frame for the steps of a `uses` file, which see only that file's variables and no loop item. */
+/** Returns the context for the steps of an included (`uses`) file. They see only that file's variables and no loop item. */
 function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopContext): LoopFrame {
   const { spec, path, groups } = entry
   const { uses } = spec
@@ -130,7 +130,7 @@ function restrictFrameToStepHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFr
   return { ...frame, scopes }
 }
 
-/** Returns one frame per distinct loop item across all hosts, in order of first appearance. */
+/** Returns one loop context per distinct item across all hosts, in order of first appearance. */
 function buildItemFrames(
   entry: StepEntry,
   forEach: Json,
@@ -186,7 +186,10 @@ function buildItemFrames(
   }))
 }
 
-/** Evaluates a `when` that does not use `item` before the loop, so that excluded hosts do not need the list. */
+/**
+ * Evaluates a step's `when` before its loop, if the condition does not use `item`.
+ * Hosts that fail it then need not define the list.
+ */
 function passesWhenConditionBeforeLoop(
   { spec: { when } }: StepEntry,
   scope: Scope,
@@ -197,7 +200,10 @@ function passesWhenConditionBeforeLoop(
   return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
-/** Selects the language for a scope: with `item` inside a loop, and untyped inside a `uses` file. */
+/**
+ * Selects the expression environment for a scope: with `item` inside a loop, and without type checks inside an
+ * included file.
+ */
 export function selectLanguage(
   { item, itemsOf, pathOf }: Scope,
   language: ExpressionLanguage,

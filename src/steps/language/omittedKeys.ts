@@ -2,7 +2,7 @@ import type { ActionSpec } from '../../playbook/steps.ts'
 import { StepError, UndecidedError } from '../errors.ts'
 import type { ValueReader } from './reader.ts'
 
-/** Keys without a default, which a step can do without. */
+/** Step keys that are optional and have no default. */
 const OPTIONAL_KEYS: ReadonlySet<string> = new Set(
   'mode owner group uid gid shell home comment password match insertAfter insertBefore sha256'.split(' '),
 )
@@ -15,7 +15,7 @@ export function omitNullKeys(action: ActionSpec, read: ValueReader): ActionSpec 
     try {
       return read.plain(value, [action.kind, key]) === null
     } catch (error) {
-      // The kind reads the key again, and reports the error in its own context.
+      // Ignore the error here. It is reported with better context when the step itself reads this key.
       if (error instanceof StepError || error instanceof UndecidedError) return false
       throw error
     }

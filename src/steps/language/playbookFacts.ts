@@ -97,7 +97,7 @@ const queryCache = new WeakMap<Topology, FactQueries>()
 export function listFactQueries(topology: Topology): FactQueries {
   return getOrCompute(queryCache, topology, () => {
     const { facts = {}, ...withoutFacts } = topology
-    // The commands of facts are built before any host has answered, so the scopes have no facts.
+    // The commands of playbook facts are built before any host is queried, so they cannot use other facts.
     const scopes = new HostScopes(withoutFacts, new Map())
     const language = createLanguageWithFacts(
       listFactTypes(topology),

@@ -245,7 +245,10 @@ function hasSecret(value: Data): boolean {
   return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/** Drops late facts that the template does not mention, because any late fact defers the whole text to run time. */
+/**
+ * Drops run-time facts that the template does not mention, because any such fact would postpone the whole text to
+ * run time.
+ */
 function dropUnusedLateFacts(template: string, facts: DataMap): DataMap {
   const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)

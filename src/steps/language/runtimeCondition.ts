@@ -14,7 +14,7 @@ function isLateValue(value: unknown): value is LateValue {
   return typeof pick === 'string' && fact?.fact === LATER_FACT
 }
 
-/** Serializes JSON into a value whose late references are filled in at run time. */
+/** Serializes JSON, leaving placeholders for the values that are filled in at run time. */
 function serializeWithRuntimePlaceholders(args: Json): Value {
   const late: LateValue[] = []
   const text = JSON.stringify(args, (_, value: unknown) =>
@@ -25,8 +25,8 @@ function serializeWithRuntimePlaceholders(args: Json): Value {
 }
 
 /**
- * Evaluates `when` conditions that use facts with `after`. The host only echoes the resolved inputs, and the controller
- * evaluates the conditions.
+ * Evaluates `when` conditions that depend on facts read during the run.
+ * The host only echoes the inputs; runbook evaluates the conditions locally.
  */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,

@@ -21,13 +21,13 @@ export interface Scope {
   readonly roles: { readonly [role: string]: readonly HostName[] }
   /** The current `forEach` item. */
   readonly item?: Data
-  /** The source of a `forEach` whose items are unknown until the host has answered. */
+  /** The source text of a `forEach` expression whose items are unknown until the host has been queried. */
   readonly itemsOf?: string
   /** Inside a `uses` file: returns the playbook path at which a variable is defined. */
   readonly pathOf?: (name: string) => Finding['path']
-  /** Conditions around the `uses` file that are undecided until the host has answered. */
+  /** Conditions of the enclosing `uses` steps that cannot be evaluated until the host has been queried. */
   readonly open?: readonly string[]
-  /** Conditions around the `uses` file that are evaluated at run time. */
+  /** Conditions of the enclosing `uses` steps that are evaluated at run time. */
   readonly later?: readonly DeferredCondition[]
   /** The playbook path of the current `forEach` item. */
   readonly itemAt?: Finding['path']

@@ -4,7 +4,7 @@ import { listMissingLineEnds } from './functionValues.ts'
 /** Evaluates a CEL expression that sees the template's own variables. Returns a value that Liquid can use. */
 export type TagEvaluator = (source: string, lookUp: (name: string) => unknown) => unknown
 
-/** Key of the `TagEvaluator` among the variables of a template. No template can spell it. */
+/** Key under which the CEL evaluator is stored among a template's variables. Templates cannot refer to this key. */
 export const EVALUATOR = '\0evaluate'
 
 /**

@@ -32,7 +32,7 @@ export function draftUnresolvedOps(
       unseen,
       plain(value, path) {
         const result = read.plain(value, path)
-        // Treat the placeholder like a secret, so that templates can only print it.
+        // Treat the placeholder like a secret, so that templates can print it but not compute with it.
         return typeof result === 'string' && placeholders.isMark(result) ? new DeferredValue(result) : result
       },
     },
@@ -69,7 +69,7 @@ function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonl
   ]
 }
 
-/** Replaces undecidable expressions with tokens that are valid as names and paths, and restores the expressions afterwards. */
+/** Temporarily replaces expressions that cannot be evaluated yet with tokens that are valid in names and paths. */
 class Placeholders {
   readonly #sources: { readonly pick: string; readonly fact: FactRef }[] = []
   readonly #machine: FactRef
@@ -128,7 +128,10 @@ class Placeholders {
     )
   }
 
-  /** Turns placeholders into fact references, so that the printed runbook asks the operator for their values. */
+  /**
+   * Turns placeholders into references to run-time values, so that the printed procedure asks the operator to
+   * fill them in.
+   */
   #value(value: Value): Value {
     if (typeof value === 'object') {
       if ('secret' in value && this.isMark(value.secret)) return this.#value(value.secret)

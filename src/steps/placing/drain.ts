@@ -46,7 +46,7 @@ interface DrainCommands {
   readonly out: readonly Op[]
   readonly back: readonly Op[]
   readonly isOut: readonly Check[]
-  /** A note that records the drained state, for balancers that cannot be queried. */
+  /** A marker file that records that the host is drained, for load balancers that cannot be queried. */
   readonly mark?: NoteName
 }
 
@@ -69,7 +69,7 @@ export function addDrainSteps(
   }
 }
 
-/** Returns the name of a group as used in step ids and notes. */
+/** Returns the name of a group as used in step ids and in the names of marker files. */
 function buildGroupSlug(group: StepSpec, outerGroups: readonly StepSpec[]): string {
   return [...outerGroups.filter(({ uses }) => uses !== undefined), group]
     .map(({ name }) => buildSlugs([name]).get(name) ?? '')
@@ -191,7 +191,7 @@ function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostNa
     .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
 }
 
-/** Returns the name of the note that marks a host as waiting to be undrained. */
+/** Returns the name of the marker file that records that a host still has to be put back into the load balancer. */
 export function undrainNoteName(playbook: string, slug: string, host: HostName): NoteName {
   return `${playbook}/${slug}-back@${host}`
 }
@@ -209,7 +209,8 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
       ...(mark === undefined ? [] : [writeNotesOp('out', [mark])]),
     ],
     leaves: [notePendingCheck(host, undrainMarker)],
-    // A step without a goal always runs, so the drain is conditional only if every step has a goal.
+    // A step without checks always runs.
+    // So the drain can be skipped only if every step has checks that may show it is unneeded.
     ...(changingSteps.every(({ goal }) => goal.length > 0) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
     }),

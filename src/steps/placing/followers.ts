@@ -5,7 +5,10 @@ import { listNoteQueries } from './orphanedNotes.ts'
 import { expandSteps } from '../expand.ts'
 import { buildNoteName } from './onChange.ts'
 
-/** Lists the `onChange` steps that `--only` leaves out, each with the run since which it has been pending, if any. */
+/**
+ * Lists the `onChange` steps that `--only` excludes.
+ * A step that is already pending includes the id of the run that triggered it.
+ */
 export function listUnselectedFollowers(topology: Topology, facts: Facts): readonly Follower[] {
   const notes = new Map(
     listNoteQueries(topology).flatMap(question => Object.entries(lookUpAnswer(question, facts) ?? {})),

@@ -20,7 +20,8 @@ interface LateFact {
 }
 
 /**
- * Sets `knownAfter` on steps that use a fact with `after`, and reports steps that use such a fact too early.
+ * Links each step that uses a run-time fact (one with `after`) to the steps that must precede it, and reports
+ * uses that come too early.
  * @param kinds returns every step kind that a plan of this playbook can contain
  */
 export function linkLateFacts(
@@ -75,7 +76,7 @@ function reportFactsWithUnknownAfterTarget(
   })
 }
 
-/** Indexes the facts with `after` by `factKey`. */
+/** Indexes the playbook facts that are read during the run (those with `after`) by `factKey`. */
 function indexRuntimeFactsByKey(
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],
@@ -93,7 +94,7 @@ function indexRuntimeFactsByKey(
   return factsByKey
 }
 
-/** Returns the producing steps on the given host, or all producing steps if that host has none. */
+/** Returns the ids of the steps that a run-time fact waits for: those on the given host, or all if that host has none. */
 function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
   const onHost = producers.filter(step => step.host === host)
   return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)

@@ -68,7 +68,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
   return [...found.values()]
 }
 
-/** Applies the edits to an empty file until they should have settled, and returns the indexes of those that still change it. */
+/** Applies the edits to an empty file repeatedly, and returns the indexes of the edits that keep changing it. */
 function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly number[] {
   let text = ''
   const applyAll = (): readonly number[] =>
@@ -82,7 +82,7 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
     applyAll()
     return applyAll()
   } catch {
-    // An edit removed the end marker of a block, which makes that block's step fail with a message of its own.
+    // An edit removed a block's end marker. Report nothing here, because that block's step fails with its own message.
     return []
   }
 }

@@ -31,7 +31,10 @@ function parseNoteList({ code, stdout }: Exit): { readonly [name: string]: strin
   return notes.length === 0 ? null : Object.fromEntries(notes.map(([name = '', run = '']) => [name, run]))
 }
 
-/** The pending notes of one `onChange` step: for each triggering step, the id of the run that wrote the note. */
+/**
+ * Reads the pending triggers of one `onChange` step: for each triggering step, the id of the run in which it made
+ * a change.
+ */
 export const owedFact: Fact<{ readonly [cause: string]: string }> = {
   name: OWED_FACT,
   about:
@@ -54,10 +57,13 @@ done
 echo end`
 const LIST_ALL_SCRIPT_NAME = 'runbook-owed-all'
 
-/** The id of the run that wrote each note, by the name of the pending step. */
+/** The id of the run that triggered each pending `onChange` step, by step name. */
 export type PendingNotes = { readonly [step: string]: string }
 
-/** All pending notes of a playbook on a host. Used to find the notes of steps that were renamed or deleted. */
+/**
+ * Lists all pending `onChange` triggers of a playbook on a host.
+ * Used to find triggers of steps that were renamed or deleted.
+ */
 export const notesFact: Fact<PendingNotes> = {
   name: 'step.notes',
   about:
@@ -68,7 +74,7 @@ export const notesFact: Fact<PendingNotes> = {
   parse: parseNoteList,
 }
 
-/** Volatile variant of `notesFact`, for playbooks that no longer have any `onChange`. */
+/** Like `notesFact`, but excluded from the plan's digest. Used for playbooks that no longer have any `onChange` step. */
 export const leftoverNotesFact: Fact<PendingNotes> = { ...notesFact, name: 'step.oldNotes', volatile: true }
 
 function noteFolder(step: string): string {

@@ -8,13 +8,19 @@ import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
 import { VALIDATE_SCRIPT_NAME } from '../kinds/validatedWrite.ts'
 
-/** Describes the notes that trigger a step with `onChange` on one host (see plan/owed.ts). */
+/** Describes the marker files that trigger an `onChange` step on one host (see plan/owed.ts). */
 export interface ChangeTrigger {
-  /** The name of the step's notes. */
+  /** The name under which the step's marker files are stored. */
   readonly step: NoteName
-  /** The hosts that store the notes: the step's own host if a triggering step runs there, else the hosts of the triggering step. */
+  /**
+   * The hosts that store the marker files: the step's own host if a triggering step runs there, else the hosts of
+   * the triggering steps.
+   */
   readonly on: readonly HostName[]
-  /** False for a reboot without `onChange`, which runs when the operating system requests it. */
+  /**
+   * True if other steps trigger this step.
+   * False for a reboot without `onChange`, which runs when the operating system requests it.
+   */
   readonly causes: boolean
 }
 
@@ -51,7 +57,7 @@ function findTriggeringSteps<One extends StepEntry>(
   const { spec, path } = entry
   const { onChange = [] } = spec
   if (onChange.length === 0) return []
-  // A loop repeats entries, so compare positions by their distinct paths.
+  // A loop produces several entries for one playbook step, so compare positions by distinct playbook paths.
   const paths = new Set(entries.map(other => other.path.join()))
   const earlier = [...paths].slice(0, [...paths].indexOf(path.join()))
   return entries.filter(
@@ -59,7 +65,10 @@ function findTriggeringSteps<One extends StepEntry>(
   )
 }
 
-/** Returns the hosts on which a change triggers the follower on `host`. Changes on other hosts never trigger a reboot. */
+/**
+ * Returns the hosts on which a change triggers the `onChange` step on `host`.
+ * A reboot is triggered only by changes on its own host.
+ */
 function listHostsThatTriggerFollower(
   { spec: { hosts } }: StepEntry,
   follower: StepEntry,
@@ -69,18 +78,21 @@ function listHostsThatTriggerFollower(
   return isReboot(follower) ? [] : hosts
 }
 
-/** True if both steps belong to the same item of every loop that they share. */
+/** True if both steps belong to the same iteration of every loop that they share. */
 function isOfSameItem(follower: ExpandedEntry, cause: ExpandedEntry): boolean {
   const loops = follower.groups.filter((group, i) => group === cause.groups[i] && group.forEach !== undefined)
   return loops.every((_, i) => follower.items[i] === cause.items[i])
 }
 
-/** Makes every step that is named in an `onChange` write a note for each follower before it changes anything. */
+/**
+ * Makes every step named in an `onChange` write a marker file for each step that it triggers, before it changes
+ * anything.
+ */
 export function addChangeNotes(
   expanded: readonly ExpandedEntry[],
   playbook: string,
 ): readonly ExpandedEntry[] {
-  /** Note names by triggering step and host. */
+  /** Names of the marker files to write, by triggering step and host. */
   const followers = new Map<ExpandedEntry, Map<HostName, NoteName[]>>()
   for (const follower of expanded)
     for (const cause of findTriggeringSteps(follower, expanded).filter(cause =>
@@ -121,7 +133,10 @@ function addPendingMarkerOp(step: Step, slug: string, markerNames: readonly Note
   }
 }
 
-/** Inserts the note just before the first operation that changes anything. Writing and validating a temporary file is not a change. */
+/**
+ * Inserts the write of a marker file just before the step's first real change.
+ * Writing and validating a temporary file does not count.
+ */
 function insertBeforeFirstChange(noteOp: Op, run: readonly Op[]): readonly Op[] {
   const index = run.findIndex(op => !isHarmlessOp(op))
   return index < 0 ? run : [...run.slice(0, index), noteOp, ...run.slice(index)]
@@ -132,7 +147,7 @@ function isHarmlessOp(op: Op): boolean {
   return 'await' in op || 'ask' in op || ('write' in op && op.replaces !== undefined)
 }
 
-/** True if the step only waits. A step without an action is reported by another rule. */
+/** True if the step only waits. A step without any action is reported by another validation rule. */
 function isPassiveStep({ spec: { actions, whole = [] } }: StepEntry): boolean {
   const kinds = [...actions, ...whole].map(({ kind }) => kind)
   return kinds.length > 0 && kinds.every(kind => PASSIVE_KINDS.includes(kind))
@@ -196,7 +211,10 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   return found
 }
 
-/** True if the cause may run after the step. A step without `before` and `after` runs last, so it is always safe. */
+/**
+ * True if the triggering step `cause` may run after the triggered step.
+ * A step without `before` and `after` runs last, so it is always safe.
+ */
 function isPlacedDifferently(spec: StepSpec, cause: StepSpec): boolean {
   const isLast = spec.before === undefined && spec.after === undefined
   return !isLast && (spec.before !== cause.before || spec.after !== cause.after)

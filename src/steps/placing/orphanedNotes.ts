@@ -9,8 +9,8 @@ import { type PendingNotes, notesFact, leftoverNotesFact } from './noteFacts.ts'
 import { stepFinding } from '../pages.ts'
 
 /**
- * Returns the queries for pending `onChange` notes. A playbook without `onChange` uses the volatile fact, which stays out of
- * the plan's digest.
+ * Returns the queries for pending `onChange` marker files.
+ * If the playbook has no `onChange`, the answers stay out of the plan's digest.
  */
 export function listNoteQueries({ name, steps = [] }: Topology): readonly Question<PendingNotes>[] {
   const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
@@ -20,7 +20,7 @@ export function listNoteQueries({ name, steps = [] }: Topology): readonly Questi
     .map(host => factQuery(usesOnChange ? notesFact : leftoverNotesFact, host, { playbook: name }))
 }
 
-/** Finds pending `onChange` notes whose step is no longer in the playbook. */
+/** Finds `onChange` marker files on the hosts whose step is no longer in the playbook. */
 function findOrphanedNotes(
   topology: Topology,
   facts: Facts,

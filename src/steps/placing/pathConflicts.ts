@@ -44,7 +44,7 @@ export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly 
 }
 
 function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
-  // A step with `onChange` does not run on every apply.
+  // Skip steps with `onChange`, because they do not run on every apply.
   if (entry.spec.onChange !== undefined) return []
   return entry.steps.flatMap(({ goal }) =>
     goal.flatMap(({ fact, host, args, is }): readonly PathGoal[] => {

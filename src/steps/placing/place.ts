@@ -42,7 +42,7 @@ export function insertPlaybookSteps(
     const key = JSON.stringify([entry.spec.after ?? null, entry.spec.before ?? null])
     getOrCompute(groups, key, () => []).push(entry)
   }
-  // Insert steps with `before` or `after` first, so that steps without a position also come after them.
+  // Insert steps with `before` or `after` first, so that steps without a position end up after them too.
   const ordered = [...groups.values()].sort((a, b) => Number(isPlacedLast(a)) - Number(isPlacedLast(b)))
   for (const group of ordered) {
     const [first] = group
@@ -98,7 +98,10 @@ interface InsertionWindow {
   readonly before?: readonly StepId[]
 }
 
-/** A product without steps still marks a position, between the products before and after it. */
+/**
+ * Finds where to insert a step relative to a product.
+ * A product without steps still has a position, between its neighbours.
+ */
 function findInsertionWindowAtProduct(
   key: 'after' | 'before',
   index: number,
@@ -202,8 +205,9 @@ class StepGraph {
     if (step !== undefined) this.#steps.set(id, { ...step, needs: [...new Set([...step.needs, ...more])] })
   }
   /**
-   * Returns the dependencies that make `followers` steps wait for all of `ids`: the ids themselves, or one new barrier. The
-   * barrier keeps the plan from growing quadratically with the number of hosts.
+   * Returns the dependencies for later steps that must wait for all of `ids`.
+   * `followers` is the number of those later steps.
+   * If that would create many edges, adds one barrier step instead, so that the plan does not grow quadratically.
    */
   gathered(ids: readonly StepId[], followers: number, createBarrier: () => Step): readonly StepId[] {
     if (ids.length < 2 || followers < 2 || ids.length * followers <= MAX_DIRECT_DEPENDENCIES) return ids
@@ -230,7 +234,7 @@ class StepGraph {
   waitedForBy(ids: readonly StepId[]): readonly StepId[] {
     return [...new Set(this.firstOf(ids).flatMap(id => this.#steps.get(id)?.needs ?? []))]
   }
-  /** Returns the first steps that come after the given steps and before none of them. */
+  /** Returns the earliest steps that depend on the given steps and that none of the given steps depends on. */
   waitingFor(ids: readonly StepId[]): readonly StepId[] {
     const set = new Set(ids)
     const before = this.#before(ids)
@@ -245,7 +249,7 @@ class StepGraph {
       )
       .map(({ id }) => id)
   }
-  /** True if a step in `to` depends on a step in `from`, or is in both lists. */
+  /** True if a step in `to` depends on a step in `from`, or if the two lists share a step. */
   leads(from: readonly StepId[], to: readonly StepId[]): boolean {
     const behind = this.#before(to)
     const targets = new Set(to)

@@ -4,8 +4,8 @@ const MAX_SLUG_CHARS = 60
 const HASH_CHARS = 12
 
 /**
- * Returns the slug of each name, for step ids and paths on hosts. A slug keeps the ASCII letters and digits, and gets a hash if
- * those are missing or ambiguous. A name without any letter or digit gets ''.
+ * Converts names to slugs for step ids and paths on hosts. A slug keeps only ASCII letters and digits.
+ * A hash is appended if nothing remains or two slugs collide. A name without any letter or digit gives ''.
  */
 export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, string> {
   const names = [...new Set(allNames)]

@@ -41,7 +41,7 @@ export interface PageFolders {
 const MAX_ENTRIES = 20
 const MAX_CHANGES = 50
 
-/** Reads the team's database, and the runs and drills of a folder. Asks no host. */
+/** Collects the data for the team's status page from the database and from a folder's runs and drills. Contacts no host. */
 export async function readTeamPage(
   client: Pick<TeamClient, 'list' | 'schedules' | 'warnings'>,
   folders: PageFolders,

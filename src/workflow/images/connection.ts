@@ -51,7 +51,7 @@ const HEADERS_TIMEOUT_MS = 60_000
 /** Timeout for an open connection on which no body data arrives. */
 const BODY_TIMEOUT_MS = 120_000
 const DEFAULT_RETRY_WAIT_MS = 60_000
-/** A request waits this many times longer for a rate limit than for a failure: 15 minutes by default. */
+/** Factor by which a request waits longer for a rate limit than for a failure. By default that gives 15 minutes. */
 const RATE_LIMIT_PATIENCE = 15
 
 /**
@@ -107,7 +107,8 @@ async function createSender(
     registryUrl,
     undici.buildConnector(buildTlsOptions(registryUrl, ca)),
   )
-  // Parsing the public authorities takes far longer than a handshake, so all connections share one context.
+  // Share one TLS context between all connections, because parsing the public CA certificates takes far longer
+  // than a handshake.
   const trust =
     ca === undefined ? undefined : { secureContext: createSecureContext({ ca: [...rootCertificates, ca] }) }
   const direct = new undici.Agent({ ...common, connections, connect })

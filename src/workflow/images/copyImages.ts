@@ -62,7 +62,7 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   }
 }
 
-/** Repeats a pass until the source has received nothing new for a while, or an image fails. */
+/** Repeats the copy until the source registry has received no new image for a while, or until an image fails. */
 async function copyUntilQuiet(
   pass: () => Promise<CopyResult>,
   quietSeconds: number,
@@ -174,7 +174,7 @@ interface Totals {
   readonly kept: string[]
 }
 
-/** The state that all images of one pass share. */
+/** The state shared by all images in one pass over the source registry. */
 interface Pass {
   readonly from: Registry
   readonly into: Registry
@@ -196,7 +196,8 @@ async function copyImage(job: ImageJob, pass: Pass): Promise<void> {
   // While clients push to the target, a tag may appear there after its tags were listed.
   const isThere = job.isThere || (pass.keepsNewer && (await into.repositories.mayExist(names.target)))
   const present = isThere ? await into.digestOf(names.target, reference) : null
-  // An image that the source has never seen was pushed to the target. It keeps the tag, and the other image is copied untagged.
+  // If the source does not have the tag's current image, a client pushed it to the target.
+  // Keep that tag, and copy the source's image untagged.
   if (
     pass.keepsNewer &&
     present !== null &&

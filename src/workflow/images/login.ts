@@ -104,7 +104,7 @@ export async function createAuthenticatedClient(
     async call(purpose, call) {
       if (new URL(call.at, registryUrl).origin !== registryUrl.origin) return connection.call(call)
       if (helper === undefined) return sendWithToken(purpose, call)
-      // Logins of clouds expire within hours. Amazon's registry reports that with 403.
+      // Cloud registries' logins expire within hours. Amazon's registry reports an expired login with status 403.
       const used = login
       const result = await sendWithToken(purpose, call).catch((error: unknown) => {
         if (error instanceof RegistryError && [400, 401, 403].includes(error.status ?? 0)) return error

@@ -53,7 +53,8 @@ async function openRegistry(
     await connection.close()
     throw error
   }
-  // Members of a playbook get each blob in one request, because chunks could reach members that do not see each other's.
+  // Use chunked uploads only for external registries.
+  // With several members, chunks could reach members that do not see each other's data.
   const chunkBytes = config.members.length === 0 ? CHUNK_BYTES : undefined
   return {
     host,

@@ -11,7 +11,7 @@ export interface RepositoryApi {
   readonly list: () => AsyncIterable<string>
   /** False if the repository is known to be missing. DTR and Harbor answer 401, not 404, for its tags. */
   readonly mayExist: (repository: string) => Promise<boolean>
-  /** Creates what the registry requires before the first push. It is private. */
+  /** Creates what the registry requires before the first push, such as a repository or project, with private visibility. */
   readonly prepare: (repository: string) => Promise<void>
 }
 
@@ -20,7 +20,10 @@ export const HARBOR_API = '/api/v2.0'
 /** Harbor's largest page. */
 export const HARBOR_PAGE = 'page_size=100'
 
-/** Chooses the API by the plan, or for a registry outside of any playbook by asking whether it is Harbor. */
+/**
+ * Chooses the API for listing and creating repositories: the one named in the plan, or else by detecting whether
+ * the registry is Harbor.
+ */
 export async function chooseRepositoryApi(
   { repositories, members }: OpenImageRegistry,
   connection: RegistryConnection,
@@ -73,7 +76,7 @@ function createDtrApi(request: CheckedRequest, path: string): RepositoryApi {
   }
 }
 
-/** Harbor keeps its catalog for administrators, and takes pushes only into projects that exist. */
+/** Uses Harbor's own API, because its standard catalog is for administrators only and pushes need an existing project. */
 function createHarborApi(request: CheckedRequest): RepositoryApi {
   const knownProjects = new Set<string>()
   const getProject = (repository: string): string => repository.split('/')[0] ?? ''

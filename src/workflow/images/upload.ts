@@ -87,7 +87,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
         await cancelUpload(session)
         if (!hasStatus(error, ...CHUNKS_REFUSED)) throw error
         acceptsChunks = false
-        // An error without a status makes the caller start this blob again, now in one request.
+        // Rethrow without an HTTP status, which makes the caller upload this blob again in a single request.
         throw new RegistryError(error.message, error.help)
       }
       return finishUpload(session, digest, Buffer.alloc(0))
@@ -95,7 +95,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
   }
 }
 
-/** Sends one chunk. After a break, asks the registry how much has arrived and sends the rest. */
+/** Sends one chunk. If the connection breaks, asks the registry how much has arrived and sends the rest. */
 async function sendChunk(
   request: CheckedRequest,
   url: string,
@@ -125,8 +125,9 @@ async function sendChunk(
 }
 
 /**
- * Returns the `Location` of an upload as a path, because a registry behind a TLS proxy reports the wrong scheme or host.
- * @param url if given, a location on another HTTPS server than this registry is kept whole
+ * Returns the `Location` of an upload as a path, because a registry behind a TLS proxy reports the wrong scheme
+ * or host.
+ * @param url the registry's URL; if given, a location on a different HTTPS server is returned as a full URL
  */
 function resolveLocation({ headers }: RegistryResponse, requested: string, url?: string): string {
   const location = new URL(headers.get('location') ?? requested, new URL(requested, url ?? PATH_BASE))

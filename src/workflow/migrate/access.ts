@@ -61,7 +61,7 @@ export async function accessDtr(
 const readFrom = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) =>
   Promise.resolve(facts.get(factKey(ref)))
 
-/** Reads the secrets and files of a registry whose access needs no host. */
+/** Resolves the credentials and files of a registry without contacting any host. */
 export async function accessRegistry(
   registry: ImageRegistry,
   { topology, folder }: ValidPlaybook,

@@ -22,8 +22,8 @@ export interface CopyArgs {
 }
 
 /**
- * Compares two registries, asks, and copies what is missing.
- * @param behind the data that does not come along, as JSON and as text
+ * Compares two registries, asks for confirmation, and copies the missing images.
+ * @param behind the data that the copy does not migrate, as JSON and as text
  * @throws Quit if an image could not be copied
  */
 export async function compareAndCopy(

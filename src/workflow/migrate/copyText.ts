@@ -49,7 +49,7 @@ export function formatTitledList(heading: string, lines: readonly string[]): rea
   ]
 }
 
-/** Joins lines that hold text from other programs. */
+/** Joins lines for display, escaping any control characters that came from other programs. */
 export function formatLines(lines: readonly string[]): string {
   return lines.map(line => `${sanitizeOutput(line)}\n`).join('')
 }

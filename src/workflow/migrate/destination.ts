@@ -24,7 +24,10 @@ export interface Destination {
   readonly old: ValidPlaybook
   readonly target: ImageRegistry
   readonly selection: Selection
-  /** Addresses, by server name, that take over DTR's name. Absent if clients change to the target's own name. */
+  /**
+   * Addresses of the servers that take over DTR's host name, by server name.
+   * Absent if clients switch to the new registry's own name.
+   */
   readonly servers?: Handover['servers']
   readonly openRegistry?: Omit<MigrationPlaybooks, 'old'>
   readonly products: (way: Handover['way']) => readonly Product[]

@@ -18,7 +18,7 @@ import { OWN_API } from '../images/login.ts'
 import { HARBOR_API, HARBOR_PAGE } from '../images/repositoryApis.ts'
 import { type CheckedRequest, discardBody, listEntries } from '../images/requests.ts'
 
-/** A difference between the settings file and Harbor. Without `apply`, a person has to resolve it. */
+/** A difference between the settings file and Harbor. If it has no `apply` function, a person must resolve it. */
 export interface HarborChange {
   readonly title: string
   readonly apply?: () => Promise<unknown>
@@ -44,7 +44,7 @@ interface Project extends ProjectSettings {
 
 /** @see https://github.com/goharbor/harbor/blob/main/api/v2.0/swagger.yaml */
 function createHarborClient(request: CheckedRequest): Harbor {
-  // Without this header, Harbor takes a project name of digits for an id.
+  // Without this header, Harbor treats an all-digit project name as a project id.
   const byName: CheckedRequest = (purpose, call, statuses) =>
     request(purpose, { ...call, headers: { 'x-is-resource-name': 'true' } }, statuses)
   return {
@@ -67,7 +67,7 @@ function createHarborClient(request: CheckedRequest): Harbor {
   }
 }
 
-/** Compares the file with Harbor, and only reads. No change deletes anything. */
+/** Compares the settings file with Harbor and returns the changes needed. Only reads, and never plans a deletion. */
 export async function planHarborChanges(
   request: CheckedRequest,
   projects: HarborProjects,
@@ -166,7 +166,10 @@ async function planImmutability(harbor: Harbor, project: Project): Promise<reado
   return [{ title: `make the tags of ${names.join(', ')} immutable`, apply }]
 }
 
-/** The policy gets no schedule: Harbor takes the time of the copy for the time of the push, and would keep the wrong tags. */
+/**
+ * Plans the tag retention policy, without a schedule: Harbor sees the time of the copy as the push time and would
+ * keep the wrong tags.
+ */
 async function planRetention(
   harbor: Harbor,
   { repositories = {}, current }: Project,
@@ -222,7 +225,7 @@ async function planWebhooks(
   })
 }
 
-/** The rule starts disabled, because DTR does not give out the password for the other registry. */
+/** Plans a replication rule. It is created disabled, because DTR does not reveal the password for the other registry. */
 function planMirror(
   harbor: Harbor,
   project: string,
@@ -250,7 +253,7 @@ function planMirror(
       override: true,
       filters: [{ type: 'name', value: source }],
       dest_namespace: destination.split('/').slice(0, -1).join('/'),
-      // -1 replaces all of the path but its last part.
+      // In Harbor's API, -1 replaces all parts of the repository path except the last.
       dest_namespace_replace_count: -1,
       ...(direction === 'pull'
         ? {

@@ -42,7 +42,7 @@ export function formatOptions(args: MigrationOptions): string {
 
 export const isUrl = (text: string): boolean => text.includes('://')
 
-/** A registry outside of any playbook. */
+/** A registry given by its URL rather than by a playbook. */
 export interface RemoteRegistry {
   readonly registry: ImageRegistry
   /** The path of its URL, such as 'team', or ''. */
@@ -109,7 +109,11 @@ function parseLogin(
   }
 }
 
-/** Makes paths absolute, because a plan resolves them against the playbook's folder. Never repeats a wrong value. */
+/**
+ * Parses a flag with a secret reference.
+ * Makes paths absolute, because a plan would resolve them against the playbook's folder.
+ * Errors never quote the value, which might be a password.
+ */
 function parseSecretFlag(flag: string, text: string, cwd: string): { readonly secret: string } {
   const [, kind, rest = ''] = /^(env|file|age|cmd|prompt):(.+)$/s.exec(text) ?? []
   if (kind === undefined)
@@ -121,7 +125,7 @@ function parseSecretFlag(flag: string, text: string, cwd: string): { readonly se
   return { secret: kind === 'file' || kind === 'age' ? `${kind}:${resolve(cwd, rest)}` : text }
 }
 
-/** Returns only the certificates of a file, so that a key in the same file gets into no plan. */
+/** Returns only the certificates in a file, so that a private key in the same file never ends up in a plan. */
 function readCertificate(file: string, cwd: string): string {
   const text = readText(resolve(cwd, file))
   const help = "give the certificate of the registry's authority in PEM form"

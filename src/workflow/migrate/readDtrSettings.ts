@@ -14,7 +14,10 @@ import { type CheckedRequest, hasStatus, listEntries } from '../images/requests.
 
 const PARALLEL = 8
 
-/** Reads a list below one of several paths; the first that exists counts. A list that is refused is recorded, and read as empty. */
+/**
+ * Reads a list from the first of several API paths that exists.
+ * If DTR refuses the request, records that and returns an empty list.
+ */
 type ReadList = (what: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
 
 const textAt = (value: Json | undefined, ...path: readonly string[]): string =>
@@ -77,7 +80,10 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
   return { repositories, webhooks, unread: [...unread].sort() }
 }
 
-/** Reports each right in an organization. `scope` is a repository, or the organization for all its repositories. */
+/**
+ * Reports each access right in an organization.
+ * `scope` is a repository, or the organization itself for all its repositories.
+ */
 async function readGrants(
   organization: string,
   readList: ReadList,

@@ -17,7 +17,10 @@ import { renderSettingsFile } from './settingsFile.ts'
 
 const CONNECTIONS = 8
 
-/** Writes DTR's settings in Harbor's terms. The file is private, because URLs of webhooks may hold secrets. */
+/**
+ * Exports DTR's settings, converted for Harbor.
+ * Only the owner can read the file, because webhook URLs may contain secrets.
+ */
 export async function exportSettings(
   dtr: OpenImageRegistry,
   selection: Selection,
@@ -73,7 +76,7 @@ export function importSettings(
       if (!yes) await confirmAction(`Make ${pluralize(count, 'change')} in ${host}`, io)
       const creations = planned.filter(({ createsProject }) => createsProject)
       const failures = await applyChanges(creations)
-      // Harbor gives a new project an id and a first member, which the other changes depend on.
+      // Plan the remaining changes only now: they depend on the id and first member that Harbor gives a new project.
       if (failures.length === 0)
         failures.push(
           ...(await applyChanges(

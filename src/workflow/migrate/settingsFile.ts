@@ -32,7 +32,7 @@ export function renderSettingsFile({ projects, reasons, notMigrated }: Conversio
   return document.toString({ lineWidth: 0 })
 }
 
-/** Describes a valid value. A mapping has either fixed `keys`, or `names` of the user's choice. */
+/** A schema for a value in the settings file. A mapping has either fixed `keys`, or user-chosen `names`. */
 type Shape =
   | { readonly expected: string; readonly test: (value: unknown) => boolean }
   | { readonly items: Shape }
@@ -98,7 +98,7 @@ const FILE: Shape = {
 
 type Report = (range: Range, message: string) => void
 
-/** Returns the value of a node if it has the shape. A key without a value counts as absent, or as an empty mapping. */
+/** Returns a YAML node's value if it matches the schema. A key without a value counts as absent, or as an empty mapping. */
 function readNode(node: LocatedNode, shape: Shape, report: Report): unknown {
   if ('test' in shape) {
     if (!shape.test(node.value)) report(node.range, `expected ${shape.expected}`)

@@ -33,8 +33,8 @@ export function checkCustomCertificates(
 }
 
 /**
- * Adds the certificate findings to a survey. Errors become warnings if no step installs the certificate, so that a
- * certificate that is already in use does not block a repair.
+ * Adds the certificate findings to the planning result. Errors become warnings if no step installs the
+ * certificate, so that a certificate that is already in use does not block a repair.
  */
 export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,

@@ -34,7 +34,7 @@ export interface WorldOptions {
 }
 
 /**
- * Creates the real World: SSH connections, the clock, and this machine's secrets and files.
+ * Creates a run's real environment: SSH connections, the clock, and this machine's secrets and files.
  * @throws Quit if changes are requested from an untrusted CI job
  */
 export function connectWorld({

@@ -30,7 +30,7 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
   return [...new Set(excluded)].sort()
 }
 
-/** Code of the finding that a host did not provide a fact that a step depends on. */
+/** Finding code for a step that cannot be planned because a host did not answer a query. */
 const UNDECIDED = 'RB0909'
 
 /** Reduces a plan to the steps that do not need the excluded hosts, and adds findings about what was dropped. */

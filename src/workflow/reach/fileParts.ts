@@ -3,8 +3,8 @@ import { type Bytes, StoreError } from '../../run/store.ts'
 import type { FileRange } from '../../run/world.ts'
 
 /**
- * Chunk size. Each host gets its own stream from the page cache, because shared chunks cost more in garbage
- * collection.
+ * Chunk size for reading files.
+ * Each host reads the file separately, because sharing chunks between hosts costs more in garbage collection.
  */
 const PIECE_BYTES = 128 * 1024
 

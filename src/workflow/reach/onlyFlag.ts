@@ -19,9 +19,10 @@ type OnlyTerm = { readonly word: string } & (
 )
 
 /**
- * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where, and step names select what.
- * Other hosts stay involved if the selected steps need them. If hosts are named, that means only balancers to drain
- * from and the quorum peers of a reboot.
+ * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where to run, and step names
+ * select what to run.
+ * Other hosts stay involved if the selected steps need them.
+ * If hosts are named, these are only load balancers and a rebooting host's quorum peers.
  * @throws Quit for an unknown or ambiguous term
  */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {

@@ -78,7 +78,8 @@ export async function readHosts(
   )
   const checked =
     products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded
-  // A refusal repeats the help of its findings, whose commands must be ready to type.
+  // Fill the playbook's path into the help texts, because error messages repeat them and their commands must be
+  // ready to type.
   const findings = checked.findings.map(finding =>
     finding.help === undefined
       ? finding

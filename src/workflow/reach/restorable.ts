@@ -28,7 +28,7 @@ export interface Restorable {
   readonly finding: Finding
   /** The command to suggest. Set only if the finding blocks the plan. */
   readonly next?: string
-  /** Set only if `next` is a restore. */
+  /** The recovery procedure to suggest. Set only if the suggested command (`next`) is a restore. */
   readonly recipe?: RecipeName
 }
 
@@ -38,7 +38,8 @@ interface Connection {
 }
 
 /**
- * Checks whether the backup store has data that the plan would install empty. Makes no request for a healthy cluster.
+ * Checks whether the plan would install an empty component whose data is in the backup store.
+ * Makes no request for a healthy cluster.
  * @returns undefined if nothing is missing, or if no complete backup contains the missing data
  */
 async function findRestorable(
@@ -65,7 +66,10 @@ async function findRestorable(
   return answers.find(({ next }) => next !== undefined) ?? answers[0]
 }
 
-/** Adds the store's finding. It replaces a finding with the same code that is based only on the managers' records. */
+/**
+ * Adds the finding from the backup store.
+ * It replaces any finding with the same code, which was based only on the managers' backup records.
+ */
 export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
   findings: readonly F[],
   finding: F,
@@ -73,7 +77,7 @@ export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
   return [finding, ...findings.filter(({ code }) => code !== finding.code)]
 }
 
-/** Adds the result of the backup store check to a survey. */
+/** Checks the backup store for lost data, and adds the result to the planning result. */
 export async function checkForRestorableData(
   playbook: ValidPlaybook,
   survey: Survey,
@@ -82,7 +86,7 @@ export async function checkForRestorableData(
 ): Promise<Survey> {
   const restorable = await findRestorable(playbook, survey, connection, io)
   if (restorable === undefined) return survey
-  // Drop RB0869, which asks for a new backup: lost data cannot be backed up.
+  // Drop RB0869, which asks for a new backup, because lost data cannot be backed up.
   const otherFindings = survey.findings.filter(
     ({ code }) => restorable.recipe === undefined || code !== 'RB0869',
   )

@@ -19,13 +19,13 @@ export interface Survey {
   readonly refs: readonly FactRef[]
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
   readonly findings: readonly Finding[]
-  /** Snapshot of the leases from the first query. */
+  /** The state of the hosts' locks at the time of the first query. */
   readonly before?: LeaseSnapshot
   /** Set if part of the cluster is missing and the backup store either has it or is unreadable. */
   readonly restorable?: Restorable
 }
 
-/** Facts can lead to further queries (a balancer's members, once its type is known). More rounds mean a catalog bug. */
+/** Maximum rounds of host queries. One answer can require further queries, but exceeding this limit indicates a bug. */
 const MAX_ROUNDS = 4
 
 /**

@@ -11,7 +11,7 @@ export type ReviewingForge = (typeof forgeNames)[number]
 const ruleNames = ['changes', 'interrupts', 'irreversible'] as const
 export type RuleName = (typeof ruleNames)[number]
 
-/** An account at a forge: its name, or its numeric id. */
+/** An account at a code hosting service such as GitHub: its name, or its numeric id. */
 export type AccountName = string | number
 /** Public SSH keys in the form 'ssh-ed25519 AAAA...'. */
 type Keys = string | readonly string[]
@@ -24,7 +24,7 @@ export interface ApprovalRules {
   readonly approvals: {
     readonly [when in RuleName]?: { readonly count: number; readonly of: readonly string[] }
   }
-  /** True if the person who asked for a change counts like any other approver. */
+  /** True if the person who requested a change may also approve it. */
   readonly selfApproval?: boolean
 }
 
@@ -60,7 +60,7 @@ export function listPublicKeys(rules: ApprovalRules, person: string): readonly s
   return [identitiesOf(rules, person).ssh ?? []].flat()
 }
 
-/** Returns the people whose account at the forge has one of the given names. */
+/** Returns the people whose account at the code hosting service has one of the given names. */
 export function findPeopleByAccount(
   rules: ApprovalRules,
   forge: ReviewingForge,

@@ -65,7 +65,7 @@ export function signText(text: string, key: string, namespace: string, io: Pick<
   throw new Quit('unanswered', `not signed: ${reason}`, 'pass your SSH key with --key; nothing was written')
 }
 
-/** Circumstances of a plan that count beside its signatures. People have the names that the rules give them. */
+/** The reviewers and requesters of a plan, which affect its approval count. People are named as in the approval rules. */
 export interface ApprovalContext {
   /** People whose review in a pull request approves the plan. */
   readonly reviewers?: readonly string[]
@@ -158,7 +158,7 @@ export interface ApprovalArgs {
   readonly approvalsFrom?: string
 }
 
-/** The rules that a command must meet, and where they and the signatures are. */
+/** The approval rules that a command must meet, with the locations of the rules and of the signatures. */
 export interface RequiredApprovals {
   readonly rules: ApprovalRules
   readonly branch: string

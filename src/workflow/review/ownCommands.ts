@@ -4,18 +4,18 @@ import type { Estate, CommandModel } from '../../twin/estate.ts'
 import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
 
-/** The simulation of the playbook's custom commands that no product model covers. */
+/** Simulates the playbook's user-written commands that no built-in simulation understands. */
 export interface CustomCommandSimulation {
   /** Ids of the steps whose commands are assumed to succeed. */
   readonly taken: readonly string[]
-  /** This model must be consulted before the product models. */
+  /** The simulator for these commands. It must be tried before the products' simulators. */
   readonly model: CommandModel
 }
 
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
 
-/** Simulates custom commands: unknown commands succeed, and unknown goals are met once their command succeeds. */
+/** Simulates user-written commands. An unknown command succeeds, and its step's checks pass from then on. */
 export function simulateCustomCommands(
   plan: Plan,
   models: readonly CommandModel[],

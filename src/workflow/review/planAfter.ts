@@ -47,8 +47,9 @@ export async function planAfter(
 }
 
 /**
- * Returns the goals of the playbook's irreversible steps that the earlier plan does not have. Simulated hosts hold only
- * what a playbook made, so they cannot tell whether real hosts have something for such a step to delete.
+ * Returns the checks of irreversible steps that are new since the earlier plan.
+ * Simulated hosts contain only what a playbook created, so they cannot show whether such a step would delete
+ * something on real hosts.
  */
 function listNewDeletions(plan: Plan, earlier: Plan): readonly Check[] {
   const listGoals = ({ steps }: Plan): readonly Check[] =>

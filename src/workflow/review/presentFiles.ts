@@ -20,7 +20,7 @@ interface PlannedFile {
   readonly isThere: boolean
   readonly isPrivate: boolean
   readonly after: string
-  /** Set if the step copies a local file. The plan does not contain that text, so the diff is saved. */
+  /** Set if the step copies a local file. The plan does not contain the file's text, so the diff is saved with the plan. */
   readonly copy?: { readonly step: StepId; readonly path: string }
 }
 

@@ -163,7 +163,7 @@ export async function rehearsePlan(
 ): Promise<RehearsalResult> {
   const { plan, facts } = await surveySimulated(playbook, estate)
   const { more, less } = compareSimulatedAndRealPendingSteps(plan, facts, planned)
-  // An offline plan assumes that nothing is installed, so it may have steps that the simulation can skip.
+  // An offline plan assumes empty hosts, so it is fine if the simulated hosts need only some of its steps.
   const held = planned.level === 'offline' && more.length === 0 ? less.length : 0
   const other = held > 0 || more.length + less.length === 0 ? undefined : describeStepDifference(more, less)
   if (other !== undefined)

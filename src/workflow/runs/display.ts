@@ -38,10 +38,13 @@ export interface DisplayFlags {
 }
 
 const TICK_MS = 100
-/** The file in a run's folder that has what the short log leaves out. */
+/** The file in a run's folder that holds the complete log, including the details that the short log omits. */
 const FULL_LOG = 'output.log'
 
-/** Renders the plan that is about to run. If nobody reads it before the run, the log lists the steps as they end instead. */
+/**
+ * Renders the plan that is about to run.
+ * In an unattended run the steps are omitted, because the log lists them as they finish.
+ */
 export function renderPlanBeforeRun(
   report: PlanReport,
   flags: DisplayFlags & { readonly brief?: boolean },

@@ -4,7 +4,10 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
 import type { View } from '../../views/view.ts'
 
-/** A command that is silent for this long may hang, once its step has taken longer than usual. */
+/**
+ * A command is reported as possibly hanging if it prints nothing for this long and its step has already taken
+ * longer than usual.
+ */
 const SILENT_MS = 120_000
 const REPEAT_MS = 300_000
 
@@ -65,7 +68,7 @@ export function withHangHints(view: View, plan: Plan, run: string, reattached: r
 function seemsToHang({ step, startedMs, lastOutputMs, isInCommand }: WatchedStep, nowMs: number): boolean {
   const tookMs = nowMs - startedMs
   const isSilent = nowMs - lastOutputMs >= SILENT_MS && tookMs > step.takes.p50Seconds * 1000
-  // A command may also hang in a loop that prints.
+  // Also detect a command that keeps printing but runs far too long, since it may be stuck in a loop.
   const isOverdue = tookMs >= Math.max(2 * step.takes.p90Seconds * 1000, REPEAT_MS)
   return isInCommand && (isSilent || isOverdue)
 }

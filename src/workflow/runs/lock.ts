@@ -66,10 +66,10 @@ export interface LockedHosts {
 
 export interface LockOptions {
   readonly run: string
-  /** Ids of earlier runs that this run replaces or rolls back. Their interrupted leases may be taken over. */
+  /** Ids of earlier runs that this run replaces or rolls back. The host locks that they left behind may be taken over. */
   readonly continues?: readonly string[]
   readonly lockTimeoutSeconds: number
-  /** Snapshot of the leases from when the hosts were first read. */
+  /** The state of the hosts' locks when the hosts were first read. */
   readonly before?: LeaseSnapshot
   /** Set if `run` is the id of a drill. */
   readonly drill?: true
@@ -118,7 +118,10 @@ export async function lockHosts(
   throw createLockedError(taken.blocked)
 }
 
-/** Returns the test for passing a freeze: runs with `--despite-freeze` pass, and backups if the freeze allows them. */
+/**
+ * Returns a predicate for whether a run may ignore a change freeze: with `--despite-freeze`, or as a backup if
+ * the freeze allows backups.
+ */
 export function createFreezePass({
   despiteFreeze,
   backup,
@@ -254,7 +257,8 @@ export async function releaseRun(
       const help = 'stop that run first, or wait until its lock expires'
       throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
     }
-    // A lease marked 'left' cannot be ended a second time, so take a new lease and release that.
+    // A lock that an unfinished run left behind cannot be ended a second time.
+    // Take a new lock and release that instead.
     const held = await lockHosts(
       runLeases.map(lease => lease.host),
       plan,

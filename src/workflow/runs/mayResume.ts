@@ -81,7 +81,7 @@ export async function requireNoLaterRun(
   const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
-      // Active and unfinished holders are reported later, when the hosts are locked.
+      // Skip hosts locked by an active or unfinished run. Those are reported later, when locking fails.
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
       const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
       const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
@@ -156,7 +156,8 @@ export async function requireNewestCopy(
           ),
           `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
         )
-      // A longer copy is not enough: it may only hold records that were lost locally in a crash.
+      // A longer journal on the host does not prove a resume elsewhere: the extra records may just have been lost
+      // locally in a crash.
       const isFurther =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')

@@ -28,7 +28,10 @@ export function listOpenCommands(kept: Pick<StoredRun, 'at' | 'plan' | 'past'>):
   return listPossiblyStartedCommands(kept).filter(({ step, op }) => steps.get(step.id)?.open === op)
 }
 
-/** Lists the open commands, plus all later commands that their hosts may have started on their own. */
+/**
+ * Lists the unfinished commands, plus all later commands of the same batches, which the hosts may have started on
+ * their own.
+ */
 export function listPossiblyStartedCommands(
   kept: Pick<StoredRun, 'at' | 'plan' | 'past'>,
 ): readonly (OpenCommand & { readonly op: number })[] {

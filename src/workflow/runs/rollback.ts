@@ -29,8 +29,8 @@ import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgu
 import { runLocked, listHostsToLock } from './runLocked.ts'
 
 /**
- * Applies `--on-failure rollback` after a failed run, whose hosts are still locked. A run in doubt is never rolled
- * back automatically, because its commands may still be running.
+ * Applies `--on-failure rollback` after a failed run, whose hosts are still locked.
+ * A run with an unknown outcome is never rolled back automatically, because its commands may still be running.
  * @returns 16 after a complete rollback, the rollback's exit code if the rollback failed, or else the run's exit code
  */
 export async function rollBackIfRequested(

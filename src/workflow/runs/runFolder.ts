@@ -22,7 +22,7 @@ export interface RunOrigin {
   readonly ssh: SshSpec
   /** Version of runbook that started the run. Absent in runs from older versions. */
   readonly tool?: string
-  /** Ids of the runs that this run replaces or rolls back. Their interrupted leases may be taken over. */
+  /** Ids of the runs that this run replaces or rolls back. The host locks that they left behind may be taken over. */
   readonly winds?: readonly string[]
   /** Set if the run was started with `--prune`. */
   readonly prune?: true
@@ -32,7 +32,7 @@ export interface RunOrigin {
   readonly set?: readonly string[]
   /** The command that made the plan. Absent for `apply`. */
   readonly by?: PlanCommand
-  /** Absent in rollbacks, migrations and runs from older versions. */
+  /** Identifies the plan's inputs. Absent in rollbacks, migrations and runs from older versions. */
   readonly inputs?: PlanInputs
 }
 
@@ -53,7 +53,7 @@ export type PlanCommand =
       readonly verb: 'migrate'
       readonly way: 'cutover' | 'back'
       readonly to: string
-      /** Only in runs of older versions; now among the options. */
+      /** Used only by runs of older versions. Newer runs store this in `options`. */
       readonly except?: string
       readonly options?: MigrationOptions
     }

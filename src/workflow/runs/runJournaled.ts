@@ -36,7 +36,7 @@ export interface JournaledRun {
   readonly observed: {
     readonly facts: Facts
     readonly refs: readonly FactRef[]
-    /** Snapshot of the leases from when the facts were read. */
+    /** The state of the hosts' locks when the hosts were read for planning. */
     readonly before?: LeaseSnapshot
   }
   readonly world: World
@@ -56,7 +56,7 @@ export interface JournaledRun {
     readonly failed?: (run: Run) => string | undefined
   }
   readonly io: Io
-  /** The operator's verdict on a step in doubt (`--assume`). */
+  /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: string; readonly done: boolean }
   /** Hosts that still have the records of all jobs that this run started on them. */
   readonly continued?: ReadonlySet<string>
@@ -68,7 +68,10 @@ export interface JournaledRun {
 export interface LeaseHooks {
   /** Sends a heartbeat. Returns a host whose lease was lost, if any. */
   readonly beat: () => Promise<string | undefined>
-  /** Receives each journal record for replication. `isIntent` is true if an effect is about to be sent. */
+  /**
+   * Receives each journal record, to copy it to the hosts.
+   * `isIntent` is true if the record announces a command that is about to be sent.
+   */
   readonly keep: (record: Uint8Array, isIntent: boolean) => void
 }
 
@@ -201,7 +204,7 @@ async function printSummary(
     run,
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // A resumed run no longer has the forecast from its original start.
+    // Compare the run with its plan. A resumed run lacks the predictions from its original start.
     fidelity: compareRunWithPlan(
       plan,
       startedOps,
@@ -259,7 +262,7 @@ function registerPlanSecrets(plan: Plan, world: World): void {
   }
 }
 
-/** Queries the quorums again, since the counts from before the failure are outdated. */
+/** Queries the quorums' member counts again, since the counts from before the failure are outdated. */
 async function readQuorumMargins({
   plan,
   world,

@@ -51,7 +51,7 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly despiteFreeze?: string | undefined
   /** With 'rollback', the hosts stay locked after a failure, for the rollback that follows. */
   readonly onFailure?: OnFailure
-  /** Called with the facts that were read under the lock. @throws Quit if the plan no longer matches them */
+  /** Called with the host state that was read after locking. @throws Quit if the plan no longer matches that state */
   readonly requireStillFits?: (facts: Facts) => void
 }
 
@@ -119,7 +119,10 @@ export async function runLocked(job: LockedRun): Promise<number> {
   return exits.locked
 }
 
-/** Repeats the check for running commands under the lock, because hosts work through a batch on their own. */
+/**
+ * Checks again, now that the hosts are locked, that no earlier command is running.
+ * Hosts work through a batch on their own.
+ */
 async function requireEarlierCommandsEnded(job: LockedRun, past: JournalContents | undefined): Promise<void> {
   const { at, plan, assume, sessions } = job
   if (assume && past) {
@@ -243,7 +246,8 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   )
   if (unreplaced === undefined || ended.lost.length > 0) return ended
   const lockOptions = { run: unreplaced.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
-  // Hand each host back separately, so that an unreachable host does not affect the others.
+  // Lock each host again for the earlier run.
+  // Do so host by host, so that an unreachable host does not affect the others.
   await Promise.allSettled(
     job.scope.map(async host =>
       unlockHosts(await lockHosts([host], unreplaced.plan, job.sessions, lockOptions), 'left', result, io),
@@ -252,7 +256,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   return ended
 }
 
-/** Returns the unresolved run that this run should have replaced, if this run never started. */
+/** Returns the unfinished earlier run that this run was meant to replace, if this run never started. */
 function findUnreplacedRun({ at, continues }: LockedRun): StoredRun | undefined {
   const [id] = continues ?? []
   if (id === undefined || existsSync(at.journal)) return undefined
@@ -260,7 +264,10 @@ function findUnreplacedRun({ at, continues }: LockedRun): StoredRun | undefined 
   return hasUnresolvedSteps(old) ? old : undefined
 }
 
-/** Removes `mayFollow`, which varies with timing and is checked again just before the step runs. */
+/**
+ * Removes the `mayFollow` hints before plans are compared.
+ * They vary with timing and are checked again just before each step.
+ */
 function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
   const { mayFollow: _, ...rest } = step
   return rest
@@ -316,7 +323,7 @@ export async function lockAndRun(
       const unapproved = isSame ? findUnapprovedSteps(currentPlan, facts, outlooks) : []
       if (isSame && unapproved.length === 0) return
       const before = stableFacts(of, job.observed.facts)
-      // Compare only the facts that were read both times.
+      // Compare only the facts that were read both before and after locking.
       const after = new Map([...facts].filter(([key]) => before.has(key)))
       throw new Quit(
         'stale',

@@ -17,7 +17,10 @@ export interface PinnedPlan {
   readonly files: ReadonlyMap<string, string>
 }
 
-/** Loads a playbook as if the lock file had these pins. Ignores values of `--set` that only other playbooks have. */
+/**
+ * Loads a playbook as if the lock file had these pinned commits.
+ * Ignores `--set` values that this playbook does not declare.
+ */
 export async function loadWithPins(
   path: string,
   pins: readonly Pin[],
@@ -66,7 +69,7 @@ export async function planOnSimulatedHosts({
           : showValue(content)
       return [[`${op.on ?? host}:${op.replaces ?? op.write}`, text] as const]
     })
-  // The folder of a checkout is named after its commit, which alone changes no step.
+  // Remove commit hashes from folder names before comparing, since a new commit alone changes no step.
   const comparable = JSON.parse(JSON.stringify(plan).replaceAll(/steps\/[0-9a-f]{40}\//g, 'steps/…/')) as Plan
   return {
     plan: { ...comparable, from: { playbook: '', facts: '' } },

@@ -30,7 +30,10 @@ const LINK_MODE = '120000'
 /** Runs git in a scratch repository and returns its output. @throws Quit */
 type Git = (...args: string[]) => Buffer
 
-/** Makes sure that the files of a pin are beside the playbook, and fetches them if they are missing or changed. @throws Quit */
+/**
+ * Ensures that a pinned commit's files are beside the playbook, and fetches them if they are missing or modified.
+ * @throws Quit
+ */
 export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
   if (digestCheckout(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalReader(folder)) === pin.sha256) return
   if (fetchCheckout(folder, pin, pin.commit, io).sha256 !== pin.sha256)

@@ -33,7 +33,7 @@ export function savePins(folder: string, pins: readonly Pin[]): void {
   renameSync(`${path}.new`, path)
 }
 
-/** Deletes the checkouts that none of the pins names. */
+/** Deletes the local git checkouts that the lock file no longer refers to. */
 export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void {
   const parent = join(folder, CHECKOUTS_FOLDER)
   for (const name of existsSync(parent) ? readdirSync(parent) : [])
@@ -41,7 +41,7 @@ export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void
       rmSync(join(parent, name), { recursive: true })
 }
 
-/** Returns a reader of the folder that sees these pins in place of the lock file. */
+/** Returns a file reader for the folder that substitutes these pinned commits for the real lock file. */
 export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
   const read = createLocalReader(folder)
   return Object.assign(
@@ -50,7 +50,10 @@ export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
   )
 }
 
-/** Returns the repositories that a playbook uses, as far as these pins lead. Returns undefined if the playbook cannot be parsed. */
+/**
+ * Returns the git repositories that a playbook uses, directly or through the pinned step files.
+ * Undefined if the playbook cannot be parsed.
+ */
 export function listGitSources(path: string, pins: readonly Pin[]): readonly GitSource[] | undefined {
   const text = readText(path)
   return typeof text === 'string'
@@ -58,7 +61,10 @@ export function listGitSources(path: string, pins: readonly Pin[]): readonly Git
     : undefined
 }
 
-/** Pins every repository that the playbooks use. A fetched file may use further repositories, so this repeats until none is new. */
+/**
+ * Records a commit for every git repository that the playbooks use.
+ * Repeats until no new repository appears, since fetched files may use further ones.
+ */
 export function pinSources(playbooks: readonly string[], pin: (source: GitSource) => Pin): readonly Pin[] {
   const pins: Pin[] = []
   for (;;) {

@@ -26,7 +26,10 @@ export interface Io {
   readonly err: (text: string) => void
   /** Shows a long result in a pager. If absent, use `out`. */
   readonly page?: (text: string) => void
-  /** Writes an annotation for GitHub Actions. `out` and `err` would escape it, like any text that looks like one. */
+  /**
+   * Writes an annotation for GitHub Actions.
+   * `out` and `err` cannot be used, because they escape anything that looks like an annotation.
+   */
   readonly annotate?: (command: WorkflowCommand, stream?: 'out' | 'err') => void
   readonly outPaint: Paint
   readonly errPaint: Paint

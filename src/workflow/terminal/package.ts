@@ -41,7 +41,7 @@ export function listShippedFiles(folder: 'playbooks' | 'schemas'): readonly stri
 export function copyShippedFiles(paths: readonly string[], to: string): void {
   for (const path of paths) {
     mkdirSync(dirname(join(to, path)), { recursive: true })
-    // runbook refuses a private key that others can read, also that of an example.
+    // Make example keys readable only by their owner, because runbook refuses any private key that others can read.
     const mode = /[.-]key(\.pem)?$/.test(path) ? 0o600 : 0o644
     writeFileSync(join(to, path), readShippedFile(path), { mode })
   }

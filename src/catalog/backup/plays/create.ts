@@ -49,7 +49,7 @@ export interface CreateBackupArgs {
   readonly playbook: { readonly file: string; readonly sha256: string }
 }
 
-/** Returns the backup steps, chained in the manual's order so that no part is older than the part before it. */
+/** Returns the backup steps in the order of the vendor's manual, so that no archive is older than the one before it. */
 export function buildBackupSteps(
   backup: BackupContext,
   args: CreateBackupArgs,
@@ -163,7 +163,8 @@ function buildBackUpConfigStep(
         store: spec.store,
         timeoutSeconds: 600,
       },
-      // The set's age counts from this marker, however late the set is completed.
+      // Write a marker file on each manager.
+      // The backup's age is measured from this file, not from the backup's completion.
       ...managers.map((on): Op => ({
         write: `${BACKUP_RECORDS_DIR}/${set.set}.begun`,
         content: `${set.set}\n`,
@@ -384,7 +385,10 @@ function buildBackUpRegistryImagesStep(
   })
 }
 
-/** Runs the user's snapshot command. The result cannot be inspected, so a marker file serves as the goal. */
+/**
+ * Builds the step that runs the user's snapshot command.
+ * A snapshot cannot be inspected, so a marker file records success.
+ */
 function buildTakeSnapshotStep(
   backup: BackupContext,
   host: HostName,

@@ -43,7 +43,7 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   return question === undefined || (source.set.images?.kind ?? 'elsewhere') === 'elsewhere' ? [] : [question]
 }
 
-/** True if a member serves from storage that is not known to be empty, whose images are newer than the backup. */
+/** True if a registry host is serving and its storage may hold images. Such images would be newer than the backup. */
 function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
   const { registry } = topology
   const question = queryStoredImages(topology, set.set)
@@ -109,7 +109,7 @@ export function checkRegistryRestore(
   return []
 }
 
-/** Extends the registry's play so that the images are restored before any member starts. */
+/** Extends the registry's installation steps so that the images are restored before any registry host starts. */
 export function withImageRestore(source: RestoreSource, play: Play): Play {
   return context => {
     const steps = play(context)
@@ -157,7 +157,7 @@ function buildImageRestoreStep(
   if (lookUpAnswer(question, facts) === 'some') return undefined
   const { host, at } = place
   const { registry } = topology
-  // New hosts see the storage only after mounting it, and the images may turn out to be intact.
+  // New hosts see the storage only after mounting it, so the images may turn out to be intact and need no restore.
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
     registry.hosts.every(member => lookUpAnswer(askMember(registry, member), facts) === null)

@@ -98,7 +98,7 @@ export function buildRestoreSwarmStep(
         exec: { argv: ['sh', '-c', RESTORE_SWARM, 'runbook-restore-swarm', folder, address] },
         timeoutSeconds: 900,
       },
-      // Record the set, so that `apply` does not install an empty DTR before DTR is restored.
+      // Record the backup set on the manager, so that `apply` does not install an empty DTR before DTR is restored.
       {
         write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
         content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
@@ -174,7 +174,7 @@ export function buildRestoreUcpStep(
   }
 }
 
-/** Turns DTR's install step into a restore of its metadata, with the same preconditions and goal. */
+/** Turns DTR's install step into a step that restores DTR's metadata, with the same preconditions and success checks. */
 export function buildRestoreDtrStep(
   { topology, facts }: Context,
   source: RestoreSource,
@@ -242,7 +242,7 @@ export function buildRestoreDtrStep(
   }
 }
 
-/** Returns the check that the metadata is restored on this host and the image snapshot is still pending. */
+/** Returns a check that DTR's metadata is restored on this host but its image snapshot is not restored yet. */
 export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
   return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }

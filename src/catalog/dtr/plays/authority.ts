@@ -6,7 +6,7 @@ import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigure.ts'
 
-/** A shared heading keeps these steps together and in order in the printed plan. */
+/** Put these steps under one heading, which keeps them together and in order in the printed plan. */
 const section = "Another authority for UCP's certificates"
 
 type StepFactory = (needs: readonly StepId[]) => Step
@@ -69,7 +69,8 @@ function buildSwitchLoginManagerStep(
     id: `dtr.reconfigure@${donor.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
     run: ops(manager),
-    // A later step may switch managers again, so the first switch only promises a direct manager address.
+    // A later step may point DTR at yet another manager, so the first switch only checks that DTR uses some
+    // manager directly.
     goal: [
       previousManager === undefined
         ? { ...askLoginManager(context, donor), is: { direct: true } }

@@ -58,7 +58,8 @@ export const convergeDtr: Play = given => {
   }
   const isGoing = (id: string): boolean => changes.unhealthyToRemove.some(member => member.id === id)
   const comesBack = (id: string): boolean => dtrTopology.dtr.replicas.some(replica => replica.id === id)
-  // A join needs every member healthy. Starting a running but unhealthy member only waits for its health.
+  // Joining a replica requires all members to be healthy.
+  // For a running but unhealthy member, the start step just waits for health.
   const isMember = (id: string, state: ObservedMember['state']): boolean =>
     changes.membership.members.some(member => member.id === id && member.state === state)
   const stopped = dtrTopology.dtr.replicas.filter(replica => {
@@ -104,7 +105,8 @@ export const convergeDtr: Play = given => {
   const now = endsFirst ? withTargetVersion(made) : made
   if (changes.migrationOrder === 'first') add([buildMigrateStorageStep(withCurrentMembersOnly(now))(needs())])
   for (const stray of changes.strays) add([buildDestroyStrayStep(now, stray, needs())])
-  // A donor other than the first replica is an existing member, so it is started and never installed.
+  // New replicas join through the `donor` replica.
+  // Unless that is the first replica, it already exists and only needs starting.
   if (donor !== dtrTopology.dtr.replicas[0] && !stopped.includes(donor))
     add([buildStartReplicaStep(made, donor, needs())])
   else if (!stopped.includes(donor) && !changes.idsWithoutStorage.includes(donor.id))
@@ -112,7 +114,8 @@ export const convergeDtr: Play = given => {
   if (changes.migrationOrder === undefined) add(planObjectStorage(made, needs()))
   const isTaken = ({ host }: ReplicaSpec): boolean =>
     changes.blockingMembers.some(member => member.host === host)
-  // The removal drains this host and port in the load balancer, so the join must enable them again.
+  // If a replica with the same host and port is removed first, that drains it in the load balancer.
+  // The join must enable it again.
   const isReplacing = ({ host, httpsPort }: ReplicaSpec): boolean =>
     [...changes.unhealthyToRemove, ...changes.blockingMembers].some(
       member => member.host === host && member.httpsPort === httpsPort,
@@ -144,11 +147,14 @@ export interface DtrContext extends DtrTopology {
   readonly facts: Facts
   readonly installer: BootstrapperContext
   readonly donor: ReplicaSpec
-  /** All playbook replicas except the donor. */
+  /** All playbook replicas except the one through which new replicas join. */
   readonly otherReplicas: readonly ReplicaSpec[]
 }
 
-/** Builds the planning context. `through` is the replica that others join through; by default a healthy one. */
+/**
+ * Builds the context for planning DTR's steps.
+ * New replicas join through the replica `through`, by default a healthy one.
+ */
 export function createDtrContext(
   wanted: DtrTopology,
   facts: Facts,
@@ -188,7 +194,7 @@ function withCurrentMembersOnly(context: DtrContext): DtrContext {
   }
 }
 
-/** Returns the checks that a replica is up. If an upgrade follows, later versions pass too. */
+/** Returns the checks that a replica is up. If an upgrade follows in the same plan, newer versions pass the checks too. */
 export function buildReplicaGoalChecks(context: DtrContext, replica: ReplicaSpec): readonly Check[] {
   const { upgradePath } = context.changes
   if (upgradePath?.kind !== 'hops' || upgradePath.versions.length === 0)

@@ -42,7 +42,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
     goal: buildReplicaGoalChecks(context, donor),
     withinSeconds: 300,
     risk: 'none',
-    // Safe to repeat: the script only cleans up after an interrupted run for the same replica id.
+    // Safe to repeat: the script deletes only the leftovers of an interrupted install of the same replica id.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 140, p90Seconds: 300 },

@@ -23,7 +23,10 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-/** Builds the step that adds a replica and waits until both it and the donor report a healthy cluster. */
+/**
+ * Builds the step that adds a replica through an existing one (the donor), and waits until both report a healthy
+ * cluster.
+ */
 export function buildJoinReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
@@ -68,7 +71,8 @@ export function buildJoinReplicaStep(
     section: DTR_SECTION,
     host: replica.host,
     needs,
-    // If a member scheduled for removal has died since planning, a new plan must remove it first.
+    // If a replica that is to be removed has died since planning, stop: a new plan must remove that replica
+    // before this join.
     requires: [
       ...listInstallerPreconditions(context),
       buildNodeReadyCheck(context, replica),
@@ -121,7 +125,7 @@ export function buildJoinReplicaStep(
   }
 }
 
-/** Returns a check that the donor itself is healthy, regardless of the other members. */
+/** Returns a check that the replica through which others join is healthy, regardless of the other members. */
 function buildDonorHealthyCheck(context: DtrContext, donor: ReplicaSpec): Check {
   return { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } }
 }

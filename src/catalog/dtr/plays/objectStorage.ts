@@ -23,7 +23,8 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
   }
   const path = '/api/v0/admin/settings/registry/simple'
   const settings = lookUpAnswer(askSettings(context, donor), context.facts)
-  // For a registry in use, check only the setting: a storage outage must not trigger this step.
+  // If the registry has images, check only the storage setting and not its health, so that a storage outage does
+  // not trigger this step.
   const isInUse = settings?.empty === false
   const works: readonly Check[] = isInUse
     ? []

@@ -7,7 +7,7 @@ import type { DtrContext } from './converge.ts'
 
 /** Heading of the registry's steps in the printed plan. */
 export const DTR_SECTION = 'Registry'
-/** Steps in this lane run one at a time, because the installer's helper container has a fixed name. */
+/** Name of the group of steps that must run one at a time, because the installer's helper container has a fixed name. */
 export const BOOTSTRAPPER_LANE = 'dtr-bootstrapper'
 
 /** How long to wait for another installer run to end. A run usually takes three minutes. */

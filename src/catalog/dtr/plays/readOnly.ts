@@ -20,7 +20,7 @@ export function readOnlyModeStep(
     host,
     needs,
     ...setReadOnlyMode(dtrTopology, replica, isReadOnly),
-    // A rollback never makes the registry read-only again.
+    // A rollback undoes switching to read-only, but never makes the registry read-only again.
     undo: isReadOnly ? setReadOnlyMode(dtrTopology, replica, false) : { run: [], goal: [], withinSeconds: 0 },
   }
 }

@@ -100,7 +100,8 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
         { await: [{ ...askPing(replica), is: { code: 200 } }], withinSeconds: 600 },
         ...buildReloadAndEnableOps(mixed, facts, replica.host),
       ],
-      // Only the last step can promise the load balancer's final configuration.
+      // Only the last port change checks the load balancer's final configuration, since earlier ones leave it
+      // half updated.
       goal: [
         ...buildReplicaGoalChecks(context, replica),
         ...buildBackInBalancerChecks(topology, facts, replica.host, ['dtr']),
@@ -161,7 +162,10 @@ export function buildRollingReconfigureOps(
   ]
 }
 
-/** Guesses the host that restarts last. The order is undocumented, but the donor probably goes first. */
+/**
+ * Guesses the host that restarts last.
+ * The order is undocumented, but the replica that the installer connects to probably goes first.
+ */
 export function hostRestartedLast({ dtr, donor }: Pick<DtrContext, 'dtr' | 'donor'>): HostName {
   return dtr.replicas.findLast(replica => replica.id !== donor.id)?.host ?? donor.host
 }

@@ -56,20 +56,24 @@ export function buildRemoveReplicaStep(
       },
       { await: [gone, ...(isHealthy ? staying : [donor.id]).map(healthyCheck)], withinSeconds: 600 },
     ],
-    // Goals must still hold at the end of the run, so an id that rejoins may be a healthy member.
+    // The step's success checks are repeated at the end of the run, so they must also pass once this replica id
+    // has rejoined.
     goal: willRejoin
       ? [buildHealthyOrAbsentCheck(context, donor, member.id), ...buildNoPartialReplicaChecks(member)]
       : [gone, ...buildReplicaRemovedChecks(context, member)],
     withinSeconds: 120,
     risk: 'irreversible',
-    // Safe to repeat: the goal is checked first, so a removed member is not removed twice.
+    // Safe to repeat: the step first checks whether the member is already gone.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 75, p90Seconds: 600 },
   }
 }
 
-/** Builds the step that deletes a non-member replica. Membership is rechecked: `destroy` would leave a dead member. */
+/**
+ * Builds the step that deletes a replica that is not a database member.
+ * Membership is checked again first, because `destroy` on a member would leave a dead entry in the database.
+ */
 export function buildDestroyStrayStep(
   context: DtrContext,
   stray: StrayReplica,
@@ -123,7 +127,7 @@ function buildReplicaRemovedChecks(
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
-  // A host without a role keeps its Docker Engine stopped, so it cannot be checked.
+  // A host without a role in the playbook keeps its Docker Engine stopped, so it cannot be checked.
   if (!topology.docker.hosts.includes(host) && isEngineStopped(topology, facts, host)) return []
   const hasOtherReplica = changes.membership.installed.some(
     replica => replica.host === host && replica.id !== id,

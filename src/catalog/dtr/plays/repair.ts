@@ -13,8 +13,9 @@ import {
 } from './preconditions.ts'
 
 /**
- * Builds the repair as two steps, for a registry whose logins may depend on a lost manager. A repaired survivor has a majority, so a single
- * step could not be repeated after moving the logins has failed.
+ * Builds two steps: the emergency repair, and pointing DTR's logins at a working UCP manager.
+ * They are separate so that the second can be retried.
+ * The repair refuses to run again once the registry has a majority.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { donor: survivor, installer } = context
@@ -84,7 +85,7 @@ function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
   ]
 }
 
-/** The UCP manager that verifies DTR's logins may have been lost too. */
+/** Restores DTR's logins after a repair, because the UCP manager that verifies them may have been lost too. */
 function buildRestoreLoginOps(context: DtrContext): readonly Op[] {
   const { donor: survivor } = context
   return [

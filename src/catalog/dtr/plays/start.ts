@@ -9,7 +9,10 @@ export function buildStartReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** Replicas whose health this step waits for. None is healthy before a majority runs, so the last start waits. */
+  /**
+   * Replicas whose health this step waits for.
+   * No replica is healthy before a majority runs, so only the last start step waits.
+   */
   awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
   const step = buildStartContainersStep(replica, needs)

@@ -73,13 +73,16 @@ export function askDelivery(spec: SharedAddressSpec, host: HostName) {
   return factQuery(deliveryFact, host, { ip: spec.address.ip, port })
 }
 
-/** Returns the balancers that cannot reach the shared address although a balancer holds it. */
+/** Returns the balancers that cannot reach the shared (virtual) IP address although another balancer holds it. */
 export function listCutOffBalancers(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
   const isHeld = spec.hosts.some(host => lookUpAnswer(askHoldsAddress(spec.address, host), facts)?.holds)
   return isHeld ? spec.hosts.filter(host => lookUpAnswer(askDelivery(spec, host), facts)?.isDropped) : []
 }
 
-/** Clouds in which an address never moves by VRRP, matched by firmware vendor. Azure is matched by its asset tag, to exclude Hyper-V. */
+/**
+ * Cloud providers whose networks do not support moving an IP address by VRRP, matched by firmware vendor.
+ * Azure is matched by its asset tag instead, to exclude Hyper-V.
+ */
 const NEVER_MOVES: readonly (readonly [RegExp, string])[] = [
   [/^Amazon EC2/, 'AWS'],
   [/7783-7084-3265-9085-8269-3286-77/, 'Azure'],

@@ -79,7 +79,10 @@ type KeepalivedState = {
   readonly holds: boolean
 }
 
-/** Marked volatile so that this fact is not among a plan's inputs: `--prune` then leaves plans without keepalived unchanged. */
+/**
+ * Reads keepalived's configuration.
+ * Excluded from a plan's digest (`volatile`), so that `--prune` does not alter plans without keepalived.
+ */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:
@@ -102,7 +105,10 @@ export const keepalivedFact: Fact<KeepalivedState> = {
   },
 }
 
-/** Other users of the shared address's network. A property is absent if it could not be determined. */
+/**
+ * The other machines and virtual routers on the network of the shared IP address.
+ * A property is absent if it could not be determined.
+ */
 type NetworkSurvey = {
   readonly machine?: string
   readonly isRouted?: true

@@ -70,7 +70,7 @@ export function listAddressFindings(topology: Topology, facts: Facts): readonly 
   const { loadBalancer: spec } = topology
   if (!hasSharedAddress(spec) || parseIpBytes(spec.address.ip) === undefined) return []
   const { address } = spec
-  // A balancer that did not answer may hold the address.
+  // A balancer that did not answer may be the one that holds the shared IP address.
   const isOurs = address.members.some(
     ({ host }) => lookUpAnswer(askHoldsAddress(address, host), facts)?.holds !== false,
   )

@@ -86,6 +86,9 @@ ${products.map(product => `        ${product}_members\n`).join('')}    }
 `
 }
 
-/** Renders a systemd drop-in that stops keepalived before the balancer on shutdown, so that the address moves first. */
+/**
+ * Renders a systemd drop-in that stops keepalived before the balancer on shutdown, so that the shared IP address
+ * moves away first.
+ */
 export const renderUnitOrder = (balancer: string): string =>
   `# Written by runbook.\n[Unit]\nAfter=${balancer}.service\n`

@@ -66,17 +66,23 @@ export function mapBalancersToNetworkAddresses(
 /** The order in which balancers are updated, chosen so that two never hold the address at once. */
 interface UpdateOrder {
   readonly hosts: readonly HostName[]
-  /** The host that holds the address, or that gets it first. */
+  /** The host that holds the shared IP address, or that will get it first. */
   readonly holder: HostName
   /** True if the holder acquires the address in this run. */
   readonly isNew: boolean
-  /** Hosts whose keepalived stops before the holder's starts, since their old settings would make them claim the address too. */
+  /**
+   * Hosts whose keepalived must stop before the new holder of the address starts.
+   * With their old settings they would claim the address too.
+   */
   readonly stop: readonly HostName[]
 }
 
 /**
- * Orders the balancers: standbys first, so that a failed change affects no client, then the holder, then new hosts, which would claim the
- * address if their peers did not know them yet. If the address or router ID changes, the holder goes first and the others are stopped.
+ * Orders the balancers for a keepalived update:
+ * 1. Standbys, so that a failed change affects no client.
+ * 2. The holder of the shared address.
+ * 3. New hosts, which would claim the address if their peers did not know them yet.
+ * If the address or router ID changes, the holder goes first and the others are stopped.
  */
 export function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
   const configOf = (host: HostName) => lookUpAnswer(askKeepalived(host), facts)
@@ -109,8 +115,8 @@ export function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Fa
 }
 
 /**
- * Adds the keepalived steps to the balancers' steps and chains them one host at a time. With `--prune`, also removes keepalived from hosts
- * that no longer share the address.
+ * Adds the keepalived steps to the balancers' steps, so that one host is changed at a time.
+ * With `--prune`, also removes keepalived from hosts that no longer share the address.
  */
 export function addSharedAddressSteps(
   context: Context,
@@ -152,7 +158,10 @@ export function listFormerBalancers(
   return [...new Set(peers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
 }
 
-/** Returns the hosts whose keepalived runbook has configured. The holder is last, so that the address does not move during removal. */
+/**
+ * Returns the hosts whose keepalived runbook has configured.
+ * The host that holds the shared address comes last, so that the address does not move during removal.
+ */
 export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
     const config = lookUpAnswer(askKeepalived(host), facts)

@@ -34,10 +34,13 @@ import {
 } from '../scripts.ts'
 import { buildMemberReadyCheck, buildRegistryHostChecks, memberFiles } from '../desiredState.ts'
 
-/** A member's position in a rolling change. */
+/** The position of a registry host in the order of a rolling restart. */
 export interface MemberTurn {
   readonly host: HostName
-  /** The member restarted before this one. Its test image must be readable through this member. */
+  /**
+   * The registry host restarted before this one.
+   * This host must be able to serve the test image pushed through that host.
+   */
   readonly previous: HostName | undefined
   /** All members in restart order; empty if all have the same settings. */
   readonly order: readonly MemberState[]

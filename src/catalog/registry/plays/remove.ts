@@ -49,7 +49,8 @@ function buildRemoveStep({ topology, after }: Context, host: HostName): Step {
     host,
     needs: after,
     run: [scriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
-    // The copy of the configuration exists for as long as the registry runs.
+    // Also check that the runtime copy of the configuration is gone, since that copy exists for as long as the
+    // registry runs.
     goal: [registryPaths.unit, loadedCopyPath(registryPaths.config)].map(path => ({
       fact: 'os.file',
       host,

@@ -175,12 +175,12 @@ function buildConfigureNodeSteps(
 ): readonly Step[] {
   const { nodes = {} } = spec
   return joinSteps.flatMap(({ id, goal }) => {
-    // A demotion step runs on another manager, so take the affected host from the step's goal.
+    // A demotion step runs on another manager, so read the demoted host from the step's success checks.
     const host = goal.find(({ fact }) => fact === 'docker.swarm')?.host
     const nodeSettings = host === undefined ? undefined : nodes[host]
     if (host === undefined || !nodeSettings) return []
     const step = buildConfigureNodeStep(nodeSettings, host, primaryManager, [id])
-    // A new node gets its availability when it joins, so the join step may already satisfy these checks.
+    // A new node gets its availability when it joins, so after the join step this step may have nothing to do.
     const checks = step.goal.filter(({ fact }) => fact === 'docker.node')
     return [currentNodes.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
   })

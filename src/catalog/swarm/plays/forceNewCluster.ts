@@ -51,8 +51,9 @@ export function buildForceNewClusterStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    // The script itself checks for a leader, since a single check could hit an election. The state is not checked,
-    // because a manager restarted alone is "pending". Later steps need UCP's database containers.
+    // There is no precondition for a missing leader: one check could hit an election, so the script checks that
+    // itself. The state is not checked, because a manager restarted alone is "pending". Later steps need UCP's
+    // database containers.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...(topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []).map(name => ({

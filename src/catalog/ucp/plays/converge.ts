@@ -83,7 +83,7 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
     first,
     trust.length > 0 && !climb ? trust.map(step => step.id) : opening,
   )
-  // Node removal and upgrade steps already wait for the images of all hosts.
+  // Node removal and upgrade steps already wait for the images of all hosts, so steps after them need no further wait.
   const images = (host: HostName): readonly StepId[] =>
     upgrades.length > 0 || removalSteps.length > 0 ? [] : (fetched.of.get(host) ?? [])
   // An existing older UCP is upgraded instead of installed.
@@ -121,7 +121,7 @@ export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
       step => !done.has(step.id),
     ),
   )
-  // DTR images may still be downloading while a host installs or joins UCP.
+  // Let DTR's images keep downloading in parallel while a host installs or joins UCP.
   const besideOthers = (step: Step): Step => {
     const beside = isJoinStep(step) || step.kind === 'ucp.install' ? fetched.beside.get(step.host) : undefined
     return beside ? { ...step, beside } : step

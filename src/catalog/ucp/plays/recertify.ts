@@ -79,7 +79,7 @@ export function buildReplaceCertificateStep(
     timeoutSeconds: 60,
   })
   const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
-  // Do not restart a manager that already has the certificate just because the manager is drained.
+  // If a manager already has the certificate and is merely drained, do not restart it.
   const isDone = renewed.every(check => checkHolds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : buildBackInBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [

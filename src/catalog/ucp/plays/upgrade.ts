@@ -87,8 +87,9 @@ function buildWaitForManagersStep(
 }
 
 /**
- * Upgrades UCP one minor version at a time. With `workersAtOnce`, workers follow each version in batches. `part` counts
- * the versions that other calls handle, for the numbering in step titles.
+ * Upgrades UCP one minor version at a time.
+ * With `workersAtOnce`, the workers are upgraded in batches after each version.
+ * `part` gives the number of upgrades planned elsewhere, so that step titles are numbered correctly.
  */
 export function buildUpgradeUcpSteps(
   topology: Topology,

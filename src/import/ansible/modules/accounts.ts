@@ -26,7 +26,10 @@ function readId(args: ModuleArgs, key: string): number | string | undefined {
   return id !== undefined && /^\d+$/.test(id) ? Number(id) : id
 }
 
-/** Arguments: name, options of useradd. Like the step `user`, this uses an existing group of the same name. */
+/**
+ * Script that creates a user. Arguments: name, options of useradd. Like the `user` step, it reuses an existing
+ * group of the same name.
+ */
 const ADD_USER_SCRIPT =
   'name=$1; shift; if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi; exec useradd "$@" "$name"'
 
@@ -80,7 +83,7 @@ const convertUser: ModuleConverter = (args, task) => {
       shellScript(HAS_GROUPS_SCRIPT, name, ...(groups ?? [])),
     )
   return [
-    // The step `user` makes a home folder for all accounts but those of the system.
+    // The `user` step creates a home folder except for system accounts. Other combinations need a useradd command.
     ...(system === hasHome ? [addUser(name, account, system, task)] : []),
     { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
     ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups() }]),
@@ -149,7 +152,10 @@ const convertGroup: ModuleConverter = (args, task) => {
   }
 }
 
-/** Sets $file and $keys from the arguments: user, key lines. The commands run as that user, who could turn the path into a link. */
+/**
+ * Shell code that sets $file and $keys. Arguments: user, key lines. Commands run as that user, who could replace
+ * the path with a symlink.
+ */
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
 const convertAuthorizedKey: ModuleConverter = (args, task) => {

@@ -11,7 +11,7 @@ export interface FileAttributes {
   readonly group?: string
 }
 
-/** Reads a path on the host, and removes what runbook does not accept in one: `//`, `/./` and `~` for root. */
+/** Reads a path argument and normalizes the forms that runbook rejects: `//`, `/./`, and `~` for root's home. */
 export function readPath(args: ModuleArgs, task: TaskContext, ...keys: readonly string[]): string {
   const given = args.requireText(...keys)
   const path = (task.user === undefined ? given.replace(/^~(root)?(?=\/|$)/, '/root') : given).replaceAll(

@@ -46,7 +46,8 @@ const createCommandConverter =
       user: task.user,
     })
     const argv = [...(folder === undefined ? [] : ['env', `--chdir=${folder}`]), ...words]
-    // A step with `onChange` also runs when its goal does not hold, so a handler has to look for itself.
+    // A runbook step with `onChange` also runs whenever its check fails.
+    // So a handler tests `creates` and `removes` inside its command.
     if (task.isHandler && (made ?? removed) !== undefined) {
       const check = `[ ! -e "$1" ] && { [ -z "$2" ] || [ -e "$2" ]; } || exit 0; shift 2; exec "$@"`
       return { command: { argv: [...shellScript(check, made ?? '', removed ?? '', ...argv)], ...options } }
@@ -78,7 +79,10 @@ function readArguments(line: string, args: ModuleArgs, task: TaskContext): reado
   return words
 }
 
-/** Splits a command into arguments. Ansible splits after it has filled in the variables, so one of them may give several words. */
+/**
+ * Splits a command into arguments.
+ * Ansible splits after substituting variables, so one variable may yield several arguments.
+ */
 function splitCommandLine(line: string, { scope }: TaskContext): readonly string[] {
   if (redactLiteralSecrets(line) !== line) throw new UnsupportedError(SECRET_NOT_COPIED)
   const expressions: { readonly text: string; readonly isQuoted: boolean }[] = []
@@ -115,7 +119,7 @@ function splitCommandLine(line: string, { scope }: TaskContext): readonly string
   })
 }
 
-/** Runs the script that comes on standard input. Arguments: those of the script. */
+/** Runs a script that is passed on standard input, and forwards all arguments to that script. */
 const RUN_SCRIPT =
   'script=$(mktemp) && trap \'rm -f "$script"\' EXIT && cat >"$script" && chmod 700 "$script" && "$script" "$@"'
 

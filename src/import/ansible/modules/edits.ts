@@ -6,7 +6,7 @@ import { readAttributes, readPath, readValidation, remarkOnBackup } from './attr
 
 const STATES = ['present', 'absent']
 
-/** Reads the keys that all edits have. */
+/** Reads the arguments that all file-editing modules have in common. */
 function readTarget(args: ModuleArgs, task: TaskContext) {
   remarkOnBackup(args, task)
   if (task.user !== undefined)
@@ -34,7 +34,10 @@ function listTexts(text: string, { scope }: TaskContext): readonly string[] {
     .flatMap(value => (value === null ? [] : [stringifyValue(value)]))
 }
 
-/** @throws UnsupportedError for the parts of Python's patterns that RE2 lacks or reads in another way */
+/**
+ * Validates a regular expression.
+ * @throws UnsupportedError for Python syntax that RE2 lacks or interprets differently
+ */
 function checkPattern<Pattern extends string | undefined>(pattern: Pattern, task: TaskContext): Pattern {
   const odd = listTexts(pattern ?? '', task).find(text =>
     /\(\?(<?[=!]|P=|[#(]|[a-z]*[xaLu][a-z]*\))|\\[1-9Z]|\[\[:|\{,\d/.test(text.replaceAll('\\\\', '')),
@@ -44,7 +47,10 @@ function checkPattern<Pattern extends string | undefined>(pattern: Pattern, task
   return pattern
 }
 
-/** Reads a pattern for one line. Ansible matches a line with its line end, which a pattern such as `^Port\s` can reach. */
+/**
+ * Reads a pattern that matches one line.
+ * Ansible matches lines including their newline, which matters for patterns such as `^Port\s`.
+ */
 function readLinePattern(pattern: string | undefined, task: TaskContext): string | undefined {
   if (
     listTexts(pattern ?? '', task).some(text =>

@@ -35,7 +35,10 @@ function isKnownFolder(path: string, { folders, scope }: TaskContext): boolean {
   )
 }
 
-/** Appends the source's name to a destination that is a folder. On an unknown folder, the step fails instead. */
+/**
+ * Appends the source's file name if the destination is known to be a folder.
+ * With any other folder as destination, the step fails.
+ */
 function resolveDestination(path: string, source: string, task: TaskContext): string {
   const endsWithSlash = task.scope
     .listValues(fromPlaybookValue(path).cel)
@@ -48,7 +51,7 @@ function resolveDestination(path: string, source: string, task: TaskContext): st
   return endsWithSlash || path.endsWith('/') ? `${path}${name}` : `${path}/${name}`
 }
 
-/** Finds the file under `src` next to the playbook. A name with a variable gives one step for each file. */
+/** Finds the local file named by `src`. If the name contains a variable, one step is generated per matching file. */
 export function locateSource(
   args: ModuleArgs,
   kind: 'files' | 'templates',
@@ -67,7 +70,10 @@ function applyForce(args: ModuleArgs, path: string, task: TaskContext): Pick<Con
   return args.flag(['force', 'thirsty']) === false ? { when: negate(task.exists(path)) } : {}
 }
 
-/** runbook makes a file with a secret readable by its owner alone, and Ansible does not. */
+/**
+ * Keeps Ansible's default file mode.
+ * Without this, runbook would make a file that contains a secret readable only by its owner.
+ */
 function keepDefaultMode(text: string, { scope }: TaskContext): FileAttributes {
   return JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
     ? { mode: '0644' }
@@ -118,7 +124,7 @@ function convertFolderCopy(
   task.scope.remark(
     'in a copied folder, links stay links, and folders get their mode and owner in another way than in Ansible',
   )
-  // Ansible does not keep executable bits unless it is asked to.
+  // Set a fixed mode, because Ansible does not preserve executable bits by default.
   return { file: { path, source: source.path, mode: '0644', ...readNewAttributes(args, task, 'file') } }
 }
 
@@ -184,7 +190,7 @@ const convertFile: ModuleConverter = (args, task) => {
     const attributes = readAttributes(args, task)
     if (!follows && Object.keys(attributes).length > 0)
       throw new UnsupportedError('the owner of a link itself')
-    // Ansible gives mode and owner to the target of the link.
+    // Ansible applies mode and owner to the link's target, so do the same.
     return [link, ...setPermissions(path, attributes)]
   }
   if ((state !== 'file' && state !== 'touch') || !follows)
@@ -243,7 +249,7 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   return { download: { url, path, ...definedMembers({ sha256 }), ...readNewAttributes(args, task, 'file') } }
 }
 
-/** Arguments: path or address of the archive, folder, options of tar. */
+/** Script that unpacks an archive. Arguments: path or URL of the archive, target folder, options for tar. */
 const UNPACK_SCRIPT = `name=$1 archive=$1 folder=$2; shift 2
 case $name in *://*) archive=$(mktemp) && trap 'rm -f "$archive"' EXIT && curl -fsSL -o "$archive" "$name" || exit ;; esac
 case $name in *.zip) unzip -qo "$archive" -d "$folder" ;; *) tar -xf "$archive" -C "$folder" "$@" ;; esac`

@@ -18,7 +18,7 @@ const CHAINS: { readonly [direction: string]: string } = {
   routed: 'FORWARD',
 }
 
-/** The step `firewall` opens ports. Everything else that the module does becomes a command of ufw. */
+/** Converts Ansible's `ufw` module. Opening a port becomes a `firewall` step, and everything else becomes a ufw command. */
 const convertUfw: ModuleConverter = (args, task) => {
   requireRootUser(task)
   const [state, policy, logging, rule] = [['state'], ['default', 'policy'], ['logging'], ['rule']].map(keys =>
@@ -109,7 +109,7 @@ function convertUfwRule(
     ...option('app', application),
     ...option('comment', comment),
   ]
-  // A dry run prints the rules as they would be, or says that there is nothing to do.
+  // Use ufw's dry run to check whether the rule exists: it prints either the new rules or that there is nothing to do.
   const isDone = `out=$(LC_ALL=C ufw --dry-run "$@") && { ! echo "$out" | grep -q '^### tuple' || [ "$(echo "$out" | grep '^### tuple' | sort)" = "$(grep -h '^### tuple' /etc/ufw/user.rules /etc/ufw/user6.rules | sort)" ]; }`
   return runUnless(task, ['ufw', ...words], shellScript(isDone, ...words))
 }

@@ -81,7 +81,7 @@ const createPackageConverter =
     ]
   }
 
-/** A step needs at least one package, and Ansible accepts none. */
+/** Skips the step if the package list is empty. Ansible accepts an empty list, but a runbook step does not. */
 function skipEmptyList(names: readonly string[], { scope }: TaskContext): Pick<ConvertedStep, 'when'> {
   const { cel } = fromPlaybookValue(names)
   const lists = scope.listValues(cel).map(value => [value].flat(2).map(stringifyValue))
@@ -109,7 +109,10 @@ function removeUnused(purges: boolean, task: TaskContext): ConvertedStep {
   }
 }
 
-/** Writes the line into the file that Ansible uses, so that a host which Ansible has set up does not get the source twice. */
+/**
+ * Converts `apt_repository`.
+ * Writes to the same file as Ansible, so that a host set up by Ansible does not get the source twice.
+ */
 const convertAptRepository: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
@@ -222,7 +225,7 @@ const convertPip: ModuleConverter = (args, task) => {
   if (environment !== undefined || names === undefined || requirements !== undefined)
     throw new UnsupportedError("'pip' with a virtual environment or a file of requirements")
   const wanted = names.map(name => (version === undefined ? name : `${name}==${version}`))
-  // Without an index, pip succeeds only if everything is installed already.
+  // With the package index disabled, pip succeeds only if everything is already installed. That serves as the check.
   const step = runUnless(
     task,
     [program, 'install', ...wanted],

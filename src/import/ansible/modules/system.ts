@@ -16,8 +16,8 @@ const NO_UNIT_IS_STALE = shellScript(
 )
 
 /**
- * The step `service` settles both whether a unit runs and whether it starts at boot. Ansible leaves alone what the task does
- * not name, so a task that names only one of the two becomes a command.
+ * Converts Ansible's `service` module. A runbook `service` step sets both the running state and the start at boot.
+ * Ansible changes only what the task names, so a task that names just one of the two becomes a command.
  */
 const convertService: ModuleConverter = (args, task) => {
   requireRootUser(task)
@@ -215,7 +215,7 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
   )
 }
 
-/** Debian's way: the locale is enabled in /etc/locale.gen, and then generated. */
+/** Converts `locale_gen` as on Debian: enables the locale in /etc/locale.gen, then generates it. */
 const convertLocaleGen: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'present' })

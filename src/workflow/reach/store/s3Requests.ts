@@ -35,7 +35,10 @@ export interface S3Answer {
 const TIMEOUT_MS = 120_000
 /** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
-/** Retry only briefly until the first success, since the address may be wrong. After that, protect long uploads. */
+/**
+ * Retry time before the first successful request.
+ * It is short because the address may be wrong; later retries last longer to protect uploads.
+ */
 const FIRST_WAIT_MS = 6_000
 const WAIT_MS = 300_000
 /** Connection and TLS errors, which mean that the request was never sent. */

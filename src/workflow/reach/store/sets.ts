@@ -65,8 +65,8 @@ export async function readSetSummary(store: Store, name: string): Promise<SetSum
 }
 
 /**
- * Returns the complete sets with the playbook's name, newest first. Sets from other hosts come last, since the
- * playbook may be a copy.
+ * Returns the complete backup sets with the playbook's name, newest first.
+ * Sets made on other hosts come last, since they may belong to another cluster.
  */
 export function listCompleteBackupsOwnHostsFirst(
   topology: Topology,
