@@ -40,7 +40,7 @@ export const packagingPages: readonly RulePage[] = [
     title: 'A host lacks the package manager that the playbook names',
     severity: 'error',
     acceptable: true,
-    why: '`docker.install` names one package manager and its packages for all hosts that need an engine.',
+    why: '`docker.install` in the playbook names one package manager for all hosts that need Docker Engine, and this host does not have it.',
     fix: "Set `docker.install.manager` and `packages` for the hosts' family. With hosts of several families, install Docker Engine on the others yourself.",
   },
   {
@@ -48,16 +48,16 @@ export const packagingPages: readonly RulePage[] = [
     title: 'Packages cannot be installed on a read-only system',
     severity: 'error',
     acceptable: true,
-    why: 'SLE Micro, openSUSE MicroOS, Fedora CoreOS and RHEL in image mode put packages into a new snapshot, which counts after a reboot. runbook does not do that.',
+    why: 'The host runs a read-only system such as SLE Micro, openSUSE MicroOS, Fedora CoreOS or RHEL in image mode. New packages take effect there only after a reboot, which runbook does not support.',
     fix: 'Install the packages with `transactional-update pkg install` or `rpm-ostree install`, or in the image, and reboot. Then accept the finding if it remains.',
     sources: ['https://github.com/openSUSE/transactional-update', 'https://coreos.github.io/rpm-ostree/'],
   },
   {
     code: 'RB1233',
-    title: 'The program has no usable package on this family of systems',
+    title: 'runbook cannot install the open registry or NGINX on this Linux distribution',
     severity: 'error',
     acceptable: true,
-    why: "runbook installs the open registry from the package docker-registry of Debian and Ubuntu, and loads NGINX's stream module as Debian and Red Hat package it.",
+    why: 'runbook can install the open registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
     fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
   },
 ]

@@ -99,7 +99,7 @@ function findHostnameProblems(
         message: `host '${host}' of the playbook has the hostname '${hostname}', so 'docker node ls' will list it under that name`,
         path: ['hosts', host],
         host,
-        help: `rename the host to '${hostname}' in the playbook; or, if it has not joined a swarm yet, run on it: hostnamectl set-hostname ${host}`,
+        help: `rename the host to '${hostname}' in the playbook. If the host has not joined a swarm yet, you can instead run on it: hostnamectl set-hostname ${host}`,
       })
     }
   }
@@ -146,7 +146,7 @@ function clockSkewFindings(hosts: readonly HostName[], facts: Facts): readonly F
   return findSkewedClocks(hosts, facts, MAX_CLOCK_SKEW_SECONDS).map(({ host, seconds }) => ({
     code: 'RB0804',
     severity: 'warning',
-    message: `the clock of ${host} is about ${formatClockSkew(seconds)}`,
+    message: `the clock of host ${host} is out of sync: it is about ${formatClockSkew(seconds)}`,
     path: ['hosts', host],
     host,
     help: `check that NTP is running on ${host} (timedatectl status, chronyc tracking)`,
@@ -176,7 +176,7 @@ export const osFindingPages: readonly RulePage[] = [
     code: 'RB0803',
     title: "A host's name in the playbook differs from its actual hostname",
     severity: 'error',
-    why: "The engine uses the machine's hostname as the node's name, and '--ucp-node' must be exactly the name that 'docker node ls' shows.",
+    why: "Docker names each swarm node after the machine's hostname. runbook passes the host's name from the playbook to the DTR installer (--ucp-node), so the two names must be equal.",
     fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
@@ -197,7 +197,7 @@ export const osFindingPages: readonly RulePage[] = [
   },
   {
     code: 'RB0805',
-    title: 'Commands do not run as root',
+    title: "runbook's commands do not run as root on a host",
     severity: 'warning',
     acceptable: true,
     why: 'runbook needs root to install and start Docker Engine, and to install the licence and certificates. For everything else, membership in the group docker is enough.',

@@ -205,7 +205,7 @@ const simulatePackages: CommandSimulator = (line, host, estate) => {
 
 export const packageKind: StepKind<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
-  does: 'Uses apt, dnf, yum or zypper, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades, the plan lists each package with its old and new version, without updating the package index of the host. Exactly those versions are installed.',
+  does: "Installs, upgrades or removes packages with apt, dnf, yum or zypper. The step fails rather than remove a package that it does not name. The plan lists each upgrade from the host's current package index, and apply installs exactly those versions.",
   care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. yum 3 (RHEL 7) follows its documentation and was not tried.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,

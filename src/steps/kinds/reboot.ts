@@ -161,7 +161,7 @@ const simulateReboot: CommandModel = (line, host, estate, within) => {
 
 export const rebootKind: StepKind<RebootSpec> = {
   title: 'Reboot a host',
-  does: 'Reboots the host if the operating system requests it, as after a kernel upgrade, or if a step under `onChange` has changed something. Waits until the host is up again. A manual reboot counts as well.',
+  does: 'Reboots the host and waits until it is up again. The reboot happens only if the operating system needs one, or if a step named under `onChange` has changed something. It is skipped if somebody has already rebooted the host.',
   care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a majority.',
   facts: [rebootNeededFact, systemUpFact],
   draft: draftRebootStep,

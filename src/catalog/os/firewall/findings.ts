@@ -11,7 +11,7 @@ export const closedPortPage: RulePage = {
   title: "A host's firewall closes ports that the playbook needs",
   severity: 'warning',
   acceptable: true,
-  why: "Nodes cannot join, a balancer sees no members, or both balancers take the shared address. runbook follows a first packet through the host's nftables and iptables rules, which firewalld and ufw also write. It names a port only if every way ends in a drop. It does not see firewalls between hosts. Ports that Docker publishes may be reachable in spite of these rules.",
+  why: "The host's firewall blocks a port that the cluster needs, so nodes may fail to join or load balancers may not reach their servers. runbook checks the host's nftables and iptables rules, and reports only ports that are certainly blocked. It cannot see firewalls between hosts. Ports that Docker publishes may be reachable anyway.",
   fix: 'Add the `firewall` step that the finding offers, or open the ports yourself. Accept the finding if the ports are closed on purpose.',
   sources: [
     'https://docs.docker.com/engine/swarm/swarm-tutorial/',
