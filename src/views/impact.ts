@@ -102,7 +102,7 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
       : numbers
   return groupBy(entries, getKey).flatMap(([first, ...others]): ImpactLine[] => {
     if (first === undefined) return []
-    const { risk, undo } = first.steps[0]
+    const { kind, risk, undo } = first.steps[0]
     const similar = others.flatMap(({ steps }) => steps)
     const rest =
       similar.length === 0 ? '' : `, and ${similar.length} more of this kind (${nameSteps(report, similar)})`
@@ -110,7 +110,10 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
       {
         severity: risk === 'irreversible' ? 'error' : 'warning',
         label: undo === undefined ? 'cannot be undone' : 'marked irreversible, with an undo',
-        text: nameEntry(report, first) + rest,
+        text:
+          nameEntry(report, first) +
+          rest +
+          (isPlaybookAction(first.steps[0]) ? '' : `; see runbook explain ${kind}`),
       },
     ]
   })

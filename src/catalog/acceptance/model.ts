@@ -153,7 +153,7 @@ function simulatePullThroughBalancer(
     curlConfig,
   )
   if (actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
-  return { ...pull, stdout: `${pull.stdout}push ${dtr?.readOnly === true ? 405 : 201}\n` }
+  return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : 201}\n` }
 }
 
 /** Simulates a tag lookup, which succeeds even on a replica that lacks the image's blobs. */

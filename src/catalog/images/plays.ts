@@ -19,9 +19,10 @@ const SECTION = 'Images'
 /** Fetches images after the engine is installed. Each host waits only for its own engine. */
 export const fetchImagesAfterEngines: Play = ({ topology, facts, after }) => {
   const prefetchHosts = listHostsToPrefetchImages(topology, facts)
+  const earlierSteps = new Set(after)
   const needsOf = (host: HostName): readonly StepId[] => {
     const engineStepId = `docker.engine@${host}`
-    return after.includes(engineStepId) ? [engineStepId] : after
+    return earlierSteps.has(engineStepId) ? [engineStepId] : after
   }
   return buildImageFetchSteps(topology, facts, needsOf, host => !prefetchHosts.includes(host))
 }

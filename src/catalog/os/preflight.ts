@@ -16,10 +16,11 @@ const ENGINE_DATA_PATH = '/var'
 /** Lists the facts read before planning: each host's machine, its clock in a swarm, and its free disk space if it runs Docker Engine. */
 export function osQuestions(topology: Topology): readonly FactRef[] {
   const hosts = usedHosts(topology)
+  const engineHosts = new Set(topology.docker.hosts)
   const perHost = hosts.flatMap(host => [
     askMachine(host),
     ...(hosts.length > 1 && getClusterSpec(topology) !== undefined ? [factQuery(clockFact, host)] : []),
-    ...(topology.docker.hosts.includes(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
+    ...(engineHosts.has(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
   ])
   return [...perHost, ...askCgroups(topology), ...askPackaging(topology), ...askFirewalls(topology)]
 }
