@@ -9,6 +9,11 @@ import { jobName } from './runOp.ts'
 import { finishStep } from './runStep.ts'
 import { toFailure, type StepContext } from './stepContext.ts'
 
+/**
+ * The alternative to a batch, one ordinary job with a script of all steps, takes 1.1 to 1.5 times the processor time, and
+ * four times as long for a single short step. Starting a job costs the host about ten processes.
+ */
+
 /** Maximum total size of the file contents and stdin in one batch. */
 const MAX_BATCH_BYTES = 256 * 1024
 

@@ -15,6 +15,12 @@ import { dirname } from 'node:path'
 import type { HostName, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
+/**
+ * Each record of the journal carries the hash of the record before. No effect is sent before its intent is on disk.
+ * Observations, such as output or a goal that already held, are written along with the next record that is synced.
+ * Secrets are masked before an event gets here (`redact.ts`).
+ */
+
 /** The journal cannot be written, for example because the disk is full. */
 export class JournalWriteError extends Error {
   override readonly name = 'Unwritable'

@@ -13,6 +13,12 @@ import {
 } from './leaseState.ts'
 import { type Clock, monotonicMs, type Sessions } from './world.ts'
 
+/**
+ * A host judges a lease's age by its own clock, and checks before each command that the message came under the newest
+ * lease. So a controller that slept through the loss of its lease starts nothing. Hosts also report previous holders.
+ * If there was no other holder, a run on hosts that are in no cluster yet reuses answers that are up to 20 s old.
+ */
+
 /** The locks (leases) that a run holds on all its hosts. */
 export interface Lease {
   readonly fences: ReadonlyMap<HostName, Fence>

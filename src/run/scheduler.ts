@@ -21,6 +21,11 @@ import {
 import type { StepContext } from './stepContext.ts'
 
 /**
+ * A host runs one step at a time, except for steps that name each other in `beside`. If `--parallel` allows fewer steps
+ * than are ready, the steps with the longest work waiting behind them start first.
+ */
+
+/**
  * Starts each step as soon as its dependencies are done, its host and locks are free, and the quorums allow it
  * (see schedule.ts).
  */
