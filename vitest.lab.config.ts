@@ -24,6 +24,7 @@ const long = isLong
       'test/lab/registryChanges*.lab.test.ts',
       'test/lab/advice*.lab.test.ts',
       'test/lab/migrate*.lab.test.ts',
+      'test/lab/ansible.lab.test.ts',
       'test/lab/executable.lab.test.ts',
       'test/lab/families*.lab.test.ts',
       // The lab by itself. What runs always is built on it.

@@ -11,7 +11,9 @@ const root = join(import.meta.dirname, '..')
 
 /** Bundles the packages of team mode into `dist`, for src/team/dbos.ts. Returns their licences. */
 export async function bundleTeamPackages(dist) {
-  const entries = ['@dbos-inc/dbos-sdk', '@dbos-inc/dbos-sdk/internal/scheduler/crontab', 'pg'].map(name => `'${name}': require('${name}')`)
+  const entries = ['@dbos-inc/dbos-sdk', '@dbos-inc/dbos-sdk/internal/scheduler/crontab', 'pg'].map(
+    name => `'${name}': require('${name}')`,
+  )
   const { metafile } = await build({
     absWorkingDir: root,
     stdin: { contents: `module.exports = { ${entries.join(', ')} }`, resolveDir: root },

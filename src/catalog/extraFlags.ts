@@ -5,7 +5,7 @@ export const extraFlagPages: readonly RulePage[] = [
   {
     code: 'RB0341',
     severity: 'error',
-    title: '`extraFlags` in the playbook repeats an installer flag that runbook already sets',
+    title: '`extraFlags` repeats an installer flag that runbook already sets',
     why: 'runbook derives this installer flag from a playbook key. Repeating it in `extraFlags` would pass two conflicting values.',
     fix: 'Delete the flag and use the key that the message names.',
   },

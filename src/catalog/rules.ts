@@ -24,6 +24,7 @@ import { playbookStepPages } from '../steps/pages.ts'
 import { storageFindingPages } from './storage/findings.ts'
 import { storageRulePages, listStorageRuleFindings } from './storage/rules.ts'
 import { swarmFindingPages } from './swarm/findings.ts'
+import { formerManagersPage } from './swarm/formerManagers.ts'
 import { swarmRulePages, checkSwarmSpec as swarmRules } from './swarm/rules.ts'
 import { ucpFindingPages } from './ucp/pages.ts'
 import { supportPages } from './support.ts'
@@ -85,6 +86,7 @@ const hostFindingPages = [
   imageFindingPages,
   ucpFindingPages,
   swarmFindingPages,
+  formerManagersPage,
   storageFindingPages,
   dtrFindingPages,
   balancerFindingPages,

@@ -146,28 +146,28 @@ export const playbookPages: readonly RulePage[] = [
     fix: 'Let one of them do without the other.',
   },
   {
-    code: 'RB0926',
+    code: 'RB0240',
     severity: 'error',
     title: 'Steps included from a git repository are not pinned to a commit',
     why: 'A git tag or branch can move to another commit. runbook therefore pins included steps to one commit in `runbook.lock`, so that everybody plans and applies the same steps.',
     fix: "Run `runbook update` in the playbook's folder, review what it shows, and commit `runbook.lock`.",
   },
   {
-    code: 'RB0927',
+    code: 'RB0241',
     severity: 'error',
     title: 'The steps that the playbook includes from git have not been downloaded',
     why: 'Steps included from git are read from the folder `runbook.steps` beside the playbook, or from the offline bundle. Only `runbook update` and `runbook bundle` download them.',
     fix: "Run `runbook update --locked` in the playbook's folder. It fetches exactly the pinned commits. If you commit `runbook.steps`, nobody else has to.",
   },
   {
-    code: 'RB0928',
+    code: 'RB0242',
     severity: 'error',
     title: 'Fetched steps were changed',
     why: 'Step files that were downloaded from git no longer match their checksum in `runbook.lock`. A file was edited, added or removed, or its executable bit or line endings changed.',
     fix: 'Run `runbook update --locked` to fetch them again. To change the steps, change their repository, or copy them and name the copy under `uses`.',
   },
   {
-    code: 'RB0929',
+    code: 'RB0243',
     severity: 'error',
     title: 'A step included from git refers to a file outside its repository',
     why: 'Steps included from git may only use files of their own repository, because `runbook.lock` pins only those. Any other file could differ between machines, or be private.',
@@ -207,7 +207,7 @@ export const playbookPages: readonly RulePage[] = [
   {
     code: 'RB0404',
     severity: 'warning',
-    title: "The vendor's image repository does not have the requested UCP or DTR version",
+    title: "The vendor's image repository lacks the requested UCP or DTR version",
     why: "The vendor's images moved from docker/ to mirantis/ starting with UCP 3.1.15, 3.2.8, 3.3.2 and 3.4, and DTR 2.6.15, 2.7.8, 2.8.2 and 2.9. MSR 2.10 is at registry.mirantis.com/msr.",
     fix: 'Delete `repository`: the right one is derived from the version. A private mirror may have any version and is never questioned.',
     sources: [
@@ -219,7 +219,7 @@ export const playbookPages: readonly RulePage[] = [
   {
     code: 'RB0505',
     severity: 'error',
-    title: 'The object store needs both an access key and a secret key, but only one is set',
+    title: "Only one of the object store's access key and secret key is set",
     why: "An object store needs both an access key and a secret key. If neither is set, the cloud instance's role is used.",
     fix: 'Add the other key, or delete both.',
     sources: ['Public install scripts'],

@@ -85,7 +85,7 @@ export class Sources {
     if (root === undefined || `${normalize(file)}/`.startsWith(`${root}/`)) return true
     const message = `'${normalize(file)}' is outside the git repository that these steps come from`
     findings.push(
-      this.#find('RB0929', path, message, "put the file into that repository, or pass its text under 'with'"),
+      this.#find('RB0243', path, message, "put the file into that repository, or pass its text under 'with'"),
     )
     return false
   }

@@ -84,14 +84,14 @@ export function locateCheckout(source: GitSource, read: ReadLocal, bundle: strin
   const name = `${source.version} of ${source.git}`
   if (pins === undefined)
     return {
-      code: 'RB0926',
+      code: 'RB0240',
       message: `${LOCK_FILE} is damaged`,
       help: 'restore runbook.lock from version control, or delete it and run: runbook update',
     }
   const pin = pins.find(candidate => isSameSource(candidate, source))
   if (pin === undefined)
     return {
-      code: 'RB0926',
+      code: 'RB0240',
       message: `${name} is not in ${LOCK_FILE}`,
       help: "to download these steps and pin their commit, run this in the playbook's folder: runbook update",
     }
@@ -103,13 +103,13 @@ export function locateCheckout(source: GitSource, read: ReadLocal, bundle: strin
     if (sha256 === pin.sha256) return folder
     if (sha256 !== undefined)
       return {
-        code: 'RB0928',
+        code: 'RB0242',
         message: `the step files in ${folder} differ from the commit of ${name} that is pinned in ${LOCK_FILE}`,
         help,
       }
   }
   return {
-    code: 'RB0927',
+    code: 'RB0241',
     message: `the steps from ${name} are pinned to a commit, but have not been downloaded to ${CHECKOUTS_FOLDER}`,
     help,
   }

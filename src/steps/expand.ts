@@ -11,6 +11,7 @@ import { draftStep } from './kindTable.ts'
 import { draftUnresolvedOps } from './language/unresolvedOps.ts'
 import { addRuntimeConditions } from './language/runtimeCondition.ts'
 import { addDrainSteps } from './placing/drain.ts'
+import { mergeDuplicateFindings } from './duplicateFindings.ts'
 import { listStepEntries, type StepEntry, groupsInSameFile } from './entries.ts'
 import { type ExpressionLanguage, createLanguageWithFacts, createLanguage } from './language/expression.ts'
 import { type StepInstance, expandLoops, selectLanguage, mentionsItem } from './language/loops.ts'
@@ -432,21 +433,4 @@ function buildGroupHeading(group: StepSpec): string {
   return atOnce === undefined || wave.length === hosts.length
     ? name
     : `${name}: ${hosts.length} hosts, ${wave.length} at a time`
-}
-
-/** Merges findings that have the same code and path, so that an error on several hosts is reported once. */
-function mergeDuplicateFindings(findings: readonly Finding[]): readonly Finding[] {
-  const byPlace = new Map<string, Finding[]>()
-  for (const finding of findings)
-    byPlace.set(findingKey(finding), [...(byPlace.get(findingKey(finding)) ?? []), finding])
-  return [...byPlace.values()].flatMap(([first, ...duplicates]) => {
-    if (first === undefined) return []
-    const otherCount = duplicates.filter(({ message }) => message !== first.message).length
-    return [otherCount === 0 ? first : { ...first, message: `${first.message} (and on ${otherCount} more)` }]
-  })
-}
-
-/** Returns a key that is equal for findings with the same code and path. */
-export function findingKey({ code, path }: Finding): string {
-  return JSON.stringify([code, path])
 }

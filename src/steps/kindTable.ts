@@ -109,7 +109,7 @@ export const playbookStepKindPages: readonly KindPage[] = [
   },
   {
     kind: 'steps.forget',
-    title: 'Discard a pending restart or other `onChange` action whose step was renamed or deleted',
+    title: 'Discard the pending `onChange` action of a renamed or deleted step',
     when: 'A step with `onChange` was renamed or deleted while it was still pending.',
     does: 'Discards a pending `onChange` action whose step is no longer in the playbook, by deleting its marker file on the host (RB0918).',
     care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',

@@ -15,8 +15,8 @@ import {
   type ExpandedEntry,
   type Expansion,
   expandSteps,
-  findingKey,
 } from './expand.ts'
+import { findingKey } from './duplicateFindings.ts'
 import { StepError } from './errors.ts'
 import { findUnpinnedBranch } from './kinds/git.ts'
 import { HostScopes } from './language/hostScopes.ts'

@@ -218,7 +218,7 @@ it('makes no set of a name that there is: nothing would be done, or half of it b
   renameSync(kept('.'), `${kept('.')}-aside`)
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: 'set first was made before, as its hosts remember; no backup was made',
+    message: expect.stringMatching(/^backup set first was made before, .*; no backup was made$/) as string,
   })
   renameSync(`${kept('.')}-aside`, kept('.'))
   expect(readFileSync(kept('SHA256SUMS'), 'utf8')).toBe(before)

@@ -167,7 +167,7 @@ describe('the verbs of drills', () => {
 
   it('do not take a slip for a drill that is overdue, or for none that is', async () => {
     await expect(drillCheck({ file, drillsDir, count: 'rehearsal' }, io)).rejects.toThrow(
-      /'rehearsal' is not a drill mode/,
+      /list of drill modes, and 'rehearsal' is not one/,
     )
     await expect(drillCheck({ file: drillsDir, drillsDir }, io)).rejects.toThrow(/no drill file was found in/)
     expect(drillHistory({ drillsDir, json: false, name: 'lb-los' }, io)).toBe(exits.ok)

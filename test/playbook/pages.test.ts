@@ -12,6 +12,8 @@ const all = [...playbookPages, ...rulePages]
 const codes = all.map(({ code }) => code)
 /** Of the file as a whole; test/playbook/read.test.ts has one of each. */
 const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104']
+/** These need a git repository; test/cli/update.test.ts has one of each. */
+const ofRepositories = ['RB0240', 'RB0241', 'RB0242', 'RB0243']
 
 it('every code has one page, which says why and what to do', () => {
   expect(new Set(codes).size).toBe(codes.length)
@@ -29,7 +31,7 @@ it('every page is of a code that a broken playbook earns, with the severity it s
       loaded.diagnostics.map(({ code, severity }) => [code, severity] as const),
     ),
   )
-  expect(codes.filter(code => !seen.has(code) && !ofFiles.includes(code))).toEqual([])
+  expect(codes.filter(code => !seen.has(code) && ![...ofFiles, ...ofRepositories].includes(code))).toEqual([])
   for (const { code, severity } of all) if (seen.has(code)) expect(seen.get(code), code).toBe(severity)
   expect([...seen.keys()].filter(code => !codes.includes(code))).toEqual([])
   expect(loadPlaybook('nowhere.yml').diagnostics.map(({ code }) => code)).toEqual(['RB0101'])

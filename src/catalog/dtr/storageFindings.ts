@@ -212,7 +212,7 @@ function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Findin
       'RB0896',
       ['dtr'],
       'the registry is read-only: every push is refused',
-      'after `runbook migrate --cutover`, leave it so; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}',
+      'after the cutover of a migration, leave the registry read-only; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}',
       host,
     ),
   ]

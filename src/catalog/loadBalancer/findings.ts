@@ -182,7 +182,7 @@ export const balancerFindingPages: readonly RulePage[] = [
     title: 'Clients were migrated from DTR to the open registry, but the playbook still routes them to DTR',
     severity: 'error',
     acceptable: true,
-    why: 'The clients of DTR were migrated to the open registry with `runbook migrate --cutover`. Without `loadBalancer.dtr.servedBy` in the playbook, apply would send them back to DTR, which lacks every image pushed since then.',
+    why: 'The clients of DTR were switched to the open registry by the cutover of a migration. Without `loadBalancer.dtr.servedBy` in the playbook, apply would send them back to DTR, which lacks every image pushed since then.',
     fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
   },
   {

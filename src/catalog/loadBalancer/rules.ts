@@ -66,7 +66,7 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0614',
     severity: 'error',
-    title: 'A command for the external load balancer lacks a placeholder for the server',
+    title: 'A command for the external load balancer does not name the server',
     why: 'runbook runs the commands of an external load balancer once for each server, so each command must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
     fix: 'Add these placeholders to the command.',
   },
@@ -81,7 +81,7 @@ const ownPages: readonly RulePage[] = [
   {
     code: 'RB0616',
     severity: 'warning',
-    title: 'The load balancer is configured for a product that is not in the playbook',
+    title: 'The load balancer serves a product that is not in the playbook',
     why: 'The `loadBalancer` section has an entry for UCP or DTR, but the playbook does not install that product. The load balancer would listen on a port with no server behind it.',
     fix: 'Delete the name, or add the product.',
   },

@@ -20,7 +20,7 @@ rpm_refresh() { if [ "$tool" = zypper ]; then rpm_tool refresh; else rpm_tool cl
 export const RPM_INSTALL = `${RPM_TOOL}
 rpm_install() {
   if [ "$tool" = zypper ]; then set -- --oldpackage --no-force-resolution --no-recommends "$@"
-  else set -- $(printf '%s\\n' "$@" | sed 's/=/-/'); fi
+  else for name do shift; set -- "$@" "$(printf '%s\\n' "$name" | sed 's/=/-/')"; done; fi
   rpm_tool install "$@" || { rpm_refresh && rpm_tool install "$@"; }
 }`
 

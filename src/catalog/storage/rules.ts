@@ -54,7 +54,7 @@ export const storageRulePages: readonly RulePage[] = [
   {
     code: 'RB0507',
     severity: 'error',
-    title: "The storage endpoint's scheme (http or https) contradicts the `secure` setting",
+    title: "The storage endpoint's http or https contradicts the `secure` setting",
     why: 'An object store that uses plain HTTP cannot be reached over HTTPS, and vice versa.',
     fix: 'Set `secure` to match the endpoint: true for https, false for http.',
   },

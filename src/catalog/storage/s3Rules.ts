@@ -25,7 +25,7 @@ export const s3Pages: readonly RulePage[] = [
   {
     code: 'RB1018',
     severity: 'error',
-    title: 'Pushes may fail when Google Cloud Storage is used through its S3 interface',
+    title: 'Pushes may fail if Google Cloud Storage is used through its S3 API',
     why: "The registry's S3 driver uses multi-object deletes and multipart copies. The S3 interface of Google Cloud Storage reportedly rejects both, so pushes fail.",
     fix: 'With DTR, use `kind: gcs`. With the open registry, use NFS (Filestore) or another S3 store. If pushes work in your project, accept the finding.',
     acceptable: true,
@@ -33,7 +33,7 @@ export const s3Pages: readonly RulePage[] = [
   {
     code: 'RB1019',
     severity: 'note',
-    title: 'Clients must be able to reach the object store, because they pull layers directly from it',
+    title: 'Clients pull layers directly from the object store, and must reach it',
     why: "DTR redirects layer downloads to the object store. Pulls fail on any client that cannot reach the store's endpoint or does not trust its certificate.",
     fix: "Open the endpoint to clients, or turn redirects off in DTR's storage settings.",
   },

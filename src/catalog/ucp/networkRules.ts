@@ -100,7 +100,7 @@ export const networkPages: readonly RulePage[] = [
   {
     code: 'RB0713',
     severity: 'warning',
-    title: '--data-path-addr is set to an IP address, which is valid on only one node',
+    title: '--data-path-addr is an IP address, which is valid on only one node',
     why: 'The flag --data-path-addr applies to every node, so it should name a network interface. An IP address exists on only one node, and all other nodes would ignore the flag.',
     fix: 'Write the name of the interface, as in `--data-path-addr=eth1`, which has to be the same on all nodes.',
     acceptable: true,

@@ -29,6 +29,7 @@ else rpm_install "$@"; fi`
 
 /** Shell function `rpm_remove NAME…`. Fails if another package needs one. Keeps their dependencies, which dnf removes by default. */
 const RPM_REMOVE = `rpm_remove() {
+  # shellcheck disable=SC2046 # each name is a word of its own
   set -- $(rpm -qa --qf '%{NAME}\\n' "$@")
   [ $# != 0 ] || return 0
   rpm -e --test "$@" || return
@@ -59,7 +60,10 @@ if ${HAS_APT}; then
     exit 1
   done
   apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends install "$@"
-else rpm_remove "$@" && rpm_install $new; fi`
+else
+  # shellcheck disable=SC2086 # each is a word of its own
+  rpm_remove "$@" && rpm_install $new
+fi`
 
 /**
  * Removes packages. Passes only installed ones, because apt fails on an unknown name. Refuses to remove dependents, such as a

@@ -67,7 +67,7 @@ export function withHangHints(view: View, plan: Plan, run: string, reattached: r
 
 function seemsToHang({ step, startedMs, lastOutputMs, isInCommand }: WatchedStep, nowMs: number): boolean {
   const tookMs = nowMs - startedMs
-  const isSilent = nowMs - lastOutputMs >= SILENT_MS && tookMs > step.takes.p50Seconds * 1000
+  const isSilent = nowMs - lastOutputMs >= SILENT_MS && tookMs > 1.5 * step.takes.p50Seconds * 1000
   // Also detect a command that keeps printing but runs far too long, since it may be stuck in a loop.
   const isOverdue = tookMs >= Math.max(2 * step.takes.p90Seconds * 1000, REPEAT_MS)
   return isInCommand && (isSilent || isOverdue)

@@ -11,6 +11,7 @@ export const COMMANDS_WITH_SET = [
   'reset',
   'backup',
   'bundle',
+  'update',
   'collect',
   'migrate',
   'restore',

@@ -145,7 +145,7 @@ describe('a failed replica', () => {
     const { seen, steps, codes } = await will(says, three)
     expect([steps, codes]).toEqual([[], []])
     expect(seen.findings.filter(one => one.code === 'RB0878')).toMatchObject([
-      { severity: 'warning', message: expect.stringContaining('and stays') as string },
+      { severity: 'warning', message: expect.stringContaining('but is kept') as string },
     ])
   })
 

@@ -134,7 +134,7 @@ describe('how a registry is led over to another authority', () => {
 
   it('is refused where there is one manager only, or nobody tells which one is asked', () => {
     expect(way({ m1: 'old' }, asking('m1'))).toEqual({
-      why: expect.stringContaining('no other manager') as string,
+      why: expect.stringContaining('no second UCP manager') as string,
     })
     expect(way({ m1: 'old', m2: 'old' }, undefined)).toEqual({
       why: expect.stringContaining('does not report which UCP manager') as string,
