@@ -29,7 +29,7 @@ function hintedSeconds(eventsAt: (second: number) => readonly object[], reattach
 const begin = [{ kind: 'step-started', attempt: 1 }, command]
 
 it('names the abort when a silent command takes longer than usual, and again every five minutes', () => {
-  expect(hintedSeconds(second => (second === 0 ? begin : []))).toEqual([160, 460, 760])
+  expect(hintedSeconds(second => (second === 0 ? begin : []))).toEqual([230, 530, 830])
 })
 
 it('names it later for a command that keeps printing', () => {
@@ -39,7 +39,7 @@ it('names it later for a command that keeps printing', () => {
 
 it('names it for the command of an earlier controller', () => {
   const resumed = { kind: 'run-started', run: 'RUN', name: 'dtr-ha', steps: 1, resumed: true }
-  expect(hintedSeconds(second => (second === 0 ? [resumed] : []), [JOIN])).toEqual([160, 460, 760])
+  expect(hintedSeconds(second => (second === 0 ? [resumed] : []), [JOIN])).toEqual([230, 530, 830])
 })
 
 it('does not name it once the command has ended', () => {
