@@ -299,7 +299,7 @@ export const certificateRulePages: readonly RulePage[] = [
     ...pageDefaults,
     code: 'RB0216',
     title: 'A certificate does not cover the host name that clients use',
-    why: `Clients reject a certificate unless its subject alternative names include the host name that they connect to. DTR's certificate must include the names of the load balancer and of 'dtr.externalUrl'. UCP's certificate must include the load balancer's name. If DTR is installed, it also needs each manager's address. ${WARNING_ONLY_NOTE}`,
+    why: `Clients reject a certificate unless its subject alternative names include the host name that they connect to. DTR's certificate must include the names of the load balancer and of 'dtr.externalUrl'. UCP's certificate must include the load balancer's name. If DTR is installed, it also needs each manager's address. ${WARNING_ONLY_NOTE} A plan that adds a manager whose address is missing is still refused.`,
     fix: 'Have the certificate issued for all of these names. If something in front of the cluster shows another certificate, accept the finding.',
   },
   {

@@ -15,4 +15,10 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: next-run killed 1 0; backup create; replace-disk m3',
   'no backup is restored beside managers that have left the playbook':
     'swarm-ha: set swarm.managers ["m3","m4","m5"]; replace-disk m3',
+  'the managers get their quorum back before DTR is repaired':
+    'dtr-ha: set ucp.managers ["m1"]; stop-engines; replace-disk d2',
+  'a backup reaches a replica on the port that it has now':
+    'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create',
+  "no manager joins while UCP's certificate lacks its address":
+    'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]',
 }

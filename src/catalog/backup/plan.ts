@@ -129,13 +129,13 @@ function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, fact
   return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
 }
 
-/** Picks the configured or first healthy replica, and its version, which may differ after an interrupted upgrade. */
+/** Picks the configured or first healthy replica, with its current version and port, which may not be the playbook's yet. */
 function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContext['registry'] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
   const { replicaHost } = topology.backup ?? {}
   const { replicas } = dtrTopology.dtr
-  const { members, version } = observeMembership(dtrTopology, facts)
+  const { members, installed, version } = observeMembership(dtrTopology, facts)
   const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
   const replica =
     replicas.find(spec => spec.host === replicaHost) ??
@@ -143,5 +143,11 @@ function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContex
     replicas[0]
   if (!replica) return undefined
   const replicaVersion = findMember(replica)?.version ?? ''
-  return { ...dtrTopology, replica, version: replicaVersion === '' ? (version ?? '') : replicaVersion }
+  const { httpsPort = replica.httpsPort } =
+    installed.find(({ id, host }) => id === replica.id && host === replica.host) ?? {}
+  return {
+    ...dtrTopology,
+    replica: { ...replica, httpsPort },
+    version: replicaVersion === '' ? (version ?? '') : replicaVersion,
+  }
 }

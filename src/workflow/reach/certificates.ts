@@ -1,7 +1,10 @@
 import { checkCertificates } from '../../catalog/ownCertificates.ts'
+import { withoutUnjoinedMembers } from '../../catalog/recover/verdicts.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
+import type { Step } from '../../plan/step.ts'
 import { createLocalReader } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listSecretReferences } from './secrets.ts'
@@ -34,7 +37,8 @@ export function checkCustomCertificates(
 
 /**
  * Adds the certificate findings to the planning result. Errors become warnings if no step installs the
- * certificate, so that a certificate that is already in use does not block a repair.
+ * certificate, so that a certificate that is already in use does not block a repair. A new manager that UCP's
+ * certificate does not cover remains an error.
  */
 export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,
@@ -47,14 +51,34 @@ export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' |
   )
   if (findings.length === 0) return surveyed
   const outlooks = forecastPlan(surveyed.plan, surveyed.facts)
-  const pendingSteps = JSON.stringify(surveyed.plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold'))
+  const pendingSteps = surveyed.plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold')
+  const pendingText = JSON.stringify(pendingSteps)
+  const beforeJoins = checkCustomCertificates(
+    withoutJoiningManagers(topology, surveyed.facts, pendingSteps),
+    folder,
+  )
   const adjusted = findings.map(finding => {
     const section = CERTIFICATE_SECTIONS.find(name => name === finding.path[0])
     const spec = section && topology[section]?.certificates
-    const willBeInstalled = spec !== undefined && pendingSteps.includes(spec.cert.sha256)
-    return finding.severity === 'error' && !willBeInstalled
+    const willBeInstalled = spec !== undefined && pendingText.includes(spec.cert.sha256)
+    const omitsNewManager =
+      finding.code === 'RB0216' && !beforeJoins.some(({ message }) => message === finding.message)
+    return finding.severity === 'error' && !willBeInstalled && !omitsNewManager
       ? { ...finding, severity: 'warning' as const }
       : finding
   })
   return { ...surveyed, findings: [...surveyed.findings, ...adjusted] }
+}
+
+/** Removes the UCP managers that these steps add to the cluster. A rebuilt manager is not new, and stays. */
+function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonly Step[]): Topology {
+  const { ucp } = topology
+  if (!ucp) return topology
+  const joined = withoutUnjoinedMembers({ topology, facts, lost: [] }).ucp?.managers ?? []
+  const isJoining = (manager: string): boolean =>
+    !joined.includes(manager) &&
+    steps.some(
+      ({ id, kind }) => ['ucp.joinManager', 'swarm.promote'].includes(kind) && id.endsWith(`@${manager}`),
+    )
+  return { ...topology, ucp: { ...ucp, managers: ucp.managers.filter(manager => !isJoining(manager)) } }
 }
