@@ -19,6 +19,8 @@ export const knownLives: { readonly [promise: string]: string } = {
     'dtr-ha: set ucp.managers ["m1"]; stop-engines; replace-disk d2',
   'a backup reaches a replica on the port that it has now':
     'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create',
+  'no backup is planned through a stopped replica':
+    'dtr-ha: next-run killed 6 6; backup create; stop-replica d1; stop-replica d3',
   "no manager joins while UCP's certificate lacks its address":
     'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]',
 }

@@ -111,4 +111,11 @@ export const restorePages: readonly RulePage[] = [
     why: "The backup would be empty: none of the playbook's managers is in a swarm, or the open registry is not installed on any host.",
     fix: 'If the cluster was never made, `runbook apply FILE` makes it. If it was lost, `runbook restore FILE` brings it back.',
   },
+  {
+    code: 'RB0538',
+    title: 'The DTR replica for the backup does not work',
+    severity: 'error',
+    why: "DTR's metadata is read through one replica: the one in `backup.replica`, or else a healthy one. That replica is stopped or has no working database, so the backup could not complete.",
+    fix: 'Repair DTR as `runbook status FILE` advises, then make a new backup.',
+  },
 ]
