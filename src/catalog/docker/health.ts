@@ -60,7 +60,8 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
       verdict: ['lost majority'],
       recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${members[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
     }
-  const nodes = lookUpAnswer(askNodes(primary), facts) ?? []
+  // A join that Docker retries leaves nodes that never connected, and so have only their id as name. RB0846 lists them.
+  const nodes = (lookUpAnswer(askNodes(primary), facts) ?? []).filter(node => node.hostname !== node.id)
   const recoveryAdvice = describeSwarmRecovery(facts, [...managers, ...workers], section)
   const downNodes = nodes.filter(
     node => classifyNodeState(node) === 'down' && getSwarmOutage(facts, node.hostname) === undefined,

@@ -160,7 +160,7 @@ function checkUnlistedNodes(
       : [
           {
             ...common,
-            message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because their operating system is not Linux or is unknown: ${others}`,
+            message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because they do not run Linux or never connected, as after a retried join: ${others}`,
             help: `runbook keeps these nodes, even with --prune. To confirm that, add ${section}.keepNodes: [${others}] to the playbook. To remove them, list them in absent.nodes`,
           },
         ]),
