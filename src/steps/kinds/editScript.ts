@@ -126,7 +126,7 @@ END {
   }
   if (place < 0) {
     for (i = first; i <= last; i++) if ((i in anchor) && (place < 0 || occurrence != "first")) place = i
-    if (place < 0) place = ENVIRON["at"] == "start" ? first - 1 : last
+    if (place < 0) place = ENVIRON["at"] == "start" && !new ? first - 1 : last
     else if (ENVIRON["before"] != "") place--
   }
   if (ENVIRON["state"] == "absent") text = ""

@@ -223,7 +223,22 @@ describe('lines of a file', () => {
         }
         expect(real?.text).toBe(pretended)
       }),
-      { numRuns: Number(process.env['RUNS'] ?? 15) },
+      {
+        numRuns: Number(process.env['RUNS'] ?? 15),
+        examples: [
+          [
+            {
+              lines: [],
+              text: 'a',
+              state: 'present',
+              section: 's',
+              match: undefined,
+              after: undefined,
+              more: { at: 'start' },
+            },
+          ],
+        ],
+      },
     )
   })
 
