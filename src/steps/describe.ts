@@ -8,6 +8,7 @@ import { describeKnownCheck, describeUpgrades } from './describeChecks.ts'
 import { upgradesFact, versionsFact } from './kinds/upgrade.ts'
 import { commandFact } from './kinds/command.ts'
 import { conditionFact } from './language/runtimeCondition.ts'
+import { listUserDrainCommands } from './placing/drain.ts'
 import { VALIDATE_SCRIPT_NAME } from './kinds/validatedWrite.ts'
 
 type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
@@ -30,17 +31,13 @@ export function listOwnStepCommands(step: Step): LabelledCommands {
  * A user can name a command like one of runbook's scripts, so names alone never hide one.
  */
 function listMainCommands(step: Step, commands: readonly Command[]): readonly Command[] {
-  const withoutNotes = commands.filter(command => stripNoteHandling(command) !== undefined)
-  if (step.kind === 'steps.drain') return withoutNotes.filter(({ argv }) => !isNamedScript(argv))
+  if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
+  const withoutNotes = commands.filter(command => stripNoteHandling(command) !== undefined)
   if (withoutNotes.length === 0) return commands
   return isTriggeredByChange(step)
     ? withoutNotes.flatMap(command => stripNoteHandling(command) ?? [])
     : withoutNotes
-}
-
-function isNamedScript(argv: Command['argv']): boolean {
-  return argv[1] === '-c' && typeof argv[3] === 'string' && argv[3].startsWith('runbook-')
 }
 
 function isTriggeredByChange({ goal }: Step): boolean {

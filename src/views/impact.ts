@@ -60,14 +60,25 @@ export function listImpact(report: PlanReport): readonly ImpactLine[] {
   const hasOwnCommands = changes.some(
     ({ steps: [step] }) => step.kind === 'step.command' && step.risk === 'none',
   )
+  // A step has only one risk, so 'irreversible' hides whether a step of the playbook also interrupts.
+  const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
   const harmless = [
-    ...(interruptions.length === 0 ? ['interrupts nobody'] : []),
+    ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
     ...(irreversible.length === 0 ? ['nothing is irreversible'] : []),
   ].join('; ')
   const caveat = hasOwnCommands ? ", unless the playbook's own commands do more than they declare" : ''
   return [
     ...interruptions,
     ...listIrreversible(report, irreversible),
+    ...(mayInterrupt
+      ? [
+          {
+            severity: 'note' as const,
+            label: "the playbook's irreversible steps may also interrupt a service",
+            text: '',
+          },
+        ]
+      : []),
     ...(harmless === '' ? [] : [{ severity: 'note' as const, label: harmless + caveat, text: '' }]),
     ...listQuorumChanges(report),
     ...describeRehearsal(report),

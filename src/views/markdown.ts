@@ -54,7 +54,7 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
     isComplete ? listAllDetails(report, step, programs) : listChangeDetails(report, step, true)
-  const entries = [...changes, ...(isComplete ? checks : [])].map(entry => ({
+  const entries = [...changes, ...checks].map(entry => ({
     entry,
     variants: detail === 'titles' ? [] : mergeDetails(report.plan, entry.steps, listDetails, isComplete),
   }))

@@ -5,6 +5,7 @@ import { getNoteKey } from '../plan/stepNote.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { type FileChange, listFileChanges } from './fileChange.ts'
 import { pluralize } from './layout.ts'
+import { isCheck } from './outline.ts'
 import type { PlanReport } from './text.ts'
 
 /** One piece of information below a step's title. The text is escaped for display. Commands and diffs may span lines. */
@@ -18,6 +19,11 @@ export interface Detail {
  * @param withContext whether diffs keep the unchanged lines around a change
  */
 export function listChangeDetails(report: PlanReport, step: Step, withContext: boolean): readonly Detail[] {
+  const commands = (report.describer?.playbookCommands(step) ?? []).map(({ label, command }): Detail => ({
+    type: 'command',
+    text: `${label} ${showCommand(command)}`,
+  }))
+  if (isCheck(step)) return commands
   const files = listLastingFileChanges(report, step)
   const diffed = new Set(files.map(({ path }) => path))
   // For files that runbook generates itself, show only the name and not the content.
@@ -25,17 +31,13 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
     ? []
     : files.filter(file => file.isNew || (file.diff === '' && file.note !== undefined))
   const goal = report.describer?.goalLines(step, report.facts, diffed) ?? []
-  const commands = report.describer?.playbookCommands(step) ?? []
   return [
     ...goal.map(line => note(escapeToOneLine(line))),
     ...listHostNotes(report, step),
-    ...commands.map(({ label, command }): Detail => ({
-      type: 'command',
-      text: `${label} ${showCommand(command)}`,
-    })),
+    ...commands,
     ...(generated.length === 0
       ? []
-      : [note(`writes ${generated.map(file => nameWrittenFile(step, file)).join(', ')}`)]),
+      : [note(`writes ${generated.map(file => nameWrittenFile(report, step, file)).join(', ')}`)]),
     ...files
       .filter(file => !generated.includes(file))
       .flatMap(file => describeFile(report, step, file, withContext)),
@@ -84,9 +86,16 @@ function nameFile(step: Step, { path, host }: FileChange): string {
   return escapeToOneLine(host === step.host ? path : `${path} on ${host}`)
 }
 
-function nameWrittenFile(step: Step, file: FileChange): string {
+function nameWrittenFile(report: PlanReport, step: Step, file: FileChange): string {
   if (file.source !== undefined) return `${nameFile(step, file)} (from ${escapeToOneLine(file.source)})`
+  if (file.isNew && file.note !== undefined && !isAssumedNew(report, file))
+    return `${nameFile(step, file)} (${file.note})`
   return `${nameFile(step, file)}${file.added > 1 ? ` (${file.added} lines)` : ''}`
+}
+
+/** True if the file counts as new only because an offline plan assumes bare hosts. The plan's last lines say so. */
+function isAssumedNew({ level, after }: PlanReport, { isNew }: FileChange): boolean {
+  return isNew && level === 'offline' && after === undefined
 }
 
 function describeFile(
@@ -95,15 +104,11 @@ function describeFile(
   file: FileChange,
   withContext: boolean,
 ): readonly Detail[] {
-  // True if the file counts as new only because an offline plan assumes empty hosts.
-  // The plan's last line already says that.
-  const isAssumedNew =
-    report.level === 'offline' && report.after === undefined && file.isNew && file.diff !== ''
   const size =
     file.diff === ''
       ? []
       : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
-  const remarks = [...size, ...(file.note === undefined || isAssumedNew ? [] : [file.note])]
+  const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
   // Hide unchanged files of built-in steps, which rewrite them along with the step's other files.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
   const heading = note(`${nameFile(step, file)}: ${remarks.join(', ') || 'same text'}`)

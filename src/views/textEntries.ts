@@ -29,7 +29,7 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
   const hasHeadings = !areChecks && entries.length >= MIN_ENTRIES_FOR_HEADINGS
   return entries.flatMap((entry, i) => {
     const { section } = entry.steps[0]
-    const variants = areChecks && !isExact ? [] : mergeDetails(plan, entry.steps, listDetails, isExact)
+    const variants = mergeDetails(plan, entry.steps, listDetails, isExact)
     const prefix = ` ${entry.numbers.padStart(numberWidth)} ${areChecks ? ' ' : entry.marker} `
     return [
       ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [paint.bold(section)] : []),

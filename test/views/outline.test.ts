@@ -197,6 +197,36 @@ it('names a new deletion as irreversible, although simulated hosts have nothing 
   expect(words).not.toContain('Tidy old')
 })
 
+it('shows the commands of a drain and of a wait, whatever they are named', async () => {
+  const { text, comment } = await showPlan(
+    playbookOf(`  - name: Roll
+    hosts: [w1]
+    drain:
+      on: [lb]
+      out: { argv: [sh, -c, take-out, runbook-step-balancer-turn] }
+      back: { argv: [sh, -c, put-back, runbook-owed-forget] }
+    steps:
+      - { name: Words, file: { path: /etc/motd, content: x } }
+      - { name: Ready, waitFor: { command: { shell: ask-app } } }
+`),
+  )
+  for (const command of ['take-out', 'put-back', 'ask-app']) {
+    expect(text).toContain(command)
+    expect(comment).toContain(command)
+  }
+  expect(text).not.toContain('runbook-owed-note')
+})
+
+it('does not say that an irreversible step of the playbook interrupts nobody, since its risk hides that', async () => {
+  const { words } = await showPlan(
+    playbookOf(
+      '  - { name: Stop, hosts: [w1], risk: irreversible, service: { name: db, state: stopped } }\n',
+    ),
+  )
+  expect(words).not.toContain('interrupts nobody')
+  expect(words).toContain("the playbook's irreversible steps may also interrupt a service")
+})
+
 describe('--step', () => {
   it('shows the commands, the shell programs and the goal of one step', async () => {
     const { text } = await showPlan(example, undefined, { step: 9 })

@@ -118,6 +118,13 @@ describe('planText', () => {
     expect(text).toContain('runbook-say.2 is sh -c with this program:\n  reboot\n')
   })
 
+  it('tells a new file from a file whose old content could not be read', () => {
+    const words = (present: ReadonlyMap<string, null>): string =>
+      renderPlanText(report(half, { present })).replaceAll(/\s+/g, ' ')
+    expect(words(new Map())).toContain('writes /etc/gate.conf (the old content was not read)')
+    expect(words(new Map([['gate:/etc/gate.conf', null]]))).not.toContain('not read')
+  })
+
   it('is the same text every time and shows references, never values', () => {
     expect(renderPlanText(report(half))).toBe(renderPlanText(report(new Map([...half].reverse()))))
     expect(renderPlanText(report(bare), noPaint, everything)).toContain('secret://env:GROUP_TOKEN')

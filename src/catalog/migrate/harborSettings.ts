@@ -8,7 +8,7 @@ export const ACCESS_LEVELS = ['read-only', 'read-write', 'admin'] as const
 export interface Grant {
   readonly user: string
   readonly level: (typeof ACCESS_LEVELS)[number]
-  /** Where the access right comes from, such as 'team dev/backend'. */
+  /** The origin of the access right, such as 'team dev/backend'. */
   readonly through: string
 }
 

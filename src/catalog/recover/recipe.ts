@@ -48,7 +48,7 @@ export interface Recipe {
   readonly source: string
   /**
    * Set if the recovery restores a backup.
-   * It is never suggested automatically, because a total loss looks like a new cluster.
+   * Such a recovery is never suggested automatically, because a total loss looks like a new cluster.
    */
   readonly restores?: true
   /** Set if `runbook apply` cannot repair this loss. */

@@ -25,6 +25,14 @@ import { StepError, UndecidedError } from '../errors.ts'
 import { buildSlugs } from './slug.ts'
 import type { ValueReader } from '../language/reader.ts'
 
+/** Time limit of the playbook's `out` and `back` commands. None of runbook's own operations in a drain step has it. */
+const USER_COMMAND_SECONDS = 120
+
+/** Returns the playbook's commands in a drain step. They are told by their time limit, which a playbook cannot set. */
+export function listUserDrainCommands({ run }: Step): readonly Command[] {
+  return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
+}
+
 /** Step kinds that change nothing, so a host is not drained for them. */
 const PASSIVE_KINDS = ['step.waitFor', 'step.pause']
 
@@ -303,7 +311,7 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
   const context: HostContext = { host, slug, read }
   const runOnBalancers = (line: CommandLine | undefined, key: string): readonly Op[] => {
     const exec: Command = buildCommand(line ?? {}, {}, context, [...path, key])
-    return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: 120 }))
+    return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: USER_COMMAND_SECONDS }))
   }
   return {
     out: runOnBalancers(out, 'out'),

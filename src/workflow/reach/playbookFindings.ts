@@ -1,4 +1,4 @@
-import type { Finding } from '../../plan/finding.ts'
+import { findingKey } from '../../steps/duplicateFindings.ts'
 import { addCertificateFindings } from './certificates.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
@@ -20,8 +20,4 @@ export function addPlaybookFindings<S extends Pick<Survey, 'plan' | 'facts' | 'f
     playbook,
     secret,
   )
-}
-
-function findingKey({ code, path }: Finding): string {
-  return JSON.stringify([code, path])
 }

@@ -7,7 +7,7 @@ import { getClusterSpec } from '../../swarm/clusterSpec.ts'
 /** Ports as `443/tcp`, or `vrrp`, that must be open on a host. */
 export interface NeededPorts {
   readonly host: HostName
-  /** One of the hosts that connect, or undefined for clients. */
+  /** A host that connects to the ports, or undefined if outside clients do. */
   readonly from: HostName | undefined
   readonly ports: readonly string[]
 }
