@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import {
   listExactNames,
   pairRepositories,
@@ -16,7 +17,7 @@ import { type Clock, monotonicMs } from '../../run/world.ts'
 import { sleepUnlessAborted } from './connection.ts'
 import { forEachConcurrently } from './concurrency.ts'
 import { createImageTransfer, type ImageTransfer, IncompleteImageError } from './transferImage.ts'
-import { waitUntilReadOnly } from './waitUntilReadOnly.ts'
+import { waitForMode } from './readOnlyMode.ts'
 import { withRegistry, type Registry } from './registry.ts'
 
 const PARALLEL = 8
@@ -44,6 +45,8 @@ interface ImageJob {
 export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   return async (what, options = {}) => {
     const { parallel = PARALLEL, signal } = options
+    // Every open request listens to the signal, which would make Node warn of a leak.
+    if (signal) setMaxListeners(0, signal)
     const connection = {
       clock,
       most: parallel * CONNECTIONS,
@@ -51,8 +54,10 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
       ...(waitMs !== undefined && { waitMs }),
     }
     return withRegistry(what.copy, connection, async from => {
-      if (what.last) await waitUntilReadOnly(what.copy, from, connection)
-      return withRegistry(what.into, connection, into => {
+      if (what.last) await waitForMode('read-only', what.copy, from, connection)
+      return withRegistry(what.into, connection, async into => {
+        // On the way back, the target registry was read-only until a moment ago.
+        if (what.reverse && !options.look) await waitForMode('writable', what.into, into, connection)
         const pass = (): Promise<CopyResult> => copyAllImages(from, into, what, options)
         return what.quietSeconds === undefined
           ? pass()

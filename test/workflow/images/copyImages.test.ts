@@ -128,4 +128,26 @@ describe.skipIf(missing !== undefined)('the last pass', () => {
       await Promise.all([old.done(), young.done()])
     }
   })
+
+  it('the way back waits until the target takes pushes again', async () => {
+    const [old, young] = [new RealRegistry(), new RealRegistry()]
+    try {
+      await Promise.all([old.start(), young.start()])
+      await Promise.all([old.push('team/app', 'early'), young.push('team/app', 'late')])
+      const filesystem = { rootdirectory: `${old.dir}/images` }
+      await old.stop()
+      await old.start({ storage: { filesystem, maintenance: { readonly: { enabled: true } } } })
+      const real = createSteadyClock()
+      const clock = { ...real, now: () => real.now(), sleep: () => old.stop().then(() => old.start()) }
+      const result = await createImageCopier(clock)({
+        copy: { url: young.url, members: [`127.0.0.1:${String(young.port)}`] },
+        into: { url: old.url, members: [`127.0.0.1:${String(old.port)}`] },
+        ...({ also: [], except: [], reverse: true, keepNewer: true } as const),
+      })
+      expect(result).toMatchObject({ copied: 1, failed: [] })
+      expect(await old.isWhole('team/app', 'late')).toBe(true)
+    } finally {
+      await Promise.all([old.done(), young.done()])
+    }
+  })
 })
