@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { products } from '../../src/catalog/index.ts'
 import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
-import { productsForMigration } from '../../src/catalog/migrate/products.ts'
+import { productsForOpenRegistryCutover } from '../../src/catalog/migrate/products.ts'
 import type { Product } from '../../src/catalog/product.ts'
 import { collectProducts } from '../../src/catalog/registry/collecting.ts'
 import { findRecipeByName } from '../../src/catalog/recover/index.ts'
@@ -182,9 +182,9 @@ async function moved(name: string): Promise<Example> {
   for (const host of Object.values(estate.hosts)) host.jobs = {}
   const both = { ...topology, hosts }
   const going = (way: 'cutover' | 'back'): readonly Product[] =>
-    productsForMigration({
+    productsForOpenRegistryCutover({
       way,
-      young: { ...young, hosts },
+      registryTopology: { ...young, hosts },
       spec: given.registry as RegistrySpec,
       also: [],
       except: [],

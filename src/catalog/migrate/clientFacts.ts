@@ -23,7 +23,7 @@ export type Workload = {
   readonly container?: string
 }
 
-/** Splits output into tab-separated rows. Undefined unless the script came to its last line, 'end'. */
+/** Splits a script's output into tab-separated rows. Returns undefined if the closing line 'end' is missing. */
 function parseRows({ code, stdout }: Exit): readonly (readonly string[])[] | undefined {
   const lines = stdout.split('\n').filter(Boolean)
   return code === 0 && lines.pop() === 'end' ? lines.map(line => line.split('\t')) : undefined
@@ -137,9 +137,9 @@ export const kubernetesFact: Fact<readonly Workload[]> = {
     if (exit.code === 0 && exit.stdout === 'none\n') return null
     return parseRows(exit)?.flatMap(([kind = '', namespace = '', name = '', owners = '', ...lists]) => {
       if (owners.split(' ').some(owner => KUBERNETES_KINDS.includes(owner))) return []
-      const [containers = [], images = []] = [0, 1].map(i =>
-        `${lists[i] ?? ''} ${lists[i + 2] ?? ''}`.split(' ').filter(Boolean),
-      )
+      const [names = '', imageNames = '', initNames = '', initImageNames = ''] = lists
+      const containers = `${names} ${initNames}`.split(' ').filter(Boolean)
+      const images = `${imageNames} ${initImageNames}`.split(' ').filter(Boolean)
       return containers.map((container, i) => ({
         kind: kind.toLowerCase(),
         namespace,

@@ -15,11 +15,10 @@ import { isTagExcepted, pairRepositories, type Selection } from './names.ts'
 
 export interface ClientSearch {
   readonly sinceSeconds: number
-  /** The host on which `kubectl` reaches the cluster. */
   readonly kubectlHost: string
 }
 
-/** Everything that still uses DTR's name. */
+/** The clients and workloads that still use DTR's host name. */
 export interface ClientReport {
   readonly requests: readonly RegistryClient[]
   /** Connections by client address, from the balancers. */
@@ -29,7 +28,10 @@ export interface ClientReport {
   readonly unread: readonly string[]
 }
 
-function buildQuestions({ topology, ucp, dtr }: DtrTopology, { sinceSeconds, kubectlHost }: ClientSearch) {
+function buildClientQueries(
+  { topology, ucp, dtr }: DtrTopology,
+  { sinceSeconds, kubectlHost }: ClientSearch,
+) {
   const seconds = String(sinceSeconds)
   const { loadBalancer } = topology
   const balancers = loadBalancer?.kind === 'haproxy' && loadBalancer.dtr ? loadBalancer.hosts : []
@@ -41,17 +43,21 @@ function buildQuestions({ topology, ucp, dtr }: DtrTopology, { sinceSeconds, kub
   }
 }
 
-export function listClientQueries(wanted: DtrTopology, search: ClientSearch): readonly FactRef[] {
-  return Object.values(buildQuestions(wanted, search)).flat()
+export function listClientQueries(dtrTopology: DtrTopology, search: ClientSearch): readonly FactRef[] {
+  return Object.values(buildClientQueries(dtrTopology, search)).flat()
 }
 
-export function buildClientReport(wanted: DtrTopology, search: ClientSearch, facts: Facts): ClientReport {
-  const questions = buildQuestions(wanted, search)
+export function buildClientReport(
+  dtrTopology: DtrTopology,
+  search: ClientSearch,
+  facts: Facts,
+): ClientReport {
+  const queries = buildClientQueries(dtrTopology, search)
   const unread: string[] = []
   const requests = new Map<string, RegistryClient>()
-  for (const question of questions.registries) {
-    const rows = lookUpAnswer(question, facts)
-    if (!rows) unread.push(`the log of DTR on ${question.host}: \`docker logs\` of its registry failed`)
+  for (const query of queries.registries) {
+    const rows = lookUpAnswer(query, facts)
+    if (!rows) unread.push(`the log of DTR on ${query.host}: \`docker logs\` of its registry failed`)
     for (const row of rows ?? []) {
       const key = `${row.address} ${row.user} ${row.repository}`
       const { pulls = 0, pushes = 0 } = requests.get(key) ?? {}
@@ -59,17 +65,17 @@ export function buildClientReport(wanted: DtrTopology, search: ClientSearch, fac
     }
   }
   const connections: { [address: string]: number } = {}
-  if (questions.balancers.length === 0)
+  if (queries.balancers.length === 0)
     unread.push('the logs of balancers: only those of an HAProxy in the playbook are read')
-  for (const question of questions.balancers) {
-    const counts = lookUpAnswer(question, facts)
-    if (!counts) unread.push(`the log of HAProxy on ${question.host}: \`journalctl\` failed`)
+  for (const query of queries.balancers) {
+    const counts = lookUpAnswer(query, facts)
+    if (!counts) unread.push(`the log of HAProxy on ${query.host}: \`journalctl\` failed`)
     for (const [address, count] of Object.entries(counts ?? {}))
       connections[address] = (connections[address] ?? 0) + count
   }
-  const services = questions.services.map(question => lookUpAnswer(question, facts)).find(Boolean)
+  const services = queries.services.map(query => lookUpAnswer(query, facts)).find(Boolean)
   if (!services) unread.push('swarm services: no manager could list them')
-  const objects = lookUpAnswer(questions.kubernetes, facts)
+  const objects = lookUpAnswer(queries.kubernetes, facts)
   if (!objects)
     unread.push(
       `Kubernetes: ${objects === null ? 'there is no kubectl' : '`kubectl get` failed'} on ${search.kubectlHost}; name a host where it works with --kubectl-on HOST`,
@@ -78,7 +84,7 @@ export function buildClientReport(wanted: DtrTopology, search: ClientSearch, fac
     requests: [...requests].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row),
     connections,
     workloads: [...(services ?? []), ...(objects ?? [])].filter(
-      ({ image }) => stripDtrName(wanted, image) !== undefined,
+      ({ image }) => stripDtrName(dtrTopology, image) !== undefined,
     ),
     unread,
   }
@@ -95,7 +101,6 @@ export function describeWorkload({ kind, namespace, name, container }: Workload)
   return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}${container === undefined ? '' : `, container ${container}`}`
 }
 
-/** The registry that clients change to. */
 export interface ClientTarget {
   readonly host: string
   readonly selection: Selection
@@ -105,7 +110,7 @@ export interface ClientTarget {
 
 /** Builds playbook steps that move each workload to the target. `manual` lists the workloads that get no step. */
 export function buildClientSteps(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   { workloads }: ClientReport,
   { kubectlHost }: ClientSearch,
   { host, selection, ca }: ClientTarget,
@@ -113,7 +118,7 @@ export function buildClientSteps(
   const folder = `/etc/docker/certs.d/${host}`
   const trust = {
     name: `Trust ${host}`,
-    hosts: wanted.topology.docker.hosts,
+    hosts: dtrTopology.topology.docker.hosts,
     steps: [
       { name: 'Folder for the certificate', file: { path: folder, state: 'directory', mode: '0755' } },
       { name: 'Certificate', file: { path: `${folder}/ca.crt`, mode: '0644', ...ca } },
@@ -122,9 +127,10 @@ export function buildClientSteps(
   const steps: object[] = ca ? [trust] : []
   const manual: string[] = []
   for (const workload of workloads) {
-    // The strict pattern also keeps expressions of a playbook out of the steps.
+    // The pattern is strict, so that an image name cannot inject a `${{ … }}` expression into the generated playbook.
     const [, repository = '', tag, digest = ''] =
-      /^([\w./-]+)(?::([\w.-]+))?(@\w+:[0-9a-f]+)?$/.exec(stripDtrName(wanted, workload.image) ?? '') ?? []
+      /^([\w./-]+)(?::([\w.-]+))?(@\w+:[0-9a-f]+)?$/.exec(stripDtrName(dtrTopology, workload.image) ?? '') ??
+      []
     const [names] = pairRepositories([repository], selection).pairs
     const name = describeWorkload(workload)
     if (names === undefined || isTagExcepted(names, tag ?? 'latest', selection))
@@ -136,7 +142,7 @@ export function buildClientSteps(
       const isService = workload.kind === 'service'
       steps.push({
         name: `Move ${name}`,
-        hosts: [isService ? (wanted.ucp.managers[0] ?? '') : kubectlHost],
+        hosts: [isService ? (dtrTopology.ucp.managers[0] ?? '') : kubectlHost],
         risk: 'interrupts',
         command: isService ? buildServiceCommand(workload, image) : buildKubernetesCommand(workload, image),
       })
@@ -150,15 +156,7 @@ const joinCommands = (...commands: readonly (readonly string[])[]): string =>
 
 /** Pulls first, because the swarm accepts an image that it cannot pull and then stops working tasks. */
 function buildServiceCommand({ name, image: oldImage }: Workload, image: string): object {
-  const update = [
-    'docker',
-    'service',
-    'update',
-    '--quiet',
-    '--no-resolve-image',
-    '--with-registry-auth',
-    '--image',
-  ]
+  const update = 'docker service update --quiet --no-resolve-image --with-registry-auth --image'.split(' ')
   return {
     shell: joinCommands(['docker', 'pull', image], [...update, image, name]),
     goal: { argv: ['docker', 'service', 'inspect', '--format', SERVICE_IMAGE, name], output: image },

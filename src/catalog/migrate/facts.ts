@@ -6,24 +6,23 @@ import { textArg } from '../os/text.ts'
  * Marker file written to DTR's hosts when clients move to the new registry.
  * It stops a later copy from overwriting newer images there.
  */
-export const NOTE_PATH = '/etc/runbook-dtr-moved'
+export const CUTOVER_MARKER_PATH = '/etc/runbook-dtr-moved'
 
-/**
- * Content of the migration's marker file: whether clients last moved to the new registry or back to DTR, and
- * which registry that is.
- */
-export type MigrationNote = { readonly way: 'cutover' | 'back'; readonly target: string }
+/** Records whether clients last moved to the new registry or back to DTR, and the new registry's URL. */
+export type CutoverMarker = { readonly way: 'cutover' | 'back'; readonly target: string }
 
-export function formatNote({ way, target }: MigrationNote): string {
+export function formatCutoverMarker({ way, target }: CutoverMarker): string {
   return `${way} ${target}\n`
 }
 
-export const noteFact: Fact<MigrationNote> = {
+export const cutoverMarkerFact: Fact<CutoverMarker> = {
   name: 'migrate.note',
-  about: `The note ${NOTE_PATH} of a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
+  about: `The note ${CUTOVER_MARKER_PATH} of a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
   scope: 'host',
   quick: true,
-  probe: () => ({ argv: ['sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', NOTE_PATH] }),
+  probe: () => ({
+    argv: ['sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', CUTOVER_MARKER_PATH],
+  }),
   parse({ code, stdout }) {
     if (code === 0 && stdout === '') return null
     const [, way, target] = /^(cutover|back) (.+)\n$/.exec(stdout) ?? []
@@ -33,7 +32,8 @@ export const noteFact: Fact<MigrationNote> = {
   },
 }
 
-export const askNote = (host: string): Question<MigrationNote> => factQuery(noteFact, host)
+export const cutoverMarkerQuery = (host: string): Question<CutoverMarker> =>
+  factQuery(cutoverMarkerFact, host)
 
 /**
  * Detects whether DTR or the new registry answers: only DTR's /_ping contains "Healthy". Asks three times, in

@@ -8,14 +8,26 @@ import { askServiceImages } from '../dtr/serviceImages.ts'
 import { type CutoverSteps, planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
-import { askAnsweredBy, askNote, formatNote, type MigrationNote, NOTE_PATH } from './facts.ts'
-import { withDtrBackend } from './led.ts'
+import {
+  askAnsweredBy,
+  cutoverMarkerQuery,
+  formatCutoverMarker,
+  type CutoverMarker,
+  CUTOVER_MARKER_PATH,
+} from './facts.ts'
+import { withDtrBackend } from './activeBackend.ts'
 import type { Selection } from './names.ts'
-import { closeDtrStep, copyImagesStep, finalStepIds, SECTIONS, trustRegistrySteps } from './plays.ts'
-import { describeDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
+import {
+  buildDtrReadOnlyStep,
+  buildCopyImagesStep,
+  listLeafStepIds,
+  SECTIONS,
+  buildTrustRegistrySteps,
+} from './plays.ts'
+import { buildDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
 
-/** Time that the operator has for changing DNS or the balancer. `resume` waits as long again. */
-const ARRIVAL_SECONDS = 3600
+/** Time that the operator has to point DNS or the load balancer at the other registry. */
+const DNS_CHANGE_TIMEOUT_SECONDS = 3600
 
 /** A migration after which DTR stays read-only, because some clients may still reach it. */
 export interface Handover {
@@ -31,21 +43,21 @@ export interface Handover {
   readonly quietSeconds: number
 }
 
-/** True if the plan itself changes the balancer. Otherwise it tells the operator what to change. */
+/** True if runbook manages the load balancer and switches it itself. Otherwise the operator has to switch it. */
 export function switchesBalancer({ loadBalancer }: Topology, { servers }: Handover): boolean {
   return servers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
 }
 
 export function listHandoverQueries(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   { way, servers, target }: Handover,
 ): readonly FactRef[] {
   return [
-    ...wanted.dtr.replicas.map(({ host }) => askNote(host)),
+    ...dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host)),
     ...(way !== 'copy' && servers
-      ? wanted.topology.docker.hosts.map(host => askAnsweredBy(wanted, host))
+      ? dtrTopology.topology.docker.hosts.map(host => askAnsweredBy(dtrTopology, host))
       : []),
-    ...(way === 'back' ? [askServiceImages(wanted, target.url)] : []),
+    ...(way === 'back' ? [askServiceImages(dtrTopology, target.url)] : []),
   ]
 }
 
@@ -55,22 +67,38 @@ export function listHandoverQueries(
  */
 export function buildHandoverSteps(
   context: Context,
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   handover: Handover,
 ): readonly Step[] {
   const { target, selection, servers } = handover
-  const donor = chooseDonorReplica(wanted, context.facts)
-  const also = lookUpAnswer(askServiceImages(wanted), context.facts) ?? []
-  const transfer = { copy: describeDtrEndpoint(wanted, donor), into: target, also, ...selection }
+  const replica = chooseDonorReplica(dtrTopology, context.facts)
+  const also = lookUpAnswer(askServiceImages(dtrTopology), context.facts) ?? []
+  const transfer = { copy: buildDtrEndpoint(dtrTopology, replica), into: target, also, ...selection }
   // If an earlier cutover left its marker file, clients may have pushed to the new registry. Copy nothing then.
-  const isCopied = listNotes(wanted, context.facts).length > 0
-  const first = isCopied ? [] : [copyImagesStep(donor.host, transfer, context.after)]
-  const trusted = servers ? trustRegistrySteps(context, wanted, target.ca) : []
-  const { before, then } = planNameSwitch({ ...context, after: finalStepIds(first) }, wanted, handover)
-  const closed = closeDtrStep(wanted, donor, finalStepIds([...first, ...trusted, ...before]))
-  const last = isCopied ? [] : [copyImagesStep(donor.host, { ...transfer, last: true }, [closed.id])]
-  const noted = noteSteps(wanted, handover, finalStepIds([closed, ...last]))
-  return [...first, ...trusted, ...before, closed, ...last, ...noted, ...then(finalStepIds(noted))]
+  const hasMarker = listCutoverMarkers(dtrTopology, context.facts).length > 0
+  const first = hasMarker ? [] : [buildCopyImagesStep(replica.host, transfer, context.after)]
+  const trusted = servers ? buildTrustRegistrySteps(context, dtrTopology, target.ca) : []
+  const { before, then } = planNameSwitch(
+    { ...context, after: listLeafStepIds(first) },
+    dtrTopology,
+    handover,
+  )
+  const closed = buildDtrReadOnlyStep(
+    dtrTopology,
+    replica,
+    listLeafStepIds([...first, ...trusted, ...before]),
+  )
+  const last = hasMarker ? [] : [buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])]
+  const markerSteps = buildMarkerSteps(dtrTopology, handover, listLeafStepIds([closed, ...last]))
+  return [
+    ...first,
+    ...trusted,
+    ...before,
+    closed,
+    ...last,
+    ...markerSteps,
+    ...then(listLeafStepIds(markerSteps)),
+  ]
 }
 
 /**
@@ -78,19 +106,23 @@ export function buildHandoverSteps(
  * The other registry cannot be made read-only in a standard way, so its images are copied until no new ones arrive.
  * Tags that clients have pushed to DTR meanwhile are kept.
  */
-export function buildReturnSteps(context: Context, wanted: DtrTopology, handover: Handover): readonly Step[] {
+export function buildReturnSteps(
+  context: Context,
+  dtrTopology: DtrTopology,
+  handover: Handover,
+): readonly Step[] {
   const { target, selection, quietSeconds } = handover
-  const donor = chooseDonorReplica(wanted, context.facts)
+  const replica = chooseDonorReplica(dtrTopology, context.facts)
   const transfer = {
-    ...{ copy: target, into: describeDtrEndpoint(wanted, donor), ...selection },
-    also: listReturningImages(wanted, handover, context.facts),
+    ...{ copy: target, into: buildDtrEndpoint(dtrTopology, replica), ...selection },
+    also: listReturningImages(dtrTopology, handover, context.facts),
     except: [...selection.except, TEST_IMAGE_REPOSITORY],
     ...({ reverse: true, keepNewer: true } as const),
   }
-  const isClosed = listNotes(wanted, context.facts).some(({ way }) => way === 'cutover')
-  const { goal, run, withinSeconds } = readOnlyModeStep(wanted, donor, true, [])
+  const isClosed = listCutoverMarkers(dtrTopology, context.facts).some(({ way }) => way === 'cutover')
+  const { goal, run, withinSeconds } = readOnlyModeStep(dtrTopology, replica, true, [])
   const opened = {
-    ...readOnlyModeStep(wanted, donor, false, context.after),
+    ...readOnlyModeStep(dtrTopology, replica, false, context.after),
     ...{
       title: 'Have DTR take pushes again',
       section: SECTIONS.images,
@@ -98,16 +130,16 @@ export function buildReturnSteps(context: Context, wanted: DtrTopology, handover
     },
     ...(isClosed && { undo: { goal, run, withinSeconds } }),
   }
-  const first = copyImagesStep(donor.host, transfer, [opened.id])
-  const { before, then } = planNameSwitch({ ...context, after: [first.id] }, wanted, handover)
-  const noted = noteSteps(wanted, handover, finalStepIds([first, ...before]))
-  const switched = then(finalStepIds(noted))
-  const rest = copyImagesStep(
-    donor.host,
+  const first = buildCopyImagesStep(replica.host, transfer, [opened.id])
+  const { before, then } = planNameSwitch({ ...context, after: [first.id] }, dtrTopology, handover)
+  const markerSteps = buildMarkerSteps(dtrTopology, handover, listLeafStepIds([first, ...before]))
+  const switched = then(listLeafStepIds(markerSteps))
+  const rest = buildCopyImagesStep(
+    replica.host,
     { ...transfer, quietSeconds },
-    finalStepIds([...noted, ...switched]),
+    listLeafStepIds([...markerSteps, ...switched]),
   )
-  const cleared = wanted.dtr.replicas.map(({ host }): Step => ({
+  const cleared = dtrTopology.dtr.replicas.map(({ host }): Step => ({
     ...stepDefaults,
     id: `migrate.clear@${host}`,
     kind: 'migrate.clear',
@@ -115,35 +147,42 @@ export function buildReturnSteps(context: Context, wanted: DtrTopology, handover
     section: SECTIONS.afterwards,
     host,
     needs: [rest.id],
-    run: [{ exec: { argv: ['rm', '-f', NOTE_PATH] }, timeoutSeconds: 30 }],
-    goal: [{ ...askNote(host), is: null }],
+    run: [{ exec: { argv: ['rm', '-f', CUTOVER_MARKER_PATH] }, timeoutSeconds: 30 }],
+    goal: [{ ...cutoverMarkerQuery(host), is: null }],
     withinSeconds: 10,
     takes: { p50Seconds: 1, p90Seconds: 5 },
   }))
-  return [opened, first, ...before, ...noted, ...switched, rest, ...cleared]
+  return [opened, first, ...before, ...markerSteps, ...switched, rest, ...cleared]
 }
 
 /** Lists the new registry's images that swarm services reference by digest, under either registry's host name. */
 function listReturningImages(
-  wanted: DtrTopology,
+  dtrTopology: DtrTopology,
   { target, servers }: Handover,
   facts: Facts,
 ): readonly string[] {
-  const questions = [askServiceImages(wanted, target.url), ...(servers ? [askServiceImages(wanted)] : [])]
-  return [...new Set(questions.flatMap(question => lookUpAnswer(question, facts) ?? []))].sort()
+  const queries = [
+    askServiceImages(dtrTopology, target.url),
+    ...(servers ? [askServiceImages(dtrTopology)] : []),
+  ]
+  return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }
 
 /**
  * Builds the steps that write the migration's marker file.
  * They have no undo, because clients may push to the other registry afterwards.
  */
-function noteSteps(wanted: DtrTopology, handover: Handover, needs: readonly StepId[]): readonly Step[] {
+function buildMarkerSteps(
+  dtrTopology: DtrTopology,
+  handover: Handover,
+  needs: readonly StepId[],
+): readonly Step[] {
   const note = {
     way: handover.way === 'back' ? 'back' : 'cutover',
-    target: describeTarget(handover),
+    target: formatTargetWithFlags(handover),
   } as const
   const destination = note.way === 'back' ? 'DTR' : new URL(handover.target.url).host
-  return wanted.dtr.replicas.map(({ host }) => ({
+  return dtrTopology.dtr.replicas.map(({ host }) => ({
     ...stepDefaults,
     id: `migrate.note@${host}`,
     kind: 'migrate.note',
@@ -151,18 +190,18 @@ function noteSteps(wanted: DtrTopology, handover: Handover, needs: readonly Step
     section: SECTIONS.cutover,
     host,
     needs,
-    run: [{ write: NOTE_PATH, content: formatNote(note), mode: '0644' }],
-    goal: [{ ...askNote(host), is: note }],
+    run: [{ write: CUTOVER_MARKER_PATH, content: formatCutoverMarker(note), mode: '0644' }],
+    goal: [{ ...cutoverMarkerQuery(host), is: note }],
     withinSeconds: 10,
     takes: { p50Seconds: 1, p90Seconds: 5 },
   }))
 }
 
 /** Plans pointing DTR's host name at the other registry, and waiting until every Docker host reaches that registry. */
-function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handover): CutoverSteps {
+function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Handover): CutoverSteps {
   const { servers, way } = handover
   if (servers === undefined) return { before: [], then: () => [] }
-  const { topology, dtr } = wanted
+  const { topology, dtr } = dtrTopology
   const [atDtr, atTarget] = [withDtrBackend(topology), withDtrBackend(topology, servers)]
   const isManaged = switchesBalancer(topology, handover)
   const dtrAnswers = dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } }))
@@ -176,16 +215,16 @@ function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handove
       )
   // Wait only for hosts that can reach DTR's host name now. Other hosts are not clients.
   const clients = topology.docker.hosts.filter(
-    host => lookUpAnswer(askAnsweredBy(wanted, host), context.facts)?.by !== 'nobody',
+    host => lookUpAnswer(askAnsweredBy(dtrTopology, host), context.facts)?.by !== 'nobody',
   )
   const hosts = clients.length > 0 ? clients : topology.docker.hosts
   const goal = hosts.map(host => ({
-    ...askAnsweredBy(wanted, host),
+    ...askAnsweredBy(dtrTopology, host),
     is: { by: way === 'back' ? 'DTR' : 'another registry' },
   }))
-  const donor = chooseDonorReplica(wanted, context.facts)
+  const replica = chooseDonorReplica(dtrTopology, context.facts)
   const addresses = (
-    way === 'back' ? describeDtrEndpoint(wanted, donor).members : Object.values(servers)
+    way === 'back' ? buildDtrEndpoint(dtrTopology, replica).members : Object.values(servers)
   ).join(', ')
   const name = new URL(dtr.externalUrl).host
   return {
@@ -194,15 +233,15 @@ function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handove
       const switched = balancer.then(needs).map(step => ({ ...step, section: SECTIONS.cutover }))
       const arrived: Step = {
         ...stepDefaults,
-        id: `migrate.arrive@${donor.host}`,
+        id: `migrate.arrive@${replica.host}`,
         kind: 'migrate.arrive',
         title: isManaged
           ? `Wait until every engine reaches ${addresses} as ${name}`
           : `Wait for you to point ${name} at ${addresses}, in DNS or at your balancer`,
         section: SECTIONS.cutover,
-        host: donor.host,
-        needs: switched.length > 0 ? finalStepIds(switched) : needs,
-        run: [{ await: goal, withinSeconds: ARRIVAL_SECONDS }],
+        host: replica.host,
+        needs: switched.length > 0 ? listLeafStepIds(switched) : needs,
+        run: [{ await: goal, withinSeconds: DNS_CHANGE_TIMEOUT_SECONDS }],
         goal,
         withinSeconds: 60,
         takes: isManaged ? { p50Seconds: 2, p90Seconds: 30 } : { p50Seconds: 120, p90Seconds: 900 },
@@ -213,14 +252,14 @@ function planNameSwitch(context: Context, wanted: DtrTopology, handover: Handove
 }
 
 /** Returns the target URL and flags of a cutover. Migrating back must use the same ones. */
-function describeTarget({ target, selection: { map }, servers }: Handover): string {
+function formatTargetWithFlags({ target, selection: { map }, servers }: Handover): string {
   return [target.url, ...(map ? [`--map ${map.join(',')}`] : []), ...(servers ? ['--keep-name'] : [])].join(
     ' ',
   )
 }
 
-function listNotes({ dtr }: DtrTopology, facts: Facts): readonly MigrationNote[] {
-  return dtr.replicas.flatMap(({ host }) => lookUpAnswer(askNote(host), facts) ?? [])
+function listCutoverMarkers({ dtr }: DtrTopology, facts: Facts): readonly CutoverMarker[] {
+  return dtr.replicas.flatMap(({ host }) => lookUpAnswer(cutoverMarkerQuery(host), facts) ?? [])
 }
 
 export const handoverPages: readonly RulePage[] = [
@@ -228,31 +267,37 @@ export const handoverPages: readonly RulePage[] = [
     code: 'RB1250',
     severity: 'error',
     title: 'Clients were already switched to another registry, so this migration is refused',
-    why: `Clients were already switched from DTR to another registry, as recorded in the file ${NOTE_PATH} on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that cutover.`,
+    why: `Clients were already switched from DTR to another registry, as recorded in the file ${CUTOVER_MARKER_PATH} on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that cutover.`,
     fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
   },
 ]
 
 /** Refuses a migration that contradicts the marker file left by an earlier cutover. */
-export function checkNotes(wanted: DtrTopology, handover: Handover, facts: Facts): readonly Finding[] {
-  const found = { code: 'RB1250', severity: 'error', path: ['dtr'] } as const
-  if (wanted.dtr.replicas.every(({ host }) => lookUpAnswer(askNote(host), facts) === undefined))
+export function checkCutoverMarkers(
+  dtrTopology: DtrTopology,
+  handover: Handover,
+  facts: Facts,
+): readonly Finding[] {
+  const finding = { code: 'RB1250', severity: 'error', path: ['dtr'] } as const
+  if (
+    dtrTopology.dtr.replicas.every(({ host }) => lookUpAnswer(cutoverMarkerQuery(host), facts) === undefined)
+  )
     return [
       {
-        ...found,
-        message: `runbook cannot tell whether clients were already switched to another registry, because it could not read the file ${NOTE_PATH} on any DTR host`,
+        ...finding,
+        message: `runbook cannot tell whether clients were already switched to another registry, because it could not read the file ${CUTOVER_MARKER_PATH} on any DTR host`,
         help: 'check the hosts with `runbook status FILE`',
       },
     ]
-  const conflict = listNotes(wanted, facts).find(({ way, target }) =>
+  const conflict = listCutoverMarkers(dtrTopology, facts).find(({ way, target }) =>
     handover.way === 'copy'
       ? target.split(' ')[0] === handover.target.url
-      : target !== describeTarget(handover) || (way === 'back' && handover.way === 'cutover'),
+      : target !== formatTargetWithFlags(handover) || (way === 'back' && handover.way === 'cutover'),
   )
   if (conflict === undefined) return []
   return [
     {
-      ...found,
+      ...finding,
       message: `DTR's clients ${conflict.way === 'back' ? 'have not finished returning from' : 'were moved to'} ${conflict.target}`,
       help: "to move the clients and their new images back to DTR, repeat your 'runbook migrate' command with --back instead of --cutover",
     },

@@ -6,7 +6,7 @@ import type { RepositorySettings } from './harborSettings.ts'
 const joinPatterns = (patterns: readonly string[]): string =>
   patterns.length === 1 ? patterns.join('') : `{${patterns.join(',')}}`
 
-/** Selects tags in some repositories, for a rule of immutability or retention. */
+/** Builds the tag and repository selectors of a Harbor immutability or retention rule. */
 function buildSelectors(repositories: readonly string[], exceptTags: readonly string[] = []) {
   const tags =
     exceptTags.length === 0
@@ -42,7 +42,7 @@ function summarizeRule(rule: Json | undefined): {
 }
 
 /** Returns the repositories of a Harbor rule that no existing rule with the same action covers yet. */
-export function listUncovered(rule: Json, existing: readonly Json[]): readonly string[] {
+export function listUncoveredRepositories(rule: Json, existing: readonly Json[]): readonly string[] {
   const { action, repositories } = summarizeRule(rule)
   const covered = existing
     .map(summarizeRule)

@@ -1,10 +1,9 @@
-import { showWebhookTarget } from './left.ts'
+import { formatWebhookHost } from './dtrOnlyFeatures.ts'
 import { pairRepositories, type Selection } from './names.ts'
 
 /** DTR's access levels, lowest first. */
 export const ACCESS_LEVELS = ['read-only', 'read-write', 'admin'] as const
 
-/** The access right of one account to one repository. */
 export interface Grant {
   readonly user: string
   readonly level: (typeof ACCESS_LEVELS)[number]
@@ -92,8 +91,7 @@ export interface Conversion {
   readonly notMigrated: readonly string[]
 }
 
-/** A repository with its name inside a Harbor project. */
-type Placed = DtrRepository & { readonly inProject: string }
+type ProjectRepository = DtrRepository & { readonly inProject: string }
 
 const HARBOR_EVENTS: { readonly [dtrEvent: string]: string } = {
   TAG_PUSH: 'PUSH_ARTIFACT',
@@ -115,7 +113,7 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
   const byName = new Map(dtr.repositories.map(repository => [repository.name, repository]))
   const { pairs, problems } = pairRepositories([...byName.keys()].sort(), selection)
   notMigrated.push(...problems)
-  const groups = new Map<string, Placed[]>()
+  const groups = new Map<string, ProjectRepository[]>()
   for (const { source, target } of pairs) {
     const [project = '', ...rest] = target.split('/')
     const repository = byName.get(source)
@@ -124,15 +122,16 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
     else groups.set(project, [...(groups.get(project) ?? []), { ...repository, inProject: rest.join('/') }])
   }
   const reasons = new Map<string, string>()
-  const note = (text: string): void => void notMigrated.push(text)
+  const reportUnmigrated = (text: string): void => void notMigrated.push(text)
   const projects = [...groups].map(([project, repositories]): [string, ProjectSettings] => {
     const isPublic = repositories.every(repository => repository.isPublic)
     for (const { name, isPublic: wasPublic, promotions } of repositories) {
       if (wasPublic && !isPublic)
-        note(`${name}: is public, but project ${project} also has private repositories`)
-      for (const target of promotions) note(`${name}: promotion to ${target}; Harbor has no promotions`)
+        reportUnmigrated(`${name}: is public, but project ${project} also has private repositories`)
+      for (const target of promotions)
+        reportUnmigrated(`${name}: promotion to ${target}; Harbor has no promotions`)
     }
-    const members = convertGrants(project, repositories, note)
+    const members = convertGrants(project, repositories, reportUnmigrated)
     for (const { user, reason } of members) reasons.set(`${project}/${user}`, reason)
     return [
       project,
@@ -141,19 +140,23 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
         scanOnPush: repositories.some(({ scansOnPush }) => scansOnPush),
         members: Object.fromEntries(members.map(({ user, role }) => [user, role])),
         repositories: Object.fromEntries(
-          repositories.map(entry => [entry.inProject, convertRepository(entry, note)]),
+          repositories.map(entry => [entry.inProject, convertRepository(entry, reportUnmigrated)]),
         ),
-        webhooks: convertWebhooks(dtr.webhooks, project, repositories, note),
-        mirrors: repositories.flatMap(entry => convertMirrors(entry, note)),
+        webhooks: convertWebhooks(dtr.webhooks, project, repositories, reportUnmigrated),
+        mirrors: repositories.flatMap(entry => convertMirrors(entry, reportUnmigrated)),
       },
     ]
   })
   return { projects: Object.fromEntries(projects), reasons, notMigrated: [...new Set(notMigrated)] }
 }
 
-type Note = (text: string) => void
+type ReportUnmigrated = (text: string) => void
 
-function convertGrants(project: string, repositories: readonly Placed[], note: Note) {
+function convertGrants(
+  project: string,
+  repositories: readonly ProjectRepository[],
+  reportUnmigrated: ReportUnmigrated,
+) {
   const byUser = new Map<string, { ranks: Map<string, number>; through: Set<string> }>()
   for (const { name, grants } of repositories)
     for (const { user, level, through } of grants) {
@@ -173,17 +176,17 @@ function convertGrants(project: string, repositories: readonly Placed[], note: N
         .filter(([, rank]) => rank > lowest)
         .map(([name, rank]) => `${ACCESS_LEVELS[rank] ?? ''} on ${name}`)
       if (lost.length > 0)
-        note(`${user}: ${lost.join(', ')}; the role would hold for all of project ${project}`)
+        reportUnmigrated(`${user}: ${lost.join(', ')}; the role would hold for all of project ${project}`)
       return role === undefined ? [] : [{ user, role, reason: [...through].sort().join(', ') }]
     })
 }
 
-/** Patterns for the operators 'equals', 'starts with' and 'ends with'. */
+/** Maps DTR's pruning operators 'equals', 'starts with' and 'ends with' to Harbor tag patterns; `%` stands for the value. */
 const TAG_PATTERNS: { readonly [operator: string]: string } = { eq: '%', sw: '%*', ew: '*%' }
 
 function convertRepository(
-  { name, description, isImmutable, tagLimit, pruning }: Placed,
-  note: Note,
+  { name, description, isImmutable, tagLimit, pruning }: ProjectRepository,
+  reportUnmigrated: ReportUnmigrated,
 ): RepositorySettings {
   const deleteTags = pruning.flatMap(rules => {
     const [rule] = rules
@@ -192,7 +195,7 @@ function convertRepository(
     if (pattern !== undefined && more.length === 0 && /^[\w.-]+$/.test(value))
       return [pattern.replace('%', value)]
     const condition = rules.map(({ field, operator, values }) => `${field} ${operator} ${values.join(',')}`)
-    note(`${name}: pruning of tags where ${condition.join(' and ')}`)
+    reportUnmigrated(`${name}: pruning of tags where ${condition.join(' and ')}`)
     return []
   })
   return {
@@ -210,8 +213,8 @@ function convertRepository(
 function convertWebhooks(
   webhooks: DtrSettings['webhooks'],
   project: string,
-  repositories: readonly Placed[],
-  note: Note,
+  repositories: readonly ProjectRepository[],
+  reportUnmigrated: ReportUnmigrated,
 ): readonly Webhook[] {
   const eventsByUrl = new Map<string, Set<string>>()
   for (const { event, scope, url } of webhooks) {
@@ -220,25 +223,30 @@ function convertWebhooks(
     )
     if (covered.length === 0) continue
     const harborEvent = HARBOR_EVENTS[event]
-    const subject = `${scope === '' ? 'all repositories' : scope}: webhook ${event} to ${showWebhookTarget(url)}`
-    if (harborEvent === undefined) note(`${subject}; Harbor has no such event`)
+    const subject = `${scope === '' ? 'all repositories' : scope}: webhook ${event} to ${formatWebhookHost(url)}`
+    if (harborEvent === undefined) reportUnmigrated(`${subject}; Harbor has no such event`)
     else {
       eventsByUrl.set(url, (eventsByUrl.get(url) ?? new Set<string>()).add(harborEvent))
       if (covered.length < repositories.length)
-        note(`${subject} is limited to these; in Harbor it reports all of project ${project}`)
+        reportUnmigrated(`${subject} is limited to these; in Harbor it reports all of project ${project}`)
     }
   }
   return [...eventsByUrl].map(([url, events]) => ({ url, events: [...events].sort(), enabled: false }))
 }
 
-function convertMirrors({ name, inProject, mirrors }: Placed, note: Note): readonly Mirror[] {
+function convertMirrors(
+  { name, inProject, mirrors }: ProjectRepository,
+  reportUnmigrated: ReportUnmigrated,
+): readonly Mirror[] {
   return mirrors.flatMap(({ isSelective, ...mirror }) => {
     const keepsName = mirror.remoteRepository.split('/').at(-1) === inProject.split('/').at(-1)
     if (!isSelective && keepsName) return [{ repository: inProject, ...mirror }]
     const reason = isSelective
       ? 'it filters or renames tags'
       : "Harbor's replication cannot rename a repository"
-    note(`${name}: ${mirror.direction} mirror of ${mirror.url}/${mirror.remoteRepository}; ${reason}`)
+    reportUnmigrated(
+      `${name}: ${mirror.direction} mirror of ${mirror.url}/${mirror.remoteRepository}; ${reason}`,
+    )
     return []
   })
 }

@@ -5,16 +5,16 @@ import { MIGRATED_POOL } from '../loadBalancer/pools.ts'
 import { exit } from '../os/model.ts'
 import type { Product } from '../product.ts'
 import { balancerClientsFact, kubernetesFact, registryClientsFact, servicesFact } from './clientFacts.ts'
-import { answeredByFact, NOTE_PATH, noteFact } from './facts.ts'
+import { answeredByFact, CUTOVER_MARKER_PATH, cutoverMarkerFact } from './facts.ts'
 import { handoverPages } from './handover.ts'
-import { activeBackendPages } from './led.ts'
+import { activeBackendPages } from './activeBackend.ts'
 
 const migrationKinds: readonly KindPage[] = [
   {
     kind: 'migrate.note',
     title: "Record on DTR's hosts which registry clients now push to",
     when: '`runbook migrate FILE --to URL` with `--cutover` or `--back`, before clients change sides.',
-    does: `Records in the file ${NOTE_PATH} that clients have switched to the new registry. While this file exists, runbook refuses to copy images from DTR to that registry (RB1250).`,
+    does: `Records in the file ${CUTOVER_MARKER_PATH} that clients have switched to the new registry. While this file exists, runbook refuses to copy images from DTR to that registry (RB1250).`,
     care: 'A rollback stops here, because clients may push to the other registry from now on.',
   },
   {
@@ -28,7 +28,7 @@ const migrationKinds: readonly KindPage[] = [
     kind: 'migrate.clear',
     title: 'Delete the record that clients were switched away from DTR',
     when: 'At the end of `runbook migrate FILE --to URL --back`.',
-    does: `Deletes the file ${NOTE_PATH}, which records that clients were switched away from DTR. Images can then be migrated from DTR again.`,
+    does: `Deletes the file ${CUTOVER_MARKER_PATH}, which records that clients were switched away from DTR. Images can then be migrated from DTR again.`,
     care: 'Interrupts nobody.',
   },
 ]
@@ -40,7 +40,7 @@ const migrationKinds: readonly KindPage[] = [
 const migrationModel: CommandModel = ({ argv }, host, estate) => {
   switch (argv[3]) {
     case 'runbook-migrate-note':
-      return exit(0, estate.hosts[host]?.files[NOTE_PATH]?.content ?? '')
+      return exit(0, estate.hosts[host]?.files[CUTOVER_MARKER_PATH]?.content ?? '')
     case 'runbook-migrate-answered-by': {
       const files = Object.values(estate.hosts).flatMap(({ files: byPath }) => Object.entries(byPath))
       const isMoved =
@@ -59,13 +59,17 @@ const migrationModel: CommandModel = ({ argv }, host, estate) => {
   }
 }
 
-/**
- * Provides the host queries, help pages and simulation for `runbook migrate`.
- * Playbooks never enable it; see products.ts.
- */
+/** Registers the host queries, help pages and simulation of `runbook migrate`. Ordinary plans get no steps from it. */
 export const migration: Product = disableProduct({
   name: 'migration',
-  facts: [noteFact, answeredByFact, registryClientsFact, balancerClientsFact, servicesFact, kubernetesFact],
+  facts: [
+    cutoverMarkerFact,
+    answeredByFact,
+    registryClientsFact,
+    balancerClientsFact,
+    servicesFact,
+    kubernetesFact,
+  ],
   pages: [...activeBackendPages, ...handoverPages],
   kinds: migrationKinds,
   model: migrationModel,

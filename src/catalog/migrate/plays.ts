@@ -10,12 +10,12 @@ import type { Context, Play } from '../product.ts'
 import { askMember } from '../registry/facts.ts'
 import { refusePushesStep, allowPushesSteps } from '../registry/plays/collect.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
-import { withDtrBackend } from './led.ts'
+import { withDtrBackend } from './activeBackend.ts'
 import type { Selection } from './names.ts'
 import {
   TEST_IMAGE_REPOSITORY,
-  describeDtrEndpoint,
-  describeRegistryEndpoint,
+  buildDtrEndpoint,
+  buildRegistryEndpoint,
   memberEndpoints,
 } from './registries.ts'
 
@@ -35,7 +35,7 @@ export interface Migration extends Pick<Selection, 'except' | 'only'> {
   /** 'copy' only copies images; it does not redirect clients or change hosts. */
   readonly way: 'copy' | 'cutover' | 'back'
   /** The open registry's playbook, with file paths relative to DTR's playbook. */
-  readonly young: Topology
+  readonly registryTopology: Topology
   readonly spec: RegistrySpec
   /** Untagged images to copy too, such as 'team/app@sha256:…'. */
   readonly also: readonly string[]
@@ -45,53 +45,57 @@ export interface Migration extends Pick<Selection, 'except' | 'only'> {
  * Moves clients from DTR to the open registry, or back: copies the images, makes the source read-only, copies the
  * remaining images, switches the load balancer, and makes the source writable again.
  */
-export function createMigrationPlay(migration: Migration): Play {
+export function createMigrationPlanner(migration: Migration): Play {
   return context => {
-    const wanted = asDtrTopology(context.topology)
-    if (!wanted || migration.way === 'copy') return []
+    const dtrTopology = asDtrTopology(context.topology)
+    if (!dtrTopology || migration.way === 'copy') return []
     return migration.way === 'cutover'
-      ? buildCutoverSteps(context, wanted, migration)
-      : buildSwitchBackSteps(context, wanted, migration)
+      ? buildCutoverSteps(context, dtrTopology, migration)
+      : buildSwitchBackSteps(context, dtrTopology, migration)
   }
 }
 
 function buildCutoverSteps(
   context: Context,
-  wanted: DtrTopology,
-  { young, spec, also, except, only }: Migration,
+  dtrTopology: DtrTopology,
+  { registryTopology, spec, also, except, only }: Migration,
 ): readonly Step[] {
-  const donor = chooseDonorReplica(wanted, context.facts)
+  const replica = chooseDonorReplica(dtrTopology, context.facts)
   const transfer = {
-    copy: describeDtrEndpoint(wanted, donor),
-    into: describeRegistryEndpoint(young, spec),
-    also: [...new Set([...also, ...listImagesInUse(wanted, context.facts)])].sort(),
+    copy: buildDtrEndpoint(dtrTopology, replica),
+    into: buildRegistryEndpoint(registryTopology, spec),
+    also: [...new Set([...also, ...listImagesInUse(dtrTopology, context.facts)])].sort(),
     except,
     ...(only && { only }),
   }
-  const first = copyImagesStep(donor.host, transfer, context.after)
-  const trusted = trustRegistrySteps(context, wanted, spec.certificates?.ca)
+  const first = buildCopyImagesStep(replica.host, transfer, context.after)
+  const trusted = buildTrustRegistrySteps(context, dtrTopology, spec.certificates?.ca)
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
       from: withDtrBackend(context.topology),
-      to: withDtrBackend(context.topology, memberEndpoints(young, spec)),
+      to: withDtrBackend(context.topology, memberEndpoints(registryTopology, spec)),
       requires: spec.hosts.map(host => ({ ...askMember(spec, host), is: { serves: true, readOnly: false } })),
     },
   )
-  const closed = closeDtrStep(wanted, donor, finalStepIds([first, ...trusted, ...before]))
-  const last = copyImagesStep(donor.host, { ...transfer, last: true }, [closed.id])
+  const closed = buildDtrReadOnlyStep(dtrTopology, replica, listLeafStepIds([first, ...trusted, ...before]))
+  const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])
   const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
   const opened = {
-    ...readOnlyModeStep(wanted, donor, false, finalStepIds([last, ...switched])),
+    ...readOnlyModeStep(dtrTopology, replica, false, listLeafStepIds([last, ...switched])),
     ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: SECTIONS.afterwards },
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
   return [first, ...trusted, ...before, closed, last, ...switched, opened]
 }
 
-export function closeDtrStep(wanted: DtrTopology, donor: ReplicaSpec, needs: readonly StepId[]): Step {
+export function buildDtrReadOnlyStep(
+  dtrTopology: DtrTopology,
+  replica: ReplicaSpec,
+  needs: readonly StepId[],
+): Step {
   return {
-    ...readOnlyModeStep(wanted, donor, true, needs),
+    ...readOnlyModeStep(dtrTopology, replica, true, needs),
     title: 'Have DTR refuse pushes',
     section: SECTIONS.closed,
     risk: 'interrupts',
@@ -100,7 +104,7 @@ export function closeDtrStep(wanted: DtrTopology, donor: ReplicaSpec, needs: rea
 }
 
 /** Installs the new registry's CA on all engines before that registry starts answering under DTR's name. */
-export function trustRegistrySteps(
+export function buildTrustRegistrySteps(
   context: Context,
   { topology, dtr }: DtrTopology,
   ca: Value | undefined,
@@ -131,35 +135,35 @@ export function trustRegistrySteps(
 
 function buildSwitchBackSteps(
   context: Context,
-  wanted: DtrTopology,
-  { young, spec, also, except, only }: Migration,
+  dtrTopology: DtrTopology,
+  { registryTopology, spec, also, except, only }: Migration,
 ): readonly Step[] {
-  const donor = chooseDonorReplica(wanted, context.facts)
-  const registryContext = { ...context, topology: young }
+  const replica = chooseDonorReplica(dtrTopology, context.facts)
+  const registryContext = { ...context, topology: registryTopology }
   const transfer = {
-    copy: describeRegistryEndpoint(young, spec),
-    into: describeDtrEndpoint(wanted, donor),
-    also: [...new Set([...also, ...listImagesInUse(wanted, context.facts)])].sort(),
+    copy: buildRegistryEndpoint(registryTopology, spec),
+    into: buildDtrEndpoint(dtrTopology, replica),
+    also: [...new Set([...also, ...listImagesInUse(dtrTopology, context.facts)])].sort(),
     except: [...except, TEST_IMAGE_REPOSITORY],
     ...(only && { only }),
   }
-  const first = copyImagesStep(donor.host, transfer, context.after)
+  const first = buildCopyImagesStep(replica.host, transfer, context.after)
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: withDtrBackend(context.topology, memberEndpoints(young, spec)),
+      from: withDtrBackend(context.topology, memberEndpoints(registryTopology, spec)),
       to: withDtrBackend(context.topology),
-      requires: wanted.dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } })),
+      requires: dtrTopology.dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } })),
     },
   )
   const closed: Step[] = []
   for (const host of spec.hosts) {
-    const needs = closed.length === 0 ? finalStepIds([first, ...before]) : finalStepIds(closed)
+    const needs = closed.length === 0 ? listLeafStepIds([first, ...before]) : listLeafStepIds(closed)
     closed.push({ ...refusePushesStep(registryContext, spec, host, needs), section: SECTIONS.closed })
   }
-  const last = copyImagesStep(donor.host, { ...transfer, last: true }, finalStepIds(closed))
+  const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, listLeafStepIds(closed))
   const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
-  const opened = allowPushesSteps(registryContext, spec, finalStepIds([last, ...switched])).map(step => ({
+  const opened = allowPushesSteps(registryContext, spec, listLeafStepIds([last, ...switched])).map(step => ({
     ...step,
     section: SECTIONS.afterwards,
   }))
@@ -167,11 +171,11 @@ function buildSwitchBackSteps(
 }
 
 /** Returns the untagged images that swarm services use; none if the services could not be read. */
-function listImagesInUse(wanted: DtrTopology, facts: Facts): readonly string[] {
-  return lookUpAnswer(askServiceImages(wanted), facts) ?? []
+function listImagesInUse(dtrTopology: DtrTopology, facts: Facts): readonly string[] {
+  return lookUpAnswer(askServiceImages(dtrTopology), facts) ?? []
 }
 
-export function copyImagesStep(
+export function buildCopyImagesStep(
   host: string,
   transfer: Omit<ImageCopy, 'timeoutSeconds'>,
   needs: readonly StepId[],
@@ -193,7 +197,7 @@ export function copyImagesStep(
     host,
     needs,
     run: [{ ...transfer, timeoutSeconds: isLast ? FINAL_COPY_TIMEOUT_SECONDS : FIRST_COPY_TIMEOUT_SECONDS }],
-    // The step has no success check and always runs, because only the copy itself can detect missing images.
+    // An empty goal makes the step always run. Only the copy itself can detect missing images.
     goal: [],
     opaque: true,
     withinSeconds: 0,
@@ -202,7 +206,7 @@ export function copyImagesStep(
   }
 }
 
-/** Returns the ids of the steps on which no other given step depends. */
-export function finalStepIds(steps: readonly Step[]): readonly StepId[] {
+/** Returns the ids of the steps that no other step in the list depends on. */
+export function listLeafStepIds(steps: readonly Step[]): readonly StepId[] {
   return steps.filter(({ id }) => !steps.some(({ needs }) => needs.includes(id))).map(({ id }) => id)
 }

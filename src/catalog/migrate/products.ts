@@ -13,38 +13,38 @@ import { type ClientSearch, listClientQueries } from './clients.ts'
 import {
   buildHandoverSteps,
   buildReturnSteps,
-  checkNotes,
+  checkCutoverMarkers,
   type Handover,
   listHandoverQueries,
   switchesBalancer,
 } from './handover.ts'
-import { checkActiveBackend } from './led.ts'
-import { createMigrationPlay, type Migration } from './plays.ts'
-import { describeRegistryEndpoint } from './registries.ts'
+import { checkActiveBackend } from './activeBackend.ts'
+import { createMigrationPlanner, type Migration } from './plays.ts'
+import { buildRegistryEndpoint } from './registries.ts'
 
 /**
  * Returns the product definitions for a migration in which the open-source registry takes over behind DTR's load
  * balancer.
  */
-export function productsForMigration(migration: Migration): readonly Product[] {
-  const { way, young, spec } = migration
+export function productsForOpenRegistryCutover(migration: Migration): readonly Product[] {
+  const { way, registryTopology, spec } = migration
   // This kind of cutover writes no marker file, but must still respect the marker file of an earlier cutover.
   const asCopy = {
     way: 'copy',
-    target: describeRegistryEndpoint(young, spec),
+    target: buildRegistryEndpoint(registryTopology, spec),
     selection: migration,
     quietSeconds: 0,
   } as const
-  return activateDtrOnly({
-    asks: wanted => [
-      ...listDtrQueries(wanted),
-      ...listHandoverQueries(wanted, asCopy),
-      ...[wanted.topology, young].flatMap(playbook => balancerQueries(playbook)),
+  return replaceProductsByDtrMigration({
+    asks: dtrTopology => [
+      ...listDtrQueries(dtrTopology),
+      ...listHandoverQueries(dtrTopology, asCopy),
+      ...[dtrTopology.topology, registryTopology].flatMap(playbook => listBalancerQueries(playbook)),
     ],
-    play: createMigrationPlay(migration),
-    findings: (wanted, facts) => [
-      ...checkActiveBackend(way, wanted.topology, young, spec, facts),
-      ...checkNotes(wanted, asCopy, facts),
+    play: createMigrationPlanner(migration),
+    findings: (dtrTopology, facts) => [
+      ...checkActiveBackend(way, dtrTopology.topology, registryTopology, spec, facts),
+      ...checkCutoverMarkers(dtrTopology, asCopy, facts),
     ],
   })
 }
@@ -52,35 +52,35 @@ export function productsForMigration(migration: Migration): readonly Product[] {
 /** Returns the product definitions for a migration from DTR to a registry that is not behind DTR's balancer. */
 export function productsForHandover(handover: Handover): readonly Product[] {
   const { way } = handover
-  return activateDtrOnly({
-    asks: wanted => [
-      ...listDtrQueries(wanted),
-      ...listHandoverQueries(wanted, handover),
-      ...(way !== 'copy' && switchesBalancer(wanted.topology, handover)
-        ? balancerQueries(wanted.topology)
+  return replaceProductsByDtrMigration({
+    asks: dtrTopology => [
+      ...listDtrQueries(dtrTopology),
+      ...listHandoverQueries(dtrTopology, handover),
+      ...(way !== 'copy' && switchesBalancer(dtrTopology.topology, handover)
+        ? listBalancerQueries(dtrTopology.topology)
         : []),
     ],
     play(context) {
-      const wanted = asDtrTopology(context.topology)
-      if (!wanted || way === 'copy') return []
-      return (way === 'cutover' ? buildHandoverSteps : buildReturnSteps)(context, wanted, handover)
+      const dtrTopology = asDtrTopology(context.topology)
+      if (!dtrTopology || way === 'copy') return []
+      return (way === 'cutover' ? buildHandoverSteps : buildReturnSteps)(context, dtrTopology, handover)
     },
-    findings: (wanted, facts) => checkNotes(wanted, handover, facts),
+    findings: (dtrTopology, facts) => checkCutoverMarkers(dtrTopology, handover, facts),
   })
 }
 
 /** Returns product definitions that plan no steps and only query DTR. With `search`, they query DTR's clients instead. */
-export function productsForReading(search?: ClientSearch): readonly Product[] {
-  return activateDtrOnly({
-    asks: wanted => (search ? listClientQueries(wanted, search) : listDtrQueries(wanted)),
+export function productsForQueryingDtr(search?: ClientSearch): readonly Product[] {
+  return replaceProductsByDtrMigration({
+    asks: dtrTopology => (search ? listClientQueries(dtrTopology, search) : listDtrQueries(dtrTopology)),
   })
 }
 
 /** Disables all products except DTR, whose steps are replaced by the migration's steps. */
-function activateDtrOnly(parts: {
-  readonly asks: (wanted: DtrTopology) => readonly FactRef[]
+function replaceProductsByDtrMigration(parts: {
+  readonly asks: (dtrTopology: DtrTopology) => readonly FactRef[]
   readonly play?: Play
-  readonly findings?: (wanted: DtrTopology, facts: Facts) => readonly Finding[]
+  readonly findings?: (dtrTopology: DtrTopology, facts: Facts) => readonly Finding[]
 }): readonly Product[] {
   return products.map(product => {
     if (product.name !== 'dtr') return disableProduct(product)
@@ -88,30 +88,30 @@ function activateDtrOnly(parts: {
       ...disableProduct(product),
       wanted: topology => topology.dtr !== undefined,
       asks(topology) {
-        const wanted = asDtrTopology(topology)
-        return wanted ? parts.asks(wanted) : []
+        const dtrTopology = asDtrTopology(topology)
+        return dtrTopology ? parts.asks(dtrTopology) : []
       },
       plays: { converge: parts.play ?? (() => []) },
       findings(topology, facts) {
-        const wanted = asDtrTopology(topology)
-        return (wanted && parts.findings?.(wanted, facts)) ?? []
+        const dtrTopology = asDtrTopology(topology)
+        return (dtrTopology && parts.findings?.(dtrTopology, facts)) ?? []
       },
     }
   })
 }
 
-function listDtrQueries(wanted: DtrTopology): readonly FactRef[] {
+function listDtrQueries(dtrTopology: DtrTopology): readonly FactRef[] {
   return [
-    ...wanted.dtr.replicas.flatMap(replica => [
+    ...dtrTopology.dtr.replicas.flatMap(replica => [
       askPing(replica),
-      askCluster(wanted, replica),
+      askCluster(dtrTopology, replica),
       factQuery(caFact, replica.host, { port: replica.httpsPort }),
     ]),
-    askServiceImages(wanted),
+    askServiceImages(dtrTopology),
   ]
 }
 
-function balancerQueries(topology: Topology): readonly FactRef[] {
+function listBalancerQueries(topology: Topology): readonly FactRef[] {
   const { loadBalancer: spec } = topology
   if (!spec) return []
   if (spec.kind === 'external')

@@ -10,7 +10,7 @@ export const TEST_IMAGE_REPOSITORY = 'runbook/check'
  * Describes DTR for an image copy. Uses the replicas' addresses, since the public name may lead elsewhere.
  * @param donor the replica that provides the CA certificate if the playbook has none
  */
-export function describeDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: ReplicaSpec): ImageRegistry {
+export function buildDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: ReplicaSpec): ImageRegistry {
   const { adminUsername: username, adminPassword: password } = ucp
   return {
     url: dtr.externalUrl,
@@ -26,7 +26,7 @@ export function describeDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: 
 }
 
 /** Describes the open registry for an image copy. Any user will do, since all users have full access. */
-export function describeRegistryEndpoint(topology: Topology, spec: RegistrySpec): ImageRegistry {
+export function buildRegistryEndpoint(topology: Topology, spec: RegistrySpec): ImageRegistry {
   const login = chooseTestAccount(spec)
   return {
     url: spec.externalUrl,

@@ -1,5 +1,5 @@
-import { productsForReading } from '../../catalog/migrate/products.ts'
-import { describeRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../catalog/migrate/registries.ts'
+import { productsForQueryingDtr } from '../../catalog/migrate/products.ts'
+import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../catalog/migrate/registries.ts'
 import { quote } from '../../plan/quote.ts'
 import { accessDtr, accessRegistry, quitOnRegistryError, requireDtr } from '../../workflow/migrate/access.ts'
 import { type ClientsArgs, reportClients } from '../../workflow/migrate/clients.ts'
@@ -71,7 +71,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   }
   if (args.exportSettings !== undefined) {
     requireNewFile(args.exportSettings, args.force === true, io)
-    const { dtr } = await accessDtr(playbook, productsForReading(), io)
+    const { dtr } = await accessDtr(playbook, productsForQueryingDtr(), io)
     await exportSettings(dtr, destination.selection, args.exportSettings, io)
     io.err(
       `review the exported settings file, then import it\nnext: ${command} --import-settings ${quote(args.exportSettings)}\n`,
@@ -98,9 +98,9 @@ function requireConsistentFlags(args: MigrateArgs): void {
 }
 
 async function copyFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
-  const { old, target, selection, openRegistry } = destination
-  const into = await accessRegistry(target, old, io)
-  const { dtr, used } = await accessDtr(old, destination.products('copy'), io)
+  const { dtrPlaybook, target, selection, openRegistry } = destination
+  const into = await accessRegistry(target, dtrPlaybook, io)
+  const { dtr, used } = await accessDtr(dtrPlaybook, destination.products('copy'), io)
   const data = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
   const text = describeUnmigratedData(data, used, openRegistry?.spec)
   return compareAndCopy({ copy: dtr, into, also: used ?? [], ...selection }, { data, text }, args, io)
@@ -117,9 +117,9 @@ async function takeOverFrom(
   const { registry, prefix } = parseRemoteRegistry('--from', from, args, io.cwd)
   const selection = parseSelection(args, prefix === '' ? undefined : `${prefix}/*=*`)
   const other = await accessRegistry(registry, playbook, io)
-  const own = await accessRegistry(describeRegistryEndpoint(playbook.topology, spec), playbook, io)
+  const own = await accessRegistry(buildRegistryEndpoint(playbook.topology, spec), playbook, io)
   const isSwitch = args.cutover || args.back
-  const what = {
+  const request = {
     ...selection,
     also: [],
     ...(args.back ? { copy: own, into: other, reverse: true as const } : { copy: other, into: own }),
@@ -128,7 +128,7 @@ async function takeOverFrom(
   }
   const text =
     'not copied: accounts, rights, policies, and images without a tag, such as signatures attached as referrers\n'
-  const code = await compareAndCopy(what, { data: { left: [], untold: [] }, text }, args, io)
+  const code = await compareAndCopy(request, { data: { left: [], untold: [] }, text }, args, io)
   if (!args.dryRun && !isSwitch)
     io.err(
       `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --from ${quote(from)}${formatOptions(args)} --cutover\n`,

@@ -6,7 +6,6 @@ import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/world.ts'
 import { requestedDelayMs, sendWithRetries } from '../reach/http/retry.ts'
 
-/** An HTTP request to a registry. */
 export interface RegistryRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Absolute URL, or a path on the registry. */
@@ -14,12 +13,11 @@ export interface RegistryRequest {
   readonly headers?: { readonly [name: string]: string }
   /** Request body. Strings and buffers can be retried, but streams cannot. */
   readonly body?: string | Buffer | Readable
-  /** A body to send as JSON. */
   readonly json?: object
   /** True if the request must not be repeated after it may have taken effect. */
-  readonly isOnce?: true
+  readonly isUnsafeToRetry?: true
   /** Timeout for receiving the response headers. */
-  readonly withinMs?: number
+  readonly timeoutMs?: number
   /** Lowers the total time spent waiting between retries for this request. */
   readonly waitMs?: number
 }
@@ -31,17 +29,15 @@ export interface RegistryResponse {
   readonly body: Dispatcher.ResponseData['body']
 }
 
-/** A connection pool for one registry. */
 export interface RegistryConnection {
   /** Sends a request with retries. Throws `RegistryError` if no replica answers. */
-  readonly call: (call: RegistryRequest) => Promise<RegistryResponse>
+  readonly call: (request: RegistryRequest) => Promise<RegistryResponse>
   readonly close: () => Promise<void>
 }
 
 export interface RegistryConnectionOptions {
   readonly clock: Clock
-  /** Maximum number of concurrent connections. */
-  readonly most: number
+  readonly maxConnections: number
   readonly signal?: AbortSignal
   /** Total time spent waiting between the retries of one request. */
   readonly waitMs?: number
@@ -51,7 +47,7 @@ const HEADERS_TIMEOUT_MS = 60_000
 /** Timeout for an open connection on which no body data arrives. */
 const BODY_TIMEOUT_MS = 120_000
 const DEFAULT_RETRY_WAIT_MS = 60_000
-/** Factor by which a request waits longer for a rate limit than for a failure. By default that gives 15 minutes. */
+/** A rate-limited request (status 429) is retried this many times longer than a failed request: 15 minutes by default. */
 const RATE_LIMIT_PATIENCE = 15
 
 /**
@@ -60,30 +56,30 @@ const RATE_LIMIT_PATIENCE = 15
  */
 export async function connectToRegistry(
   registry: OpenImageRegistry,
-  { clock, most, signal, waitMs = DEFAULT_RETRY_WAIT_MS }: RegistryConnectionOptions,
+  { clock, maxConnections, signal, waitMs = DEFAULT_RETRY_WAIT_MS }: RegistryConnectionOptions,
 ): Promise<RegistryConnection> {
-  const { send, close } = await createSender(registry, most, signal)
+  const { send, close } = await createSender(registry, maxConnections, signal)
   const stoppableClock = {
     now: () => clock.now(),
     sleep: (ms: number) => sleepUnlessAborted(clock, ms, signal),
   }
-  /** `Retry-After` holds for all requests, not just for the one that got it. */
+  /** A `Retry-After` header pauses all requests to the registry, not only the request that received it. */
   let pausedUntilMs = 0
   return {
-    async call(call) {
-      let last: RegistryResponse | undefined
-      const ownWaitMs = hasStreamBody(call) ? 0 : Math.min(waitMs, call.waitMs ?? waitMs)
-      const isRepeatable = !hasStreamBody(call) && call.isOnce !== true
+    async call(request) {
+      let lastResponse: RegistryResponse | undefined
+      const ownWaitMs = hasStreamBody(request) ? 0 : Math.min(waitMs, request.waitMs ?? waitMs)
+      const isRepeatable = !hasStreamBody(request) && request.isUnsafeToRetry !== true
       const policy = { isRepeatable, waitMs: ownWaitMs, rateLimitWaitMs: ownWaitMs * RATE_LIMIT_PATIENCE }
       try {
         return await sendWithRetries(stoppableClock, policy, async () => {
-          await last?.body.dump()
+          await lastResponse?.body.dump()
           await stoppableClock.sleep(pausedUntilMs - monotonicMs(clock))
-          last = await send(call)
-          const delayMs = last.status === 429 ? requestedDelayMs(last, clock.now()) : 0
+          lastResponse = await send(request)
+          const delayMs = lastResponse.status === 429 ? requestedDelayMs(lastResponse, clock.now()) : 0
           if (delayMs <= waitMs * RATE_LIMIT_PATIENCE)
             pausedUntilMs = Math.max(pausedUntilMs, monotonicMs(clock) + delayMs)
-          return last
+          return lastResponse
         })
       } catch (error) {
         if (signal?.aborted === true) throw error
@@ -117,16 +113,16 @@ async function createSender(
     ...(trust && { connect: trust, requestTls: trust }),
   })
   return {
-    async send({ method, at, headers = {}, json, body = json && JSON.stringify(json), withinMs }) {
+    async send({ method, at, headers = {}, json, body = json && JSON.stringify(json), timeoutMs }) {
       const target = new URL(at, registryUrl)
       const answer = await undici.request(target, {
         method,
         headers: { ...headers, ...(json && { 'content-type': 'application/json' }) },
-        // undici would close the connection after each HEAD, which is half of all requests.
+        // Keep the connection open. By default undici closes it after a HEAD request, and half of our requests are HEAD.
         ...(method === 'HEAD' && { reset: false }),
         dispatcher: members.length > 0 && target.host === registryUrl.host ? direct : byName,
         ...(body !== undefined && { body }),
-        ...(withinMs !== undefined && { headersTimeout: withinMs }),
+        ...(timeoutMs !== undefined && { headersTimeout: timeoutMs }),
         ...(signal !== undefined && { signal }),
       })
       return { status: answer.statusCode, headers: toHeaders(answer.headers), body: answer.body }
@@ -145,7 +141,6 @@ export async function sleepUnlessAborted(clock: Clock, ms: number, signal?: Abor
   }
 }
 
-/** True if the request body is a stream, which can be sent only once. */
 export function hasStreamBody({ body }: RegistryRequest): boolean {
   return body !== undefined && typeof body !== 'string' && !Buffer.isBuffer(body)
 }
@@ -204,10 +199,10 @@ function noResponseError(
   const { host, hostname } = new URL(url)
   const { message, code = '' } = error as NodeJS.ErrnoException
   const isByName = members.length === 0
-  const certificateHelp = `its certificate has to be for ${hostname}, and signed by ${isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"}`
+  const certificateHelp = `the registry's certificate has to be for ${hostname}, and signed by ${isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"}`
   const networkHelp = isByName
     ? 'check the URL, DNS, firewalls and the variables https_proxy and no_proxy'
-    : 'this machine has to reach one of its members by these addresses: look at firewalls, and whether they run'
+    : "check that the registry's hosts are running, and that no firewall blocks these addresses from this machine"
   return new RegistryError(
     `${host} does not answer${isByName ? '' : ` (${members.join(', ')})`}: ${message === '' ? code : message}`,
     /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code) ? certificateHelp : networkHelp,
@@ -215,7 +210,6 @@ function noResponseError(
   )
 }
 
-/** True if the error means that the connection was refused or the host is unreachable. */
 function isConnectionFailure(error: unknown): boolean {
   const { code = '' } = error as NodeJS.ErrnoException
   return /^(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|UND_ERR_CONNECT_TIMEOUT)$/.test(code)

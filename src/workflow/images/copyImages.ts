@@ -21,11 +21,10 @@ import { waitForMode } from './readOnlyMode.ts'
 import { withRegistry, type Registry } from './registry.ts'
 
 const PARALLEL = 8
-/** Number of connections per image, matching the number of layers copied in parallel. */
-const CONNECTIONS = 3
+/** One connection for each layer that is copied in parallel. */
+const CONNECTIONS_PER_IMAGE = 3
 /** Number of consecutive server failures after which the whole copy is aborted. */
 const MAX_CONSECUTIVE_FAILURES = 25
-/** Maximum number of target-only tags to list in the result. */
 const MAX_LISTED_EXTRA_TAGS = 1000
 const MAX_LISTED_PROBLEMS = 5
 
@@ -34,8 +33,7 @@ interface ImageJob {
   readonly names: RepositoryPair
   /** A tag, or the digest of an untagged image. */
   readonly reference: string
-  /** True if the target registry may already have this reference. */
-  readonly isThere: boolean
+  readonly mayExistInTarget: boolean
 }
 
 /**
@@ -43,25 +41,25 @@ interface ImageJob {
  * @param waitMs maximum time that one request waits for an overloaded registry
  */
 export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
-  return async (what, options = {}) => {
+  return async (request, options = {}) => {
     const { parallel = PARALLEL, signal } = options
     // Every open request listens to the signal, which would make Node warn of a leak.
     if (signal) setMaxListeners(0, signal)
     const connection = {
       clock,
-      most: parallel * CONNECTIONS,
+      maxConnections: parallel * CONNECTIONS_PER_IMAGE,
       ...(signal !== undefined && { signal }),
       ...(waitMs !== undefined && { waitMs }),
     }
-    return withRegistry(what.copy, connection, async from => {
-      if (what.last) await waitForMode('read-only', what.copy, from, connection)
-      return withRegistry(what.into, connection, async into => {
+    return withRegistry(request.copy, connection, async source => {
+      if (request.last) await waitForMode('read-only', request.copy, source, connection)
+      return withRegistry(request.into, connection, async target => {
         // On the way back, the target registry was read-only until a moment ago.
-        if (what.reverse && !options.look) await waitForMode('writable', what.into, into, connection)
-        const pass = (): Promise<CopyResult> => copyAllImages(from, into, what, options)
-        return what.quietSeconds === undefined
+        if (request.reverse && !options.look) await waitForMode('writable', request.into, target, connection)
+        const pass = (): Promise<CopyResult> => copyAllImages(source, target, request, options)
+        return request.quietSeconds === undefined
           ? pass()
-          : copyUntilQuiet(pass, what.quietSeconds, clock, signal)
+          : copyUntilQuiet(pass, request.quietSeconds, clock, signal)
       })
     })
   }
@@ -76,44 +74,47 @@ async function copyUntilQuiet(
 ): Promise<CopyResult> {
   const sum = { copied: 0, bytes: 0 }
   for (let quietAtMs = monotonicMs(clock) + quietSeconds * 1000; ;) {
-    const isLate = monotonicMs(clock) >= quietAtMs
+    const isQuietTimeOver = monotonicMs(clock) >= quietAtMs
     const result = await pass()
     sum.copied += result.copied
     sum.bytes += result.bytes
-    if (result.failed.length > 0 || (isLate && result.copied === 0)) return { ...result, ...sum }
+    if (result.failed.length > 0 || (isQuietTimeOver && result.copied === 0)) return { ...result, ...sum }
     if (result.copied > 0) quietAtMs = monotonicMs(clock) + quietSeconds * 1000
     else await sleepUnlessAborted(clock, quietAtMs - monotonicMs(clock), signal)
   }
 }
 
 /** Lists the repositories to copy with their names in the target. */
-async function listRepositoryPairs(from: Registry, what: OpenImageCopy): Promise<readonly RepositoryPair[]> {
-  const exactNames = listExactNames(what)
+async function listRepositoryPairs(
+  source: Registry,
+  request: OpenImageCopy,
+): Promise<readonly RepositoryPair[]> {
+  const exactNames = listExactNames(request)
   const names = new Set(exactNames)
-  if (exactNames === undefined) for await (const name of from.repositories.list()) names.add(name)
-  const { pairs, problems } = pairRepositories([...names], what)
+  if (exactNames === undefined) for await (const name of source.repositories.list()) names.add(name)
+  const { pairs, problems } = pairRepositories([...names], request)
   if (problems.length === 0) return pairs
   const help = 'nothing was copied; change --map, or leave repositories out with --except'
   throw new RegistryError(problems.slice(0, MAX_LISTED_PROBLEMS).join('; '), help, { isGeneral: true })
 }
 
 async function copyAllImages(
-  from: Registry,
-  into: Registry,
-  what: OpenImageCopy,
+  source: Registry,
+  target: Registry,
+  request: OpenImageCopy,
   { look = false, parallel = PARALLEL, signal, onState }: CopyOptions,
 ): Promise<CopyResult> {
-  const pairs = await listRepositoryPairs(from, what)
-  const transfer = createImageTransfer(from, into)
+  const pairs = await listRepositoryPairs(source, request)
+  const transfer = createImageTransfer(source, target)
   const totals: Totals = { images: 0, same: 0, copied: 0, compared: 0, kept: [] }
-  const left = { failed: [] as SkippedImage[], broken: [] as SkippedImage[] }
-  const others: string[] = []
-  const pass = { from, into, transfer, totals, look, keepsNewer: what.keepNewer === true }
-  let done = 0
+  const skipped = { failed: [] as SkippedImage[], broken: [] as SkippedImage[] }
+  const targetOnlyTags: string[] = []
+  const pass = { from: source, into: target, transfer, totals, look, keepsNewer: request.keepNewer === true }
+  let doneRepositories = 0
   let consecutiveFailures = 0
   const reportProgress = (): void =>
     onState?.({
-      repositories: { done, all: pairs.length },
+      repositories: { done: doneRepositories, all: pairs.length },
       images: totals.images,
       copied: totals.copied,
       bytes: transfer.sentBytes(),
@@ -126,13 +127,13 @@ async function copyAllImages(
       consecutiveFailures = 0
     } catch (error) {
       if (signal?.aborted === true || (error instanceof RegistryError && error.isGeneral)) throw error
-      if (error instanceof IncompleteImageError) left.broken.push({ image, why: error.message })
+      if (error instanceof IncompleteImageError) skipped.broken.push({ image, why: error.message })
       else {
-        left.failed.push({ image, why: (error as Error).message })
+        skipped.failed.push({ image, why: (error as Error).message })
         if (isServerFault(error) && ++consecutiveFailures >= MAX_CONSECUTIVE_FAILURES)
           throw new RegistryError(
             `${String(consecutiveFailures)} images in a row could not be copied; the last one: ${image}: ${(error as Error).message}`,
-            'mend that, then give the same command again: what was copied stays',
+            'fix that error, then run the same command again; images that were already copied are kept',
             { isGeneral: true },
           )
       }
@@ -142,20 +143,20 @@ async function copyAllImages(
   async function* jobs(): AsyncIterable<ImageJob> {
     for (const names of pairs) {
       const targetTags = new Set<string>()
-      for await (const tag of into.tags(names.target)) targetTags.add(tag)
-      for await (const reference of from.tags(names.source)) {
-        const isThere = targetTags.delete(reference)
-        if (!isTagExcepted(names, reference, what)) yield { names, reference, isThere }
+      for await (const tag of target.tags(names.target)) targetTags.add(tag)
+      for await (const reference of source.tags(names.source)) {
+        const mayExistInTarget = targetTags.delete(reference)
+        if (!isTagExcepted(names, reference, request)) yield { names, reference, mayExistInTarget }
       }
       for (const tag of targetTags)
-        if (others.length < MAX_LISTED_EXTRA_TAGS) others.push(`${names.target}:${tag}`)
-      done++
+        if (targetOnlyTags.length < MAX_LISTED_EXTRA_TAGS) targetOnlyTags.push(`${names.target}:${tag}`)
+      doneRepositories++
       reportProgress()
     }
-    for (const image of what.also) {
+    for (const image of request.also) {
       const [repository = '', reference = ''] = image.split('@')
-      for (const names of pairRepositories([repository], what).pairs)
-        yield { names, reference, isThere: await into.repositories.mayExist(names.target) }
+      for (const names of pairRepositories([repository], request).pairs)
+        yield { names, reference, mayExistInTarget: await target.repositories.mayExist(names.target) }
     }
   }
   await forEachConcurrently(jobs(), parallel, copyAndRecordFailure)
@@ -164,9 +165,9 @@ async function copyAllImages(
     repositories: pairs.length,
     ...counts,
     bytes: transfer.sentBytes(),
-    failed: left.failed.sort(compareByImageName),
-    broken: left.broken.sort(compareByImageName),
-    others: others.sort(),
+    failed: skipped.failed.sort(compareByImageName),
+    broken: skipped.broken.sort(compareByImageName),
+    others: targetOnlyTags.sort(),
     ...(kept.length > 0 && { kept: kept.sort() }),
   }
 }
@@ -191,40 +192,41 @@ interface Pass {
 
 async function copyImage(job: ImageJob, pass: Pass): Promise<void> {
   const { names, reference } = job
-  const { from, into, totals } = pass
-  const wanted = await from.digestOf(names.source, reference)
-  if (wanted === null) {
+  const { from: source, into: target, totals } = pass
+  const sourceDigest = await source.getDigest(names.source, reference)
+  if (sourceDigest === null) {
     // A tag may be deleted after it was listed.
     if (!reference.includes(':')) return
-    throw new IncompleteImageError('the first registry does not have it any more')
+    throw new IncompleteImageError('the source registry no longer has this image')
   }
   // While clients push to the target, a tag may appear there after its tags were listed.
-  const isThere = job.isThere || (pass.keepsNewer && (await into.repositories.mayExist(names.target)))
-  const present = isThere ? await into.digestOf(names.target, reference) : null
+  const mayExistInTarget =
+    job.mayExistInTarget || (pass.keepsNewer && (await target.repositories.mayExist(names.target)))
+  const targetDigest = mayExistInTarget ? await target.getDigest(names.target, reference) : null
   // If the source does not have the tag's current image, a client pushed it to the target.
   // Keep that tag, and copy the source's image untagged.
   if (
     pass.keepsNewer &&
-    present !== null &&
-    present !== wanted &&
-    (await from.digestOf(names.source, present)) === null
+    targetDigest !== null &&
+    targetDigest !== sourceDigest &&
+    (await source.getDigest(names.source, targetDigest)) === null
   ) {
     totals.kept.push(`${names.target}:${reference}`)
-    return copyImage({ names, reference: wanted, isThere: true }, pass)
+    return copyImage({ names, reference: sourceDigest, mayExistInTarget: true }, pass)
   }
   totals.images++
-  if (present === wanted) {
+  if (targetDigest === sourceDigest) {
     totals.same++
     totals.compared++
     return
   }
   if (!pass.look) {
-    await pass.transfer.image(names, reference, wanted)
-    const now = await into.digestOf(names.target, reference)
-    if (now !== wanted)
+    await pass.transfer.image(names, reference, sourceDigest)
+    const copiedDigest = await target.getDigest(names.target, reference)
+    if (copiedDigest !== sourceDigest)
       throw new RegistryError(
-        `it has digest ${now ?? 'none'} in ${into.host}, and ${wanted} in ${from.host}`,
-        'somebody else may push there',
+        `after the copy, the image has digest ${copiedDigest ?? 'none'} in ${target.host}, and ${sourceDigest} in ${source.host}`,
+        'check whether another client pushes the same tag to the target registry',
       )
     totals.compared++
   }

@@ -24,7 +24,7 @@ export async function downloadBlob(
   let reply = first
   async function* readChunks(): AsyncIterable<Buffer> {
     let received = 0
-    for (let left = MAX_CONTINUATIONS; ; left--) {
+    for (let attemptsLeft = MAX_CONTINUATIONS; ; attemptsLeft--) {
       // A server that ignores `Range` starts at the first byte again.
       let position = reply.status === 206 ? received : 0
       try {
@@ -37,7 +37,9 @@ export async function downloadBlob(
         return
       } catch (error) {
         const next =
-          left === 0 || body.destroyed ? null : await requestBlob(request, repository, digest, received)
+          attemptsLeft === 0 || body.destroyed
+            ? null
+            : await requestBlob(request, repository, digest, received)
         if (next === null) throw error
         reply = next
       }

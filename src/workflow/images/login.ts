@@ -9,7 +9,7 @@ import {
 import { askCredentialHelper } from './credentialHelper.ts'
 
 /** Marks requests to a vendor's own API, which uses basic authentication instead of tokens. */
-export const OWN_API = 'own'
+export const VENDOR_API = 'own'
 
 /** Minimum token lifetime, also assumed for tokens without `expires_in`. */
 const MIN_TOKEN_SECONDS = 60
@@ -48,13 +48,12 @@ export function parseAuthChallenge(header: string | null): Challenge | undefined
   }
 }
 
-/** A registry client that authenticates its requests. */
 export interface AuthenticatedClient {
   /**
    * Sends an authenticated request. Throws `RegistryError` if the login is rejected.
    * @param purpose cache key for the token, such as 'team/app pull'
    */
-  readonly call: (purpose: string, call: RegistryRequest) => Promise<RegistryResponse>
+  readonly call: (purpose: string, request: RegistryRequest) => Promise<RegistryResponse>
 }
 
 /**
@@ -76,17 +75,20 @@ export async function createAuthenticatedClient(
 
   const getAuthorization = (purpose: string): string | undefined => {
     if (registry.token !== undefined) return `Bearer ${registry.token}`
-    if (purpose === OWN_API) return formatBasicLogin(login)
+    if (purpose === VENDOR_API) return formatBasicLogin(login)
     const token = tokens.get(purpose)
     if (token !== undefined && token.untilMs > clock.now()) return `Bearer ${token.text}`
     return isBearer ? undefined : formatBasicLogin(login)
   }
-  const send = (purpose: string, call: RegistryRequest): Promise<RegistryResponse> => {
+  const send = (purpose: string, request: RegistryRequest): Promise<RegistryResponse> => {
     const authorization = getAuthorization(purpose)
-    return connection.call({ ...call, headers: { ...call.headers, ...(authorization && { authorization }) } })
+    return connection.call({
+      ...request,
+      headers: { ...request.headers, ...(authorization && { authorization }) },
+    })
   }
-  const sendWithToken = async (purpose: string, call: RegistryRequest): Promise<RegistryResponse> => {
-    const reply = await send(purpose, call)
+  const sendWithToken = async (purpose: string, request: RegistryRequest): Promise<RegistryResponse> => {
+    const reply = await send(purpose, request)
     if (reply.status !== 401) return reply
     const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
     const body = await reply.body.text()
@@ -97,28 +99,28 @@ export async function createAuthenticatedClient(
       purpose,
       await fetchToken(connection, { ...registry, ...(login && { login }) }, challenge, clock),
     )
-    if (hasStreamBody(call)) throw createInterruptedUploadError(registryUrl)
-    return send(purpose, call)
+    if (hasStreamBody(request)) throw createInterruptedUploadError(registryUrl)
+    return send(purpose, request)
   }
   return {
-    async call(purpose, call) {
-      if (new URL(call.at, registryUrl).origin !== registryUrl.origin) return connection.call(call)
-      if (helper === undefined) return sendWithToken(purpose, call)
+    async call(purpose, request) {
+      if (new URL(request.at, registryUrl).origin !== registryUrl.origin) return connection.call(request)
+      if (helper === undefined) return sendWithToken(purpose, request)
       // Cloud registries' logins expire within hours. Amazon's registry reports an expired login with status 403.
-      const used = login
-      const result = await sendWithToken(purpose, call).catch((error: unknown) => {
+      const usedLogin = login
+      const result = await sendWithToken(purpose, request).catch((error: unknown) => {
         if (error instanceof RegistryError && [400, 401, 403].includes(error.status ?? 0)) return error
         throw error
       })
       if (!(result instanceof RegistryError) && result.status !== 403) return result
-      if (login === used) {
+      if (login === usedLogin) {
         renewal ??= askCredentialHelper(helper, registryUrl.host).finally(() => (renewal = undefined))
         login = await renewal
       }
       if (!(result instanceof RegistryError)) await result.body.dump()
-      if (hasStreamBody(call)) throw createInterruptedUploadError(registryUrl)
+      if (hasStreamBody(request)) throw createInterruptedUploadError(registryUrl)
       tokens.delete(purpose)
-      return sendWithToken(purpose, call)
+      return sendWithToken(purpose, request)
     },
   }
 }
@@ -143,11 +145,11 @@ async function fetchToken(
   const { url, login } = registry
   if (!URL.canParse(realm) || (url.startsWith('https:') && !realm.startsWith('https:')))
     throw new RegistryError(
-      `${new URL(url).host} sends logins to '${realm}', which is no https address`,
-      'nothing was sent there; look at its settings',
+      `${new URL(url).host} asks for the login to be sent to '${realm}', which is not an https URL`,
+      "no credentials were sent; check the registry's token service settings",
       { isGeneral: true },
     )
-  let call: RegistryRequest
+  let request: RegistryRequest
   if (login?.username === REFRESH_TOKEN_USER) {
     const form = {
       grant_type: 'refresh_token',
@@ -157,16 +159,20 @@ async function fetchToken(
       scope,
     }
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
-    call = { method: 'POST', at: realm, headers, body: new URLSearchParams(form).toString() }
+    request = { method: 'POST', at: realm, headers, body: new URLSearchParams(form).toString() }
   } else {
-    const at = new URL(realm)
-    if (service !== '') at.searchParams.set('service', service)
-    for (const scopeName of scope.split(' ').filter(Boolean)) at.searchParams.append('scope', scopeName)
-    if (login) at.searchParams.set('account', login.username)
+    const tokenUrl = new URL(realm)
+    if (service !== '') tokenUrl.searchParams.set('service', service)
+    for (const scopeName of scope.split(' ').filter(Boolean)) tokenUrl.searchParams.append('scope', scopeName)
+    if (login) tokenUrl.searchParams.set('account', login.username)
     const authorization = formatBasicLogin(login)
-    call = { method: 'GET', at: at.href, headers: authorization === undefined ? {} : { authorization } }
+    request = {
+      method: 'GET',
+      at: tokenUrl.href,
+      headers: authorization === undefined ? {} : { authorization },
+    }
   }
-  const reply = await connection.call(call)
+  const reply = await connection.call(request)
   const text = await reply.body.text()
   const token = reply.status === 200 ? parseTokenResponse(text, clock.now()) : undefined
   if (token === undefined) throw createLoginRejectedError(registry, reply.status, text)
@@ -184,7 +190,7 @@ function parseTokenResponse(text: string, nowMs: number): Token | undefined {
     if (typeof token !== 'string' || token === '') return undefined
     const seconds = Math.max(MIN_TOKEN_SECONDS, response.expires_in ?? 0)
     // Treat the token as expired after 90% of its lifetime, so that it cannot expire in transit.
-    return { text: token, untilMs: nowMs + seconds * 900 }
+    return { text: token, untilMs: nowMs + seconds * 1000 * 0.9 }
   } catch {
     return undefined
   }
@@ -196,13 +202,13 @@ function createLoginRejectedError(
   body: string,
 ): RegistryError {
   const isAnonymous = login === undefined && token === undefined
-  const who = login ? `'${login.username}' in` : isAnonymous ? 'us in without a login' : 'this token in'
+  const subject = login ? `'${login.username}' in` : isAnonymous ? 'us in without a login' : 'this token in'
   const loginHelp =
     members.length > 0
       ? 'its playbook has to name a user'
       : 'add --username NAME --password env:NAME, --token env:NAME or --credential-helper NAME'
   return new RegistryError(
-    `${new URL(url).host} does not let ${who}: it answers ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
+    `${new URL(url).host} does not let ${subject}: it answers ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
     isAnonymous ? loginHelp : "check the password or token, and the account's permissions",
     { isGeneral: true, status },
   )

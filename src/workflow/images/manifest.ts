@@ -83,12 +83,12 @@ export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | u
   }))
   const lists = [asArray(manifests), asArray(layers), asArray(blobs), schema1Layers]
   if (lists.some(list => list === undefined)) return undefined
-  const [named = [], ...others] = lists
+  const [childManifests = [], ...blobLists] = lists
   const found = {
-    manifests: parseDescriptors(named),
+    manifests: parseDescriptors(childManifests),
     blobs: parseDescriptors([
       ...(config === undefined ? [] : [config]),
-      ...others.flatMap(list => list ?? []),
+      ...blobLists.flatMap(list => list ?? []),
     ]),
   }
   return found.manifests === undefined || found.blobs === undefined

@@ -52,7 +52,7 @@ async function detectMode(
   options: RegistryConnectionOptions,
 ): Promise<Mode | 'down' | RegistryError> {
   try {
-    const takesPushes = await withRegistry(replica, { ...options, most: 1, waitMs: 0 }, client =>
+    const takesPushes = await withRegistry(replica, { ...options, maxConnections: 1, waitMs: 0 }, client =>
       client.takesPushes(repository),
     )
     return takesPushes ? 'writable' : 'read-only'

@@ -23,8 +23,7 @@ export interface Registry extends UploadApi {
   readonly repositories: RepositoryApi
   /** Lists a repository's tags. Yields nothing if the repository does not exist. */
   readonly tags: (repository: string) => AsyncIterable<string>
-  /** Returns the manifest digest for a tag or digest. */
-  readonly digestOf: (repository: string, reference: string) => Promise<string | null>
+  readonly getDigest: (repository: string, reference: string) => Promise<string | null>
   readonly manifest: (repository: string, digest: string) => Promise<Manifest | null>
   readonly put: (repository: string, reference: string, manifest: Manifest) => Promise<void>
   readonly hasBlob: (repository: string, digest: string) => Promise<boolean>
@@ -54,7 +53,7 @@ async function openRegistry(
     throw error
   }
   // Use chunked uploads only for external registries.
-  // With several members, chunks could reach members that do not see each other's data.
+  // In a replicated registry, the chunks of one upload could reach replicas that do not see each other's data.
   const chunkBytes = config.members.length === 0 ? CHUNK_BYTES : undefined
   return {
     host,
@@ -95,7 +94,7 @@ export async function withRegistry<T>(
   }
 }
 
-function createManifestApi(request: CheckedRequest): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
+function createManifestApi(request: CheckedRequest): Pick<Registry, 'getDigest' | 'manifest' | 'put'> {
   const accept = MANIFEST_TYPES.join(', ')
   const get = async (repository: string, reference: string): Promise<Manifest | null> => {
     const call: RegistryRequest = {
@@ -113,7 +112,7 @@ function createManifestApi(request: CheckedRequest): Pick<Registry, 'digestOf' |
     return { bytes, type, digest: reply.headers.get('docker-content-digest') ?? computeManifestDigest(bytes) }
   }
   return {
-    async digestOf(repository, reference) {
+    async getDigest(repository, reference) {
       const call: RegistryRequest = {
         method: 'HEAD',
         at: `/v2/${repository}/manifests/${reference}`,
@@ -139,8 +138,8 @@ function createManifestApi(request: CheckedRequest): Pick<Registry, 'digestOf' |
       const now = reply.headers.get('docker-content-digest') ?? digest
       if (now !== digest)
         throw new RegistryError(
-          `${repository} ${reference} became ${now}, and was ${digest}`,
-          'the registry has converted it; it cannot be kept as it was',
+          `the digest of ${repository} ${reference} changed from ${digest} to ${now}`,
+          'the target registry converted the manifest, so it cannot store this image unchanged',
         )
     },
   }

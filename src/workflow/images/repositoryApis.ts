@@ -1,7 +1,7 @@
 import { getProperty, stringOrEmpty } from '../../catalog/os/text.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { RegistryConnection } from './connection.ts'
-import { OWN_API } from './login.ts'
+import { VENDOR_API } from './login.ts'
 import { type CheckedRequest, discardBody, hasStatus, listEntries } from './requests.ts'
 
 /** Listing and creating repositories, which the distribution specification leaves to each vendor. */
@@ -17,7 +17,7 @@ export interface RepositoryApi {
 
 export const PAGE_SIZE = 500
 export const HARBOR_API = '/api/v2.0'
-/** Harbor's largest page. */
+/** Requests the largest page size that Harbor's API allows. */
 export const HARBOR_PAGE = 'page_size=100'
 
 /**
@@ -57,13 +57,13 @@ function createCatalogApi(request: CheckedRequest): RepositoryApi {
 
 function createDtrApi(request: CheckedRequest, path: string): RepositoryApi {
   const mayExist = async (repository: string): Promise<boolean> =>
-    (await discardBody(request(OWN_API, { method: 'GET', at: `${path}/${repository}` }, [200, 404])))
+    (await discardBody(request(VENDOR_API, { method: 'GET', at: `${path}/${repository}` }, [200, 404])))
       .status === 200
   return {
     vendor: 'DTR',
     async *list() {
       const first = `${path}?pageSize=${String(PAGE_SIZE)}`
-      for await (const entry of listEntries(request, OWN_API, first, 'repositories'))
+      for await (const entry of listEntries(request, VENDOR_API, first, 'repositories'))
         yield ['namespace', 'name'].map(member => stringOrEmpty(getProperty(entry, member))).join('/')
     },
     mayExist,
@@ -71,7 +71,7 @@ function createDtrApi(request: CheckedRequest, path: string): RepositoryApi {
       if (await mayExist(repository)) return
       const [namespace = '', ...rest] = repository.split('/')
       const json = { name: rest.join('/'), visibility: 'private' }
-      await discardBody(request(OWN_API, { method: 'POST', at: `${path}/${namespace}`, json }, [200, 201]))
+      await discardBody(request(VENDOR_API, { method: 'POST', at: `${path}/${namespace}`, json }, [200, 201]))
     },
   }
 }
@@ -84,21 +84,23 @@ function createHarborApi(request: CheckedRequest): RepositoryApi {
     const project = getProject(repository)
     if (knownProjects.has(project)) return true
     const at = `${HARBOR_API}/projects?project_name=${project}`
-    const { status } = await discardBody(request(OWN_API, { method: 'HEAD', at }, [200, 404]))
+    const { status } = await discardBody(request(VENDOR_API, { method: 'HEAD', at }, [200, 404]))
     if (status === 200) knownProjects.add(project)
     return status === 200
   }
   return {
     vendor: 'Harbor',
     async *list() {
-      for await (const entry of listEntries(request, OWN_API, `${HARBOR_API}/repositories?${HARBOR_PAGE}`))
+      for await (const entry of listEntries(request, VENDOR_API, `${HARBOR_API}/repositories?${HARBOR_PAGE}`))
         yield stringOrEmpty(getProperty(entry, 'name'))
     },
     mayExist,
     async prepare(repository) {
       if (await mayExist(repository)) return
       const json = { project_name: getProject(repository), metadata: { public: 'false' } }
-      await discardBody(request(OWN_API, { method: 'POST', at: `${HARBOR_API}/projects`, json }, [201, 409]))
+      await discardBody(
+        request(VENDOR_API, { method: 'POST', at: `${HARBOR_API}/projects`, json }, [201, 409]),
+      )
     },
   }
 }

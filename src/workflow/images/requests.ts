@@ -4,7 +4,7 @@ import { RegistryError } from '../../run/images.ts'
 import type { RegistryRequest, RegistryResponse } from './connection.ts'
 import { type AuthenticatedClient, extractErrorMessage } from './login.ts'
 
-/** Base for resolving paths. No request is sent to it. */
+/** Placeholder origin, needed to parse a bare path with `new URL`. No request is sent to it. */
 export const PATH_BASE = 'http://registry'
 
 /** Sends a request, and throws the registry's error message unless the status is one of the expected codes. */
@@ -41,7 +41,6 @@ export async function discardBody(response: Promise<RegistryResponse>): Promise<
   return reply
 }
 
-/** One page of a paginated response. */
 interface Page {
   readonly status: number
   /** Undefined if the response is not JSON. */
@@ -97,7 +96,7 @@ export async function* listEntries(
     if (list === null) continue
     if (!Array.isArray(list))
       throw new RegistryError(
-        `the answer to GET ${first} is no list of ${member ?? 'entries'}`,
+        `the answer to GET ${first} is not a list of ${member ?? 'entries'}`,
         'check that the URL names the registry',
         { isGeneral: true, status: 200 },
       )
@@ -105,7 +104,6 @@ export async function* listEntries(
   }
 }
 
-/** True for a `RegistryError` with one of these HTTP statuses. */
 export function hasStatus(error: unknown, ...statuses: readonly number[]): error is RegistryError {
   return error instanceof RegistryError && error.status !== undefined && statuses.includes(error.status)
 }

@@ -12,13 +12,10 @@ import {
 } from './manifest.ts'
 import type { Registry } from './registry.ts'
 
-/** Number of layers of one image that are copied in parallel. */
 const PARALLEL_LAYERS = 3
-/** Maximum number of attempts per layer upload. */
 const MAX_UPLOAD_ATTEMPTS = 4
 /** Number of layer locations to cache for cross-repository mounts. */
 const MAX_CACHED_LAYERS = 50_000
-/** Maximum nesting depth of manifest lists. */
 const MAX_MANIFEST_DEPTH = 4
 
 /** Thrown if an image is incomplete or corrupt in the source registry. */
@@ -26,35 +23,33 @@ export class IncompleteImageError extends Error {
   override readonly name = 'NotWhole'
 }
 
-/** Copies single images from one registry to another. */
 export interface ImageTransfer {
   /** Uploads the layers that the target registry lacks, then the image's manifest. */
   readonly image: (names: RepositoryPair, reference: string, digest: string) => Promise<void>
   readonly sentBytes: () => number
 }
 
-export function createImageTransfer(from: Registry, into: Registry): ImageTransfer {
-  let sent = 0
-  /** Repositories that have been created in the target registry. */
-  const prepared = new Map<string, Promise<void>>()
+export function createImageTransfer(source: Registry, target: Registry): ImageTransfer {
+  let sentBytes = 0
+  const preparedRepositories = new Map<string, Promise<void>>()
   /** Maps a layer digest to a target repository that already has the layer. */
   const layerLocations = new Map<string, Promise<string | undefined>>()
 
   const prepare = (repository: string): Promise<void> => {
-    const known = prepared.get(repository) ?? into.repositories.prepare(repository)
-    prepared.set(repository, known)
-    return known
+    const preparation = preparedRepositories.get(repository) ?? target.repositories.prepare(repository)
+    preparedRepositories.set(repository, preparation)
+    return preparation
   }
-  const blob = async (names: RepositoryPair, part: Part): Promise<void> => {
+  const copyBlob = async (names: RepositoryPair, part: Part): Promise<void> => {
     const repository = names.target
     const { digest } = part
-    const before = layerLocations.get(digest)
+    const earlierTransfer = layerLocations.get(digest)
     const transfer = (async () => {
       // Wait for any upload of the same layer that is already in progress.
-      const place = await before
-      if (place === repository || (await into.hasBlob(repository, digest))) return repository
-      if (place !== undefined && (await into.mount(repository, digest, place))) return repository
-      await send(names, part)
+      const holder = await earlierTransfer
+      if (holder === repository || (await target.hasBlob(repository, digest))) return repository
+      if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository
+      await uploadBlob(names, part)
       return repository
     })()
     layerLocations.delete(digest)
@@ -66,43 +61,48 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
     if (layerLocations.size > MAX_CACHED_LAYERS && oldest !== undefined) layerLocations.delete(oldest)
     await transfer
   }
-  const send = async ({ source, target }: RepositoryPair, { digest, isForeign }: Part): Promise<void> => {
-    for (let left = MAX_UPLOAD_ATTEMPTS - 1; ; left--) {
-      const download = await from.blob(source, digest)
+  const uploadBlob = async (names: RepositoryPair, { digest, isForeign }: Part): Promise<void> => {
+    for (let attemptsLeft = MAX_UPLOAD_ATTEMPTS - 1; ; attemptsLeft--) {
+      const download = await source.blob(names.source, digest)
       if (download === null) {
         if (isForeign) return
-        throw new IncompleteImageError(`${from.host} does not have its layer ${digest}`)
+        throw new IncompleteImageError(`${source.host} does not have its layer ${digest}`)
       }
       const measured = measureStream(download.body)
       try {
-        await into.upload(target, digest, measured.body, download.bytes)
-        sent += measured.bytes()
+        await target.upload(names.target, digest, measured.body, download.bytes)
+        sentBytes += measured.bytes()
         return
       } catch (error) {
         download.body.destroy()
         const broken = measured.broken()
         // If the downloaded bytes do not match the digest, the source registry is at fault.
         if (measured.isWhole(download.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
-          throw new IncompleteImageError(`${from.host} gives other bytes for ${digest} than were pushed`)
-        if (left > 0 && (broken !== undefined || isRetryableUploadError(error))) continue
+          throw new IncompleteImageError(
+            `${source.host} returns corrupt data for layer ${digest}: its checksum differs`,
+          )
+        if (attemptsLeft > 0 && (broken !== undefined || isRetryableUploadError(error))) continue
         if (broken === undefined) throw error
         throw new RegistryError(
-          `${from.host} broke off while it gave ${digest}: ${broken.message}`,
-          'its log says why; then give the same command again',
+          `${source.host} closed the connection during the download of layer ${digest}: ${broken.message}`,
+          "check the registry's log, then run the same command again",
         )
       }
     }
   }
-  const image = async (
+  const copyImage = async (
     names: RepositoryPair,
     reference: string,
     digest: string,
     depth = 0,
   ): Promise<void> => {
-    const manifest = await from.manifest(names.source, digest)
-    if (manifest === null) throw new IncompleteImageError(`${from.host} does not have its manifest ${digest}`)
+    const manifest = await source.manifest(names.source, digest)
+    if (manifest === null)
+      throw new IncompleteImageError(`${source.host} does not have its manifest ${digest}`)
     if (digest.startsWith('sha256:') && computeManifestDigest(manifest.bytes) !== digest)
-      throw new IncompleteImageError(`${from.host} gives another manifest for ${digest} than was pushed`)
+      throw new IncompleteImageError(
+        `${source.host} returns a corrupt manifest for ${digest}: its checksum differs`,
+      )
     const parts = listManifestParts(manifest)
     if (parts === undefined || depth > MAX_MANIFEST_DEPTH)
       throw new RegistryError(
@@ -111,20 +111,20 @@ export function createImageTransfer(from: Registry, into: Registry): ImageTransf
       )
     await prepare(names.target)
     // If the target already has the manifest, it also has all the layers.
-    if ((await into.digestOf(names.target, digest)) === null) {
-      for (const child of parts.manifests) await image(names, child.digest, child.digest, depth + 1)
-      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => blob(names, part))
+    if ((await target.getDigest(names.target, digest)) === null) {
+      for (const child of parts.manifests) await copyImage(names, child.digest, child.digest, depth + 1)
+      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => copyBlob(names, part))
     }
-    await into.put(names.target, reference, { ...manifest, digest }).catch((error: unknown) => {
+    await target.put(names.target, reference, { ...manifest, digest }).catch((error: unknown) => {
       const advice = getManifestRejectionAdvice(manifest)
       if (advice === undefined || !(error instanceof RegistryError)) throw error
       const { message, status = 0 } = error
       throw [400, 415, 500].includes(status)
-        ? new RegistryError(`${message}; ${advice}`, 'then give the same command again', { status })
+        ? new RegistryError(`${message}; ${advice}`, 'then run the same command again', { status })
         : error
     })
   }
-  return { image, sentBytes: () => sent }
+  return { image: copyImage, sentBytes: () => sentBytes }
 }
 
 /** True for errors that a retry may fix, such as a broken connection, an expired upload or a server error. */

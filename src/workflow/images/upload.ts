@@ -7,8 +7,7 @@ import { type CheckedRequest, discardBody, hasStatus, PATH_BASE } from './reques
 /** Timeout for an upload's response. Object stores can take minutes to move a large layer into place. */
 const UPLOAD_TIMEOUT_MS = 900_000
 const MAX_CHUNK_ATTEMPTS = 4
-/** Statuses with which registries refuse chunked uploads. */
-const CHUNKS_REFUSED = [400, 405, 411, 415, 416, 501]
+const CHUNKS_UNSUPPORTED_STATUSES = [400, 405, 411, 415, 416, 501]
 const OCTET_STREAM = { 'content-type': 'application/octet-stream' }
 
 /** @see https://github.com/opencontainers/distribution-spec/blob/main/spec.md#pushing-blobs */
@@ -48,7 +47,14 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
   const finishUpload = async (session: Session, digest: string, body: Readable | Buffer, bytes?: number) => {
     const at = `${session.location}${session.location.includes('?') ? '&' : '?'}digest=${encodeURIComponent(digest)}`
     const headers = { ...OCTET_STREAM, ...(bytes !== undefined && { 'content-length': String(bytes) }) }
-    const call = { method: 'PUT', at, headers, body, withinMs: UPLOAD_TIMEOUT_MS, isOnce: true } as const
+    const call = {
+      method: 'PUT',
+      at,
+      headers,
+      body,
+      timeoutMs: UPLOAD_TIMEOUT_MS,
+      isUnsafeToRetry: true,
+    } as const
     await discardBody(request(session.purpose, call, [201]))
   }
   return {
@@ -85,7 +91,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
         }
       } catch (error) {
         await cancelUpload(session)
-        if (!hasStatus(error, ...CHUNKS_REFUSED)) throw error
+        if (!hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) throw error
         acceptsChunks = false
         // Rethrow without an HTTP status, which makes the caller upload this blob again in a single request.
         throw new RegistryError(error.message, error.help)
@@ -104,19 +110,26 @@ async function sendChunk(
   offset: number,
 ): Promise<void> {
   const end = offset + chunk.length
-  for (let [start, left] = [offset, MAX_CHUNK_ATTEMPTS - 1]; start < end; left--) {
+  for (let [start, attemptsLeft] = [offset, MAX_CHUNK_ATTEMPTS - 1]; start < end; attemptsLeft--) {
     const { purpose, location: at } = session
     const headers = { ...OCTET_STREAM, 'content-range': `${String(start)}-${String(end - 1)}` }
     const body = chunk.subarray(start - offset)
     try {
-      const call = { method: 'PATCH', at, headers, body, withinMs: UPLOAD_TIMEOUT_MS, isOnce: true } as const
+      const call = {
+        method: 'PATCH',
+        at,
+        headers,
+        body,
+        timeoutMs: UPLOAD_TIMEOUT_MS,
+        isUnsafeToRetry: true,
+      } as const
       session.location = resolveLocation(await discardBody(request(purpose, call, [202, 204])), at, url)
       return
     } catch (error) {
-      if (left === 0 || !(error instanceof RegistryError)) throw error
+      if (attemptsLeft === 0 || !(error instanceof RegistryError)) throw error
       const state = await discardBody(request(purpose, { method: 'GET', at }, [204])).catch(() => undefined)
       const lastByte = Number(/-(\d+)$/.exec(state?.headers.get('range') ?? '')?.[1])
-      // An empty upload is reported as '0-0'.
+      // The registry reports an upload without any data as the range '0-0'.
       start = lastByte === 0 ? 0 : lastByte + 1
       if (state === undefined || !(start >= offset && start <= end)) throw error
       session.location = resolveLocation(state, at, url)

@@ -1,6 +1,6 @@
 import { chooseDonorReplica, asDtrTopology, type DtrTopology } from '../../catalog/dtr/questions.ts'
 import { askServiceImages } from '../../catalog/dtr/serviceImages.ts'
-import { describeDtrEndpoint } from '../../catalog/migrate/registries.ts'
+import { buildDtrEndpoint } from '../../catalog/migrate/registries.ts'
 import type { Product } from '../../catalog/product.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
@@ -16,12 +16,12 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
 export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
-  const wanted = asDtrTopology(topology)
-  if (wanted) return wanted
+  const dtrTopology = asDtrTopology(topology)
+  if (dtrTopology) return dtrTopology
   throw new Quit(
     'usage',
     `${file} has no 'dtr'`,
-    "name DTR's playbook; `runbook init` writes one for a cluster that runs",
+    'give the playbook that declares DTR; `runbook init` generates one from a running cluster',
   )
 }
 
@@ -35,30 +35,30 @@ export async function accessDtr(
   products: readonly Product[],
   io: Io,
 ): Promise<{ readonly dtr: OpenImageRegistry; readonly used: readonly string[] | undefined }> {
-  const wanted = requireDtr(playbook)
+  const dtrTopology = requireDtr(playbook)
   const { world, sessions, seen } = await readHosts(
     playbook,
     products,
     'look',
     io,
     undefined,
-    wanted.ucp.adminPassword,
+    dtrTopology.ucp.adminPassword,
   )
   await sessions.closeAll()
   // Unreachable replicas are acceptable, since any running replica can serve the images.
   requireReachable(
     seen,
-    wanted.dtr.replicas.map(({ host }) => host),
+    dtrTopology.dtr.replicas.map(({ host }) => host),
   )
   requireNoErrorFindings(seen)
-  const endpoint = describeDtrEndpoint(wanted, chooseDonorReplica(wanted, seen.facts))
+  const endpoint = buildDtrEndpoint(dtrTopology, chooseDonorReplica(dtrTopology, seen.facts))
   return {
-    dtr: await quitOnRegistryError(resolveRegistryAccess(endpoint, world, readFrom(seen.facts))),
-    used: lookUpAnswer(askServiceImages(wanted), seen.facts) ?? undefined,
+    dtr: await quitOnRegistryError(resolveRegistryAccess(endpoint, world, createFactReader(seen.facts))),
+    used: lookUpAnswer(askServiceImages(dtrTopology), seen.facts) ?? undefined,
   }
 }
 
-const readFrom = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) =>
+const createFactReader = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) =>
   Promise.resolve(facts.get(factKey(ref)))
 
 /** Resolves the credentials and files of a registry without contacting any host. */
@@ -69,7 +69,7 @@ export async function accessRegistry(
 ): Promise<OpenImageRegistry> {
   const secret = await fetchSecrets(listSecretReferences(registry), { env: io.env, folder })
   const world = connectWorld({ hosts: {}, ssh: topology.ssh, folder, products: [], secret, may: 'look', io })
-  return resolveRegistryAccess(registry, world, readFrom(new Map()))
+  return resolveRegistryAccess(registry, world, createFactReader(new Map()))
 }
 
 export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> {

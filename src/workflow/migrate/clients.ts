@@ -8,7 +8,7 @@ import {
   type ClientSearch,
   describeWorkload,
 } from '../../catalog/migrate/clients.ts'
-import { productsForReading } from '../../catalog/migrate/products.ts'
+import { productsForQueryingDtr } from '../../catalog/migrate/products.ts'
 import { quote } from '../../plan/quote.ts'
 import { readText } from '../../playbook/read.ts'
 import { parseYaml } from '../../playbook/yaml.ts'
@@ -33,7 +33,7 @@ export interface ClientsArgs {
   readonly json: boolean
 }
 
-/** The sections of DTR's playbook that say how to reach its hosts. */
+/** Playbook sections with connection settings. They are copied into the generated playbook. */
 const HOST_SECTIONS = ['ssh', 'hosts']
 
 /** Reports who still uses DTR's name. With `--out`, also writes a playbook that moves them to the destination. */
@@ -43,14 +43,14 @@ export async function reportClients(
   args: ClientsArgs,
   io: Io,
 ): Promise<number> {
-  const wanted = requireDtr(playbook)
-  const { since = '7d', kubectlOn = wanted.ucp.managers[0] ?? '', out } = args
+  const dtrTopology = requireDtr(playbook)
+  const { since = '7d', kubectlOn = dtrTopology.ucp.managers[0] ?? '', out } = args
   const hostNames = Object.keys(playbook.topology.hosts)
   if (!hostNames.includes(kubectlOn))
     throw new Quit(
       'usage',
-      `--kubectl-on '${kubectlOn}' is no host of ${playbook.file}`,
-      `its hosts are ${hostNames.join(', ')}`,
+      `--kubectl-on '${kubectlOn}' is not a host of ${playbook.file}`,
+      `the playbook's hosts are ${hostNames.join(', ')}`,
     )
   if (out !== undefined) {
     if (destination === undefined)
@@ -63,10 +63,10 @@ export async function reportClients(
     requireNewFile(out, args.force === true && resolve(io.cwd, out) !== playbook.path, io)
   }
   const search = { sinceSeconds: parseDurationFlag(since, '--since'), kubectlHost: kubectlOn }
-  const { sessions, seen } = await readHosts(playbook, productsForReading(search), 'look', io)
+  const { sessions, seen } = await readHosts(playbook, productsForQueryingDtr(search), 'look', io)
   await sessions.closeAll()
   if (seen.facts.size === 0) requireReachable(seen)
-  const found = buildClientReport(wanted, search, seen.facts)
+  const found = buildClientReport(dtrTopology, search, seen.facts)
   const report = {
     ...found,
     unread: [...[...seen.unreachable].map(([host, { message }]) => `${host}: ${message}`), ...found.unread],
@@ -74,7 +74,7 @@ export async function reportClients(
   io.out(
     args.json
       ? `${JSON.stringify({ format: 'runbook.clients/1', since, ...report })}\n`
-      : formatClientReport(wanted, report, since),
+      : formatClientReport(dtrTopology, report, since),
   )
   if (out !== undefined && destination !== undefined)
     writeClientPlaybook(playbook, destination, { report, search, out }, io)
@@ -133,12 +133,12 @@ function writeClientPlaybook(
   }: { readonly report: ClientReport; readonly search: ClientSearch; readonly out: string },
   io: Io,
 ): void {
-  const wanted = requireDtr(playbook)
+  const dtrTopology = requireDtr(playbook)
   const { host } = new URL(target.url)
   const { ca } = target
   const certificate =
     typeof ca === 'string' ? { content: ca } : ca && 'file' in ca ? { source: ca.file } : undefined
-  const { steps, manual } = buildClientSteps(wanted, report, search, {
+  const { steps, manual } = buildClientSteps(dtrTopology, report, search, {
     host,
     selection,
     ...(certificate && { ca: certificate }),
@@ -157,7 +157,7 @@ function writeClientPlaybook(
     steps,
   })
   document.commentBefore = ` Moves the workloads of ${playbook.topology.name} to ${host}, one after another. \`runbook rollback\` moves them back.
- First log in as root on ${wanted.ucp.managers[0] ?? ''}, with an account that may only pull: docker login ${host}
+ First log in as root on ${dtrTopology.ucp.managers[0] ?? ''}, with an account that may only pull: docker login ${host}
  Kubernetes objects need an image pull secret for ${host}. Change your stack files and manifests, too.`
   writeOutputFile(out, document.toString({ lineWidth: 0 }), io)
   io.err(

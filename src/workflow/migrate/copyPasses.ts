@@ -27,26 +27,26 @@ export interface CopyArgs {
  * @throws Quit if an image could not be copied
  */
 export async function compareAndCopy(
-  what: OpenImageCopy,
-  behind: { readonly data: UnmigratedData; readonly text: string },
+  request: OpenImageCopy,
+  unmigrated: { readonly data: UnmigratedData; readonly text: string },
   args: CopyArgs,
   io: Io,
 ): Promise<number> {
-  const names = { from: new URL(what.copy.url).host, into: new URL(what.into.url).host }
+  const names = { from: new URL(request.copy.url).host, into: new URL(request.into.url).host }
   const print = args.json ? io.err : io.out
-  const { quietSeconds, ...once } = what
-  let result = await runPassWithProgress(once, { look: true, parallel: args.parallel }, io)
-  print(formatComparison(result, names) + behind.text)
+  const { quietSeconds, ...singlePass } = request
+  let result = await runPassWithProgress(singlePass, { look: true, parallel: args.parallel }, io)
+  print(formatComparison(result, names) + unmigrated.text)
   if (!args.dryRun && (result.copied > 0 || quietSeconds !== undefined)) {
     if (!args.yes) await confirmAction(`Copy ${pluralize(result.copied, 'image')} to ${names.into}`, io)
     if (quietSeconds !== undefined) {
       if (result.copied > 0)
-        print(formatCopyResult(await runPassWithProgress(once, { parallel: args.parallel }, io), names))
+        print(formatCopyResult(await runPassWithProgress(singlePass, { parallel: args.parallel }, io), names))
       io.err(
         `now switch the clients to ${names.into}; copying goes on until ${names.from} has received nothing for ${String(quietSeconds)} s\n`,
       )
     }
-    result = await runPassWithProgress(what, { parallel: args.parallel }, io)
+    result = await runPassWithProgress(request, { parallel: args.parallel }, io)
     print(formatCopyResult(result, names))
   }
   if (args.json) {
@@ -55,7 +55,7 @@ export async function compareAndCopy(
       ...names,
       dryRun: args.dryRun,
       ...result,
-      behind: behind.data,
+      behind: unmigrated.data,
     }
     io.out(`${JSON.stringify(document)}\n`)
   }
@@ -64,13 +64,13 @@ export async function compareAndCopy(
   throw new Quit(
     'failed',
     `${pluralize(result.failed.length, 'image')} could not be copied; nothing was changed in ${names.from}`,
-    'mend that, or leave them behind with --except, then give the same command again: what was copied stays',
+    'fix the errors, or skip these images with --except, then run the same command again; copied images are kept',
   )
 }
 
 /** Runs one compare or copy pass and shows its progress. Ctrl-C stops the pass immediately. */
 async function runPassWithProgress(
-  what: OpenImageCopy,
+  request: OpenImageCopy,
   options: { readonly look?: boolean; readonly parallel: number },
   io: Io,
 ): Promise<CopyResult> {
@@ -91,15 +91,15 @@ async function runPassWithProgress(
   }
   try {
     return await quitOnRegistryError(
-      createImageCopier(io.clock)(what, { ...options, signal: interrupt.signal, onState }),
+      createImageCopier(io.clock)(request, { ...options, signal: interrupt.signal, onState }),
     )
   } catch (error) {
-    const by = interrupt.stoppedBy()
-    if (by === undefined) throw error
+    const stopSignal = interrupt.stoppedBy()
+    if (stopSignal === undefined) throw error
     throw new Quit(
-      by === 'SIGTERM' ? 'terminated' : 'interrupted',
+      stopSignal === 'SIGTERM' ? 'terminated' : 'interrupted',
       `stopped while ${activity}; no image is half copied`,
-      'give the same command again: what was copied stays',
+      'run the same command again; copied images are kept',
     )
   } finally {
     interrupt.release()

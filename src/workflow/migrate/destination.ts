@@ -1,7 +1,7 @@
 import type { Handover } from '../../catalog/migrate/handover.ts'
 import type { Selection } from '../../catalog/migrate/names.ts'
-import { productsForHandover, productsForMigration } from '../../catalog/migrate/products.ts'
-import { describeRegistryEndpoint, memberEndpoints } from '../../catalog/migrate/registries.ts'
+import { productsForHandover, productsForOpenRegistryCutover } from '../../catalog/migrate/products.ts'
+import { buildRegistryEndpoint, memberEndpoints } from '../../catalog/migrate/registries.ts'
 import type { Product } from '../../catalog/product.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
@@ -21,7 +21,7 @@ import { type MigrationPlaybooks, mergeMigrationPlaybooks } from './playbooks.ts
 /** The registry that `--to` names, by URL or by its playbook. */
 export interface Destination {
   /** DTR's playbook, with the hosts of the open registry if that is the destination. */
-  readonly old: ValidPlaybook
+  readonly dtrPlaybook: ValidPlaybook
   readonly target: ImageRegistry
   readonly selection: Selection
   /**
@@ -29,7 +29,7 @@ export interface Destination {
    * Absent if clients switch to the new registry's own name.
    */
   readonly servers?: Handover['servers']
-  readonly openRegistry?: Omit<MigrationPlaybooks, 'old'>
+  readonly openRegistry?: Omit<MigrationPlaybooks, 'dtrPlaybook'>
   readonly products: (way: Handover['way']) => readonly Product[]
 }
 
@@ -43,8 +43,10 @@ export async function loadDestination(
   options: MigrationOptions,
   io: Io,
 ): Promise<Destination> {
-  const sides = isUrl(to) ? describeUrl(dtr, to, options, io) : await describePlaybook(dtr, to, options, io)
-  const { old, target, selection, servers, openRegistry } = sides
+  const details = isUrl(to)
+    ? parseUrlDestination(dtr, to, options, io)
+    : await loadPlaybookDestination(dtr, to, options, io)
+  const { dtrPlaybook, target, selection, servers, openRegistry } = details
   if (options.keepName === true && selection.map !== undefined)
     throw new Quit(
       'usage',
@@ -53,35 +55,40 @@ export async function loadDestination(
     )
   const quietSeconds = parseQuietTime(options)
   return {
-    ...sides,
+    ...details,
     products: way =>
-      openRegistry && servers && old.topology.loadBalancer?.dtr
-        ? productsForMigration({ way, ...openRegistry, also: [], ...selection })
+      openRegistry && servers && dtrPlaybook.topology.loadBalancer?.dtr
+        ? productsForOpenRegistryCutover({ way, ...openRegistry, also: [], ...selection })
         : productsForHandover({ way, target, selection, quietSeconds, ...(servers && { servers }) }),
   }
 }
 
-type Sides = Omit<Destination, 'products'>
+type DestinationDetails = Omit<Destination, 'products'>
 
-function describeUrl(old: ValidPlaybook, to: string, options: MigrationOptions, io: Io): Sides {
+function parseUrlDestination(
+  dtrPlaybook: ValidPlaybook,
+  to: string,
+  options: MigrationOptions,
+  io: Io,
+): DestinationDetails {
   const { registry: target, prefix } = parseRemoteRegistry('--to', to, options, io.cwd)
   const { hostname, port, protocol } = new URL(target.url)
   if (options.keepName === true && protocol !== 'https:')
     throw new Quit('usage', "--keep-name needs an https URL, because DTR's clients use TLS")
   return {
-    old,
+    dtrPlaybook,
     target,
     selection: parseSelection(options, prefix === '' ? undefined : `*=${prefix}/*`),
     ...(options.keepName === true && { servers: { registry: `${hostname}:${port === '' ? '443' : port}` } }),
   }
 }
 
-async function describePlaybook(
+async function loadPlaybookDestination(
   dtr: ValidPlaybook,
   to: string,
   options: MigrationOptions,
   io: Io,
-): Promise<Sides> {
+): Promise<DestinationDetails> {
   const loginOption = LOGIN_OPTIONS.find(name => options[name] !== undefined)
   if (loginOption !== undefined)
     throw new Quit(
@@ -91,13 +98,16 @@ async function describePlaybook(
     )
   // `--set` values apply only to the DTR playbook.
   const { set: _, ...plain } = io
-  const { old, young, spec } = mergeMigrationPlaybooks(dtr, await loadValidPlaybook(to, plain))
+  const { dtrPlaybook, registryTopology, spec } = mergeMigrationPlaybooks(
+    dtr,
+    await loadValidPlaybook(to, plain),
+  )
   const selection = parseSelection(options)
   return {
-    old,
-    target: describeRegistryEndpoint(young, spec),
+    dtrPlaybook,
+    target: buildRegistryEndpoint(registryTopology, spec),
     selection,
-    openRegistry: { young, spec },
-    ...(selection.map === undefined && { servers: memberEndpoints(young, spec) }),
+    openRegistry: { registryTopology, spec },
+    ...(selection.map === undefined && { servers: memberEndpoints(registryTopology, spec) }),
   }
 }

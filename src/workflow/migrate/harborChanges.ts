@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import {
   buildImmutabilityRule,
   buildRetentionRules,
-  listUncovered,
+  listUncoveredRepositories,
 } from '../../catalog/migrate/harborRules.ts'
 import {
   HARBOR_ROLES,
@@ -10,11 +10,11 @@ import {
   type Mirror,
   type ProjectSettings,
 } from '../../catalog/migrate/harborSettings.ts'
-import { showWebhookTarget } from '../../catalog/migrate/left.ts'
+import { formatWebhookHost } from '../../catalog/migrate/dtrOnlyFeatures.ts'
 import { getProperty, parseJson, stringOrEmpty } from '../../catalog/os/text.ts'
 import { matchesSubset } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import { OWN_API } from '../images/login.ts'
+import { VENDOR_API } from '../images/login.ts'
 import { HARBOR_API, HARBOR_PAGE } from '../images/repositoryApis.ts'
 import { type CheckedRequest, discardBody, listEntries } from '../images/requests.ts'
 
@@ -32,7 +32,7 @@ interface Harbor {
   readonly send: (method: 'POST' | 'PUT', path: string, json: object) => Promise<unknown>
 }
 
-/** One project of the file, and its state in Harbor. */
+/** A project from the settings file, together with its current state in Harbor. */
 interface Project extends ProjectSettings {
   readonly name: string
   /** Undefined if Harbor does not have the project. */
@@ -49,18 +49,20 @@ function createHarborClient(request: CheckedRequest): Harbor {
     request(purpose, { ...call, headers: { 'x-is-resource-name': 'true' } }, statuses)
   return {
     get: async path =>
-      parseJson(await (await byName(OWN_API, { method: 'GET', at: HARBOR_API + path }, [200])).body.text()),
+      parseJson(
+        await (await byName(VENDOR_API, { method: 'GET', at: HARBOR_API + path }, [200])).body.text(),
+      ),
     async list(path) {
       const entries: Json[] = []
-      for await (const entry of listEntries(byName, OWN_API, `${HARBOR_API}${path}?${HARBOR_PAGE}`))
+      for await (const entry of listEntries(byName, VENDOR_API, `${HARBOR_API}${path}?${HARBOR_PAGE}`))
         entries.push(entry)
       return entries
     },
     send: (method, path, json) =>
       discardBody(
         byName(
-          OWN_API,
-          { method, at: HARBOR_API + path, json, ...(method === 'POST' && { isOnce: true }) },
+          VENDOR_API,
+          { method, at: HARBOR_API + path, json, ...(method === 'POST' && { isUnsafeToRetry: true }) },
           [200, 201],
         ),
       ),
@@ -84,7 +86,7 @@ export async function planHarborChanges(
       current === undefined ? [] : harbor.list(`${path}/${collection}`)
     const project = { ...settings, name, current, path, list }
     const repositories = await list('repositories')
-    const own = [
+    const projectChanges = [
       ...planProject(harbor, project, repositories),
       ...planDescriptions(harbor, project, repositories),
       ...(await planImmutability(harbor, project)),
@@ -94,7 +96,7 @@ export async function planHarborChanges(
       // Members come last, because the file may lower the role of the account that makes these changes.
       ...(await planMembers(harbor, project)),
     ]
-    changes.push(...own.map(change => ({ ...change, title: `${name}: ${change.title}` })))
+    changes.push(...projectChanges.map(change => ({ ...change, title: `${name}: ${change.title}` })))
   }
   return changes
 }
@@ -114,16 +116,16 @@ function planProject(
   }
   const isSet = (key: string): boolean => getProperty(getProperty(current, 'metadata'), key) === 'true'
   const update = (metadata: object) => () => harbor.send('PUT', path, { metadata })
-  const foreign = repositories
+  const unlistedRepository = repositories
     .map(entry => stringOrEmpty(getProperty(entry, 'name')))
-    .find(full => !Object.hasOwn(project.repositories ?? {}, full.slice(name.length + 1)))
+    .find(fullName => !Object.hasOwn(project.repositories ?? {}, fullName.slice(name.length + 1)))
   const changes: HarborChange[] = []
   if (project.public !== undefined && isSet('public') !== isPublic)
     changes.push(
-      foreign === undefined
+      unlistedRepository === undefined
         ? { title: `make the project ${visibility}`, apply: update({ public: String(isPublic) }) }
         : {
-            title: `the Harbor project should be ${visibility}, but that would also affect repository ${foreign}, which is not in the settings file`,
+            title: `the Harbor project should be ${visibility}, but that would also affect repository ${unlistedRepository}, which is not in the settings file`,
           },
     )
   if (scans && !isSet('auto_scan'))
@@ -137,7 +139,7 @@ function planDescriptions(
   existing: readonly Json[],
 ): readonly HarborChange[] {
   return Object.entries(project.repositories ?? {}).flatMap(([name, { description }]) => {
-    // Harbor has a repository only once it holds an image.
+    // Harbor creates a repository at the first push, so an empty repository cannot get a description.
     const current = existing.find(entry => getProperty(entry, 'name') === `${project.name}/${name}`)
     if (
       description === undefined ||
@@ -145,7 +147,7 @@ function planDescriptions(
       getProperty(current, 'description') === description
     )
       return []
-    // Harbor wants a slash in the name encoded twice.
+    // Harbor's API requires slashes in a repository name to be URL-encoded twice.
     const path = `${project.path}/repositories/${encodeURIComponent(encodeURIComponent(name))}`
     return [
       { title: `set the description of ${name}`, apply: () => harbor.send('PUT', path, { description }) },
@@ -154,13 +156,16 @@ function planDescriptions(
 }
 
 async function planImmutability(harbor: Harbor, project: Project): Promise<readonly HarborChange[]> {
-  const wanted = Object.entries(project.repositories ?? {}).flatMap(([name, { immutable }]) =>
+  const immutableRepositories = Object.entries(project.repositories ?? {}).flatMap(([name, { immutable }]) =>
     immutable ? [name] : [],
   )
   const names =
-    wanted.length === 0
+    immutableRepositories.length === 0
       ? []
-      : listUncovered(buildImmutabilityRule(wanted), await project.list('immutabletagrules'))
+      : listUncoveredRepositories(
+          buildImmutabilityRule(immutableRepositories),
+          await project.list('immutabletagrules'),
+        )
   if (names.length === 0) return []
   const apply = () => harbor.send('POST', `${project.path}/immutabletagrules`, buildImmutabilityRule(names))
   return [{ title: `make the tags of ${names.join(', ')} immutable`, apply }]
@@ -179,7 +184,9 @@ async function planRetention(
   const id = stringOrEmpty(getProperty(getProperty(current, 'metadata'), 'retention_id'))
   const existing = id === '' ? [] : getProperty(await harbor.get(`/retentions/${id}`), 'rules')
   const names = rules
-    .flatMap(rule => listUncovered(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []))
+    .flatMap(rule =>
+      listUncoveredRepositories(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []),
+    )
     .join(', ')
   if (names === '') return []
   if (id !== '')
@@ -208,18 +215,18 @@ async function planWebhooks(
   return webhooks.flatMap(({ url, events, enabled = false }) => {
     const name = `dtr-${shortHash(url)}`
     const policy = { name, enabled, event_types: events, targets: [{ type: 'http', address: url }] }
-    const title = `webhook to ${showWebhookTarget(url)} for ${events.join(', ')}, ${enabled ? 'enabled' : 'disabled'}`
+    const title = `webhook to ${formatWebhookHost(url)} for ${events.join(', ')}, ${enabled ? 'enabled' : 'disabled'}`
     const current = existing.find(entry => getProperty(entry, 'name') === name)
     if (current === undefined)
       return [
         { title: `add a ${title}`, apply: () => harbor.send('POST', `${path}/webhook/policies`, policy) },
       ]
     if (!enabled || getProperty(current, 'enabled') === true) return []
-    const at = `${path}/webhook/policies/${JSON.stringify(getProperty(current, 'id'))}`
+    const entryPath = `${path}/webhook/policies/${JSON.stringify(getProperty(current, 'id'))}`
     return [
       {
         title: `change the ${title}`,
-        apply: () => harbor.send('PUT', at, { ...(current as object), enabled }),
+        apply: () => harbor.send('PUT', entryPath, { ...(current as object), enabled }),
       },
     ]
   })
@@ -263,10 +270,10 @@ function planMirror(
         : { dest_registry: endpoint, trigger: { type: 'event_based' } }),
     })
   }
-  const what = `${direction === 'pull' ? 'from' : 'to'} ${new URL(url).host}/${remoteRepository}`
+  const remote = `${direction === 'pull' ? 'from' : 'to'} ${new URL(url).host}/${remoteRepository}`
   return [
     {
-      title: `add a replication rule for repository ${mirror.repository} ${what}; the rule is disabled and has no credentials`,
+      title: `add a replication rule for repository ${mirror.repository} ${remote}; the rule is disabled and has no credentials`,
       apply,
     },
   ]
@@ -288,11 +295,11 @@ async function planMembers(
         },
       ]
     if (matchesSubset(json, current)) return []
-    const at = `${path}/members/${JSON.stringify(getProperty(current, 'id'))}`
+    const entryPath = `${path}/members/${JSON.stringify(getProperty(current, 'id'))}`
     return [
       {
         title: `change ${username} from ${stringOrEmpty(getProperty(current, 'role_name'))} to ${role}`,
-        apply: () => harbor.send('PUT', at, json),
+        apply: () => harbor.send('PUT', entryPath, json),
       },
     ]
   })

@@ -1,9 +1,13 @@
-import { type DtrOnlyFeature, dtrOnlyFeatures, listEntryNames } from '../../catalog/migrate/left.ts'
+import {
+  type DtrOnlyFeature,
+  dtrOnlyFeatures,
+  listEntryNames,
+} from '../../catalog/migrate/dtrOnlyFeatures.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
 import { forEachConcurrently } from '../images/concurrency.ts'
-import { OWN_API } from '../images/login.ts'
+import { VENDOR_API } from '../images/login.ts'
 import { type Registry, withRegistry } from '../images/registry.ts'
 import { fetchAllPages } from '../images/requests.ts'
 import { formatLines, formatTitledList } from './copyText.ts'
@@ -31,7 +35,7 @@ export async function listUnmigratedData(source: OpenImageRegistry, clock: Clock
   const left: UnmigratedEntry[] = []
   const untold = new Map<string, number>()
   const ask = async ({ request }: Registry, repository: string, feature: DtrOnlyFeature): Promise<void> => {
-    const get = (at: string) => request(OWN_API, { method: 'GET', at }, [200])
+    const get = (at: string) => request(VENDOR_API, { method: 'GET', at }, [200])
     const names: string[] = []
     try {
       for await (const { body } of fetchAllPages(get, `${base}/${repository}/${feature.path}?pageSize=100`)) {
@@ -46,7 +50,7 @@ export async function listUnmigratedData(source: OpenImageRegistry, clock: Clock
     }
     if (names.length > 0) left.push({ what: feature.what, repository, names })
   }
-  await withRegistry(source, { clock, most: PARALLEL }, registry =>
+  await withRegistry(source, { clock, maxConnections: PARALLEL }, registry =>
     forEachConcurrently(registry.repositories.list(), PARALLEL, async repository => {
       for (const feature of dtrOnlyFeatures)
         if (!untold.has(feature.what)) await ask(registry, repository, feature)

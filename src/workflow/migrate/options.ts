@@ -7,13 +7,13 @@ import { readText } from '../../playbook/read.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
-/** The flags that say where images go and how to log in there. A run stores them for `resume --replan`. */
+/** The flags of `migrate` that select images and give the login. They are saved with a run for `resume --replan`. */
 export interface MigrationOptions {
   readonly map?: string
   readonly only?: string
   readonly except?: string
   readonly username?: string
-  /** A secret reference, like `token`. */
+  /** `password` and `token` are secret references such as 'env:NAME', never the secret itself. */
   readonly password?: string
   readonly token?: string
   readonly credentialHelper?: string
@@ -71,7 +71,7 @@ export function parseRemoteRegistry(
   )
     throw new Quit(
       'usage',
-      `${flag} '${text}' is no URL of a registry`,
+      `${flag} '${text}' is not a registry URL`,
       'write https://HOST, or https://HOST/PROJECT in lower case',
     )
   const ca = options.ca === undefined ? undefined : readCertificate(options.ca, cwd)
@@ -119,7 +119,7 @@ function parseSecretFlag(flag: string, text: string, cwd: string): { readonly se
   if (kind === undefined)
     throw new Quit(
       'usage',
-      `${flag} takes the place of a secret, never the secret itself`,
+      `${flag} takes a reference to a secret, never the secret itself`,
       `${flag} env:NAME, or file:PATH, age:PATH, cmd:COMMAND, prompt:QUESTION`,
     )
   return { secret: kind === 'file' || kind === 'age' ? `${kind}:${resolve(cwd, rest)}` : text }
@@ -150,7 +150,7 @@ export function parseSelection(options: MigrationOptions, lastRule?: string): Se
   if (wrongRule !== undefined)
     throw new Quit(
       'usage',
-      `--map '${wrongRule}' is no rule`,
+      `--map '${wrongRule}' is not a valid renaming rule`,
       "write OLD=NEW in lower case, with the same number of * on both sides: --map 'a/*=team/a-*'",
     )
   const wrongName = only.find(name => !isRepositoryName(name.replaceAll('*', 'x')))

@@ -7,9 +7,9 @@ import { Quit } from '../terminal/exit.ts'
 /** The DTR playbook and the registry playbook of a migration, merged for one run. */
 export interface MigrationPlaybooks {
   /** The DTR playbook, with the hosts of both playbooks. */
-  readonly old: ValidPlaybook
+  readonly dtrPlaybook: ValidPlaybook
   /** The registry playbook, with the same hosts. Its file paths are relative to the DTR playbook's folder. */
-  readonly young: Topology
+  readonly registryTopology: Topology
   readonly spec: RegistrySpec
 }
 
@@ -23,7 +23,7 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
   const knownHostsFiles = [...(ssh.knownHostsFiles ?? []), ...(rebasedTarget.ssh.knownHostsFiles ?? [])]
   const open = { ...rebasedTarget.ssh.open, ...ssh.open }
   return {
-    old: {
+    dtrPlaybook: {
       ...source,
       topology: {
         ...source.topology,
@@ -35,7 +35,7 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
         },
       },
     },
-    young: { ...rebasedTarget, hosts },
+    registryTopology: { ...rebasedTarget, hosts },
     spec,
   }
 }

@@ -9,7 +9,7 @@ import { getProperty, stringOrEmpty } from '../../catalog/os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import { RegistryError } from '../../run/images.ts'
 import { forEachConcurrently } from '../images/concurrency.ts'
-import { OWN_API } from '../images/login.ts'
+import { VENDOR_API } from '../images/login.ts'
 import { type CheckedRequest, hasStatus, listEntries } from '../images/requests.ts'
 
 const PARALLEL = 8
@@ -18,7 +18,7 @@ const PARALLEL = 8
  * Reads a list from the first of several API paths that exists.
  * If DTR refuses the request, records that and returns an empty list.
  */
-type ReadList = (what: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
+type ReadList = (subject: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
 
 const textAt = (value: Json | undefined, ...path: readonly string[]): string =>
   stringOrEmpty(path.reduce<Json | undefined>((inner, name) => getProperty(inner, name), value))
@@ -31,16 +31,16 @@ const listAt = (value: Json | undefined, name: string): readonly Json[] => {
 /** Reads repositories, rights and policies through DTR's API, and the accounts through UCP's, which DTR forwards under /enzi. */
 export async function readDtrSettings(request: CheckedRequest): Promise<DtrSettings> {
   const unread = new Set<string>()
-  const readList: ReadList = async (what, [path = '', ...otherPaths], member) => {
+  const readList: ReadList = async (subject, [path = '', ...otherPaths], member) => {
     const entries: Json[] = []
     try {
-      for await (const entry of listEntries(request, OWN_API, `${path}?pageSize=500&limit=500`, member))
+      for await (const entry of listEntries(request, VENDOR_API, `${path}?pageSize=500&limit=500`, member))
         entries.push(entry)
     } catch (error) {
-      if (hasStatus(error, 404) && otherPaths.length > 0) return readList(what, otherPaths, member)
-      if (!(error instanceof RegistryError) || error.status === undefined || what === 'repositories')
+      if (hasStatus(error, 404) && otherPaths.length > 0) return readList(subject, otherPaths, member)
+      if (!(error instanceof RegistryError) || error.status === undefined || subject === 'repositories')
         throw error
-      unread.add(`${what}; DTR answers ${String(error.status)}`)
+      unread.add(`${subject}; DTR answers ${String(error.status)}`)
     }
     return entries
   }
@@ -90,8 +90,8 @@ async function readGrants(
   add: (scope: string, grant: Grant) => void,
 ): Promise<void> {
   const account = `/accounts/${encodeURIComponent(organization)}`
-  const readMembers = async (what: string, path: string): Promise<readonly Json[]> =>
-    (await readList(what, [`/enzi/v0${path}/members`], 'members')).filter(
+  const readMembers = async (subject: string, path: string): Promise<readonly Json[]> =>
+    (await readList(subject, [`/enzi/v0${path}/members`], 'members')).filter(
       entry => getProperty(getProperty(entry, 'member'), 'isActive') !== false,
     )
   for (const entry of await readMembers('owners of organizations', account))
@@ -120,9 +120,10 @@ async function readGrants(
       const level = ACCESS_LEVELS.find(name => name === textAt(right, 'accessLevel'))
       const repository = getProperty(right, 'repository')
       const scope = repository === undefined ? organization : `${organization}/${textAt(repository, 'name')}`
-      const through = `team ${organization}/${textAt(team, 'name')}`
+      const origin = `team ${organization}/${textAt(team, 'name')}`
       if (level)
-        for (const entry of members) add(scope, { user: textAt(entry, 'member', 'name'), level, through })
+        for (const entry of members)
+          add(scope, { user: textAt(entry, 'member', 'name'), level, through: origin })
     }
   }
 }
@@ -131,10 +132,10 @@ async function readPolicies(
   repository: string,
   readList: ReadList,
 ): Promise<Pick<DtrRepository, 'pruning' | 'mirrors' | 'promotions'>> {
-  const readEnabled = async (what: string, ...names: readonly string[]): Promise<readonly Json[]> =>
+  const readEnabled = async (subject: string, ...names: readonly string[]): Promise<readonly Json[]> =>
     (
       await readList(
-        what,
+        subject,
         names.map(name => `/api/v0/repositories/${repository}/${name}`),
       )
     ).filter(policy => getProperty(policy, 'enabled') !== false)

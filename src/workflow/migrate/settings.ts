@@ -28,7 +28,9 @@ export async function exportSettings(
   io: Io,
 ): Promise<void> {
   const settings = await quitOnRegistryError(
-    withRegistry(dtr, { clock: io.clock, most: CONNECTIONS }, ({ request }) => readDtrSettings(request)),
+    withRegistry(dtr, { clock: io.clock, maxConnections: CONNECTIONS }, ({ request }) =>
+      readDtrSettings(request),
+    ),
   )
   const conversion = convertSettings(settings, selection)
   try {
@@ -56,7 +58,7 @@ export function importSettings(
 ): Promise<number> {
   const work = withRegistry(
     harbor,
-    { clock: io.clock, most: CONNECTIONS },
+    { clock: io.clock, maxConnections: CONNECTIONS },
     async ({ host, repositories, request }) => {
       if (repositories.vendor !== 'Harbor')
         throw new Quit(
@@ -88,7 +90,7 @@ export function importSettings(
         return exits.ok
       }
       const help =
-        'mend these, or take them out of the file, then run the same command again; the other changes stay'
+        'fix these errors or remove the entries from the file, then run the same command again; the other changes are kept'
       throw new Quit(
         'failed',
         `${pluralize(failures.length, 'change')} failed\n${formatLines(failures).trimEnd()}`,

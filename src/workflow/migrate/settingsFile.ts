@@ -117,7 +117,7 @@ function readNode(node: LocatedNode, shape: Shape, report: Report): unknown {
         key,
         'keys' in shape
           ? `unknown key '${name}'; expected ${Object.keys(shape.keys).join(', ')}`
-          : `'${name}' is no valid name`,
+          : `'${name}' is not a valid name`,
       )
     return !innerShape || (inner.value === null && 'keys' in shape)
       ? []

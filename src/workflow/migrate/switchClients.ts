@@ -25,15 +25,15 @@ export async function switchClients(
   args: SwitchClientsArgs,
   io: Io,
 ): Promise<number> {
-  const { old, servers, openRegistry } = destination
+  const { dtrPlaybook, servers, openRegistry } = destination
   const { way, to } = args
   if (way === 'cutover' && servers !== undefined) {
-    if (openRegistry) requireCertificateForDtrName({ old, ...openRegistry }, to)
+    if (openRegistry) requireCertificateForDtrName({ dtrPlaybook, ...openRegistry }, to)
     else await requireServesDtrName(destination, io)
   }
   const { code } = await planAndRun(
     {
-      playbook: old,
+      playbook: dtrPlaybook,
       of: destination.products(way),
       by: { verb: 'migrate', way, to, options: pickOptions(args) },
       undoStopped: true,
@@ -48,15 +48,19 @@ export async function switchClients(
   return code
 }
 
-function describeRemainingWork({ old, servers, openRegistry }: Destination, args: SwitchClientsArgs): string {
-  const { loadBalancer } = old.topology
+function describeRemainingWork(
+  { dtrPlaybook, servers, openRegistry }: Destination,
+  args: SwitchClientsArgs,
+): string {
+  const { loadBalancer } = dtrPlaybook.topology
   const isBalancerSwitched =
     loadBalancer?.dtr !== undefined && (openRegistry !== undefined || loadBalancer.kind !== 'external')
-  const report = `runbook migrate ${quote(old.file)} --clients`
+  const report = `runbook migrate ${quote(dtrPlaybook.file)} --clients`
   if (servers && isBalancerSwitched) {
-    if (args.way === 'back') return `take 'loadBalancer.dtr.servedBy' out of ${old.file}, if it is there\n`
+    if (args.way === 'back')
+      return `take 'loadBalancer.dtr.servedBy' out of ${dtrPlaybook.file}, if it is there\n`
     const members = Object.entries(servers).map(([name, address]) => `        ${name}: ${address}\n`)
-    return `write this into ${old.file}, or apply refuses to lead the clients back (RB1061):\n  loadBalancer:\n    dtr:\n      servedBy:\n${members.join('')}`
+    return `write this into ${dtrPlaybook.file}, or apply refuses to lead the clients back (RB1061):\n  loadBalancer:\n    dtr:\n      servedBy:\n${members.join('')}`
   }
   if (args.way === 'back')
     return 'if a client still pushes to the other registry, the same command fetches its images\n'
@@ -66,14 +70,17 @@ function describeRemainingWork({ old, servers, openRegistry }: Destination, args
 }
 
 /** Checks that the registry has a certificate for DTR's name, and answers requests for that name. */
-async function requireServesDtrName({ old, target, servers = {} }: Destination, io: Io): Promise<void> {
-  const url = old.topology.dtr?.externalUrl ?? ''
+async function requireServesDtrName(
+  { dtrPlaybook, target, servers = {} }: Destination,
+  io: Io,
+): Promise<void> {
+  const url = dtrPlaybook.topology.dtr?.externalUrl ?? ''
   const registry = {
     url,
     members: Object.values(servers),
     ...(typeof target.ca === 'string' && { ca: target.ca }),
   }
-  const connection = await connectToRegistry(registry, { clock: io.clock, most: 1, waitMs: 5000 })
+  const connection = await connectToRegistry(registry, { clock: io.clock, maxConnections: 1, waitMs: 5000 })
   const problem = await discardBody(connection.call({ method: 'GET', at: '/v2/' }))
     .then(({ status }) =>
       status === 200 || status === 401 ? undefined : `GET /v2/ gets status ${String(status)}`,
@@ -93,8 +100,11 @@ async function requireServesDtrName({ old, target, servers = {} }: Destination, 
 }
 
 /** Checks that the new registry's certificate covers DTR's host name, which clients keep using after the cutover. */
-function requireCertificateForDtrName({ old, young, spec }: MigrationPlaybooks, to: string): void {
-  const url = old.topology.dtr?.externalUrl ?? ''
+function requireCertificateForDtrName(
+  { dtrPlaybook, registryTopology, spec }: MigrationPlaybooks,
+  to: string,
+): void {
+  const url = dtrPlaybook.topology.dtr?.externalUrl ?? ''
   const name = new URL(url).host
   if (spec.certificates === undefined)
     throw new Quit(
@@ -102,10 +112,10 @@ function requireCertificateForDtrName({ old, young, spec }: MigrationPlaybooks, 
       `the clients of ${name} speak TLS, and the open registry has no certificate`,
       `give it 'certificates' in ${to} for ${name}, and apply that`,
     )
-  const { loadBalancer: _, ...alone } = young
+  const { loadBalancer: _, ...alone } = registryTopology
   const errors = checkCustomCertificates(
     { ...alone, registry: { ...spec, externalUrl: url } },
-    old.folder,
+    dtrPlaybook.folder,
   ).filter(({ severity, path }) => severity === 'error' && path[0] === 'registry')
   if (errors.length === 0) return
   throw new Quit(

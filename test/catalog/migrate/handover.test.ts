@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { NOTE_PATH } from '../../../src/catalog/migrate/facts.ts'
+import { CUTOVER_MARKER_PATH } from '../../../src/catalog/migrate/facts.ts'
 import type { Handover } from '../../../src/catalog/migrate/handover.ts'
 import { productsForHandover } from '../../../src/catalog/migrate/products.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -66,7 +66,7 @@ it('leaves DTR read-only under a new name, copies nothing over newer images, and
     { reverse: true, keepNewer: true },
     { reverse: true, keepNewer: true, quietSeconds: 60 },
   ])
-  expect(back.estate.hosts['d1']?.files[NOTE_PATH]).toBeUndefined()
+  expect(back.estate.hosts['d1']?.files[CUTOVER_MARKER_PATH]).toBeUndefined()
   await planHandover(managed, back.estate, 'copy')
 })
 

@@ -243,7 +243,7 @@ it('names the line of each mistake in the file', () => {
     'format: runbook.harbor-settings/1\nprojects:\n  dev:\n    webhooks:\n    publik: true\n    members: { ann: boss }\n  ../x: {}\n',
   )
   expect(() => loadSettingsFile('harbor.yml', folder)).toThrow(
-    /^harbor.yml:5: unknown key 'publik'.*\nharbor.yml:6: expected guest or .*\nharbor.yml:7: '..\/x' is no valid name$/,
+    /^harbor.yml:5: unknown key 'publik'.*\nharbor.yml:6: expected guest or .*\nharbor.yml:7: '..\/x' is not a valid name$/,
   )
 })
 

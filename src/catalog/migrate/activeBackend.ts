@@ -33,13 +33,13 @@ function findActiveBackend(
     const members = lookUpAnswer(askExternalMembers(loadBalancer, 'dtr'), facts)
     usesRegistry.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
   } else
-    for (const on of loadBalancer.hosts) {
+    for (const host of loadBalancer.hosts) {
       const { runtime } = programs[loadBalancer.kind]
       if (runtime) {
-        const state = lookUpAnswer(factQuery(runtime.fact, on), facts)
+        const state = lookUpAnswer(factQuery(runtime.fact, host), facts)
         usesRegistry.add(state === undefined ? undefined : state?.servers[MIGRATED_POOL] !== undefined)
       } else {
-        const loaded = lookUpAnswer(askBalancer(loadBalancer.kind, on), facts)
+        const loaded = lookUpAnswer(askBalancer(loadBalancer.kind, host), facts)
         usesRegistry.add(
           loaded === undefined
             ? undefined
@@ -57,7 +57,7 @@ export const activeBackendPages: readonly RulePage[] = [
     severity: 'error',
     title: 'Clients do not use the registry that the migration copies from',
     why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
-    fix: 'Where clients are led to the open registry already, there is nothing left to copy; `--back` takes them to DTR again. Where a change of the balancers broke off, `runbook resume` finishes it.',
+    fix: 'If clients already use the open registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
   },
 ]
 
@@ -70,23 +70,23 @@ export function checkActiveBackend(
   facts: Facts,
 ): readonly Finding[] {
   const active = findActiveBackend(topology, registryTopology, spec, facts)
-  const wanted = way === 'back' ? 'the open registry' : 'DTR'
-  if (active === wanted) return []
+  const expectedBackend = way === 'back' ? 'the open registry' : 'DTR'
+  if (active === expectedBackend) return []
   const found = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const
   return [
     {
       ...found,
       message:
         active === undefined
-          ? "the balancers do not tell whom they lead DTR's clients to"
+          ? "runbook cannot tell which registry the load balancers send DTR's clients to"
           : `DTR's clients are led to ${active === 'both' ? 'DTR by one balancer, and to the open registry by another' : active}`,
       help:
         active === undefined
           ? 'check that the load balancers are running: `runbook status`'
           : active === 'both'
-            ? '`runbook resume` finishes what broke off'
+            ? '`runbook resume` finishes the interrupted switch'
             : way === 'back'
-              ? 'there is no way back to go'
+              ? 'clients already use DTR, so --back is not needed'
               : 'there is nothing left to move; `--back` takes them to DTR again, with what was pushed since',
     },
   ]

@@ -27,7 +27,7 @@ export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
   {
     what: 'webhooks',
     path: 'webhooks',
-    nameOf: ({ type, endpoint }) => `${formatScalar(type)} to ${showWebhookTarget(formatScalar(endpoint))}`,
+    nameOf: ({ type, endpoint }) => `${formatScalar(type)} to ${formatWebhookHost(formatScalar(endpoint))}`,
   },
   { what: 'pruning policies', path: 'pruningPolicies', nameOf: ({ id }) => formatScalar(id) },
   {
@@ -38,7 +38,7 @@ export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
 ]
 
 /** Shows only the server of a webhook, because the rest of its URL is often a secret. */
-export function showWebhookTarget(url: string): string {
+export function formatWebhookHost(url: string): string {
   return URL.canParse(url) ? new URL(url).host : '?'
 }
 
