@@ -210,7 +210,7 @@ describe.skipIf(reason !== undefined)('from DTR to registries outside of any pla
     expect(await done(...command, '--import-settings', 'harbor.yml')).toContain('admin/new-web immutable')
     expect(harbor.list('/projects')).toMatchObject([{ name: 'team', metadata: { public: 'false' } }])
     const changeTo = (route: Route) => () => sleep(TTL_MS).then(() => (client.route = route))
-    await switchUnderLoad([...command, '--cutover'], client, [/^migrate.note/, changeTo(there)])
+    await switchUnderLoad([...command, '--cutover'], client, [/^migrate.note/, changeTo(there)], KILLS / 2)
     expect(await client.findLost(there)).toEqual([])
 
     const report = await done(...command, '--clients', '--out', 'clients.yml')
@@ -227,7 +227,7 @@ describe.skipIf(reason !== undefined)('from DTR to registries outside of any pla
     await done('rollback', '--yes')
     expect(await m1.must(inspect)).toContain(`${image}@sha256:`)
 
-    await switchUnderLoad([...command, '--back'], client, [/^migrate.note/, changeTo(dtr)])
+    await switchUnderLoad([...command, '--back'], client, [/^migrate.note/, changeTo(dtr)], KILLS / 2)
     expect(await client.findLost(dtr)).toEqual([])
     expect(harbor.violations).toEqual([])
   })
