@@ -31,7 +31,8 @@ done
 
 begin ucp.scheduling
 admin m1 'ucp() { curl -sSkf -H "Authorization: Bearer $token" "$@" https://127.0.0.1/api/ucp/config-toml; }
-token=$(printf "{\"username\":\"admin\",\"password\":\"%s\"}" "$UCP_PASSWORD" |
+password=$(printf %s "$UCP_PASSWORD" | sed "s/[\\\"]/\\\\&/g")
+token=$(printf "{\"username\":\"admin\",\"password\":\"%s\"}" "$password" |
   curl -sSkf -d @- https://127.0.0.1/auth/login | sed "s/.*\"auth_token\":\"//; s/\".*//")
 ucp | sed "s/\(enable_admin_ucp_scheduling = \).*/\1true/" | ucp -X PUT -H "Content-Type: application/toml" --data-binary @-'
 
